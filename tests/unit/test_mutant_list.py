@@ -1,4 +1,4 @@
-"""The list of mutants fits the source: each changes one place, names nights that are there, and is caught by its own."""
+"""Each mutant matches the source exactly once, and names existing nights that are expected to catch it."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from replay.checking.golden_nights import story_names
 from tests.mutants.__main__ import ROOT, build, read_mutants
 
 
-def test_every_mutant_changes_one_place_and_names_a_night():
+def test_every_mutant_matches_the_source_once_and_names_a_night():
     mutants = read_mutants()
     assert len(mutants) >= 10
     assert len({mutant.name for mutant in mutants}) == len(mutants)

@@ -1,4 +1,4 @@
-"""The docs say what the code does."""
+"""The examples and statements of the manual agree with the code."""
 
 import re
 from pathlib import Path
@@ -14,7 +14,7 @@ from tests.support.paths import ROOT
 DOCS = ROOT / "docs"
 
 
-def blocks(page: str, language: str) -> list[str]:
+def find_code_blocks(page: str, language: str) -> list[str]:
     return [part.split("```")[0] for part in (DOCS / page).read_text().split(f"```{language}\n")[1:]]
 
 
@@ -26,19 +26,19 @@ def test_the_way_of_a_raw_names_functions_that_are_there():
     named, missing = [], []
     for step in re.split(r"\n\d\. ", way)[1:]:
         folder = root / re.search(r"`([\w/]+/)`", step)[1]
-        for name, place in re.findall(r"`([\w.]+)`\s+\(`([\w/]+\.(?:py|lua))`\)", step):
-            file = next(path for path in (folder / place, root / place) if path.exists())
+        for name, source_path in re.findall(r"`([\w.]+)`\s+\(`([\w/]+\.(?:py|lua))`\)", step):
+            file = next(path for path in (folder / source_path, root / source_path) if path.exists())
             words = name.split(".")
             if not all(re.search(rf"(def|class|function\(') ?{word}\b", file.read_text()) for word in words):
-                missing.append(f"{name} in {place}")
+                missing.append(f"{name} in {source_path}")
             named.append(name)
     assert missing == []
     assert len(named) > 20
 
 
-def test_the_payload_of_the_guide_runs_as_it_stands():
+def test_the_example_payload_of_the_manual_runs_unchanged():
     namespace: dict[str, object] = {}
-    exec(blocks("tutorials/write_a_payload.md", "python")[0], namespace)  # noqa: S102 - the guide's own example
+    exec(find_code_blocks("tutorials/write_a_payload.md", "python")[0], namespace)  # noqa: S102 - the guide's own example
     payload_class = namespace["SkyBrightness"]
     payload = payload_class(payload_class.Config(percentile=25))
     frame = Frame(raw=None, info=None, header={}, camera=None, detector=None)
@@ -49,7 +49,7 @@ def test_the_payload_of_the_guide_runs_as_it_stands():
 
 def find_yaml(text: str) -> str:
     """Return the YAML block of the page on payloads that contains a text."""
-    (block,) = [block for block in blocks("howto/payloads.md", "yaml") if text in block]
+    (block,) = [block for block in find_code_blocks("howto/payloads.md", "yaml") if text in block]
     return block
 
 
@@ -69,7 +69,7 @@ def test_the_afterburner_of_the_guide_is_valid_and_its_payload_agrees(tmp_path):
     check_pipelines(book)
 
 
-def headings_of(page: Path) -> set[str]:
+def find_heading_anchors(page: Path) -> set[str]:
     """Return the anchors of a page, as GitHub makes them of its headings."""
     headings = re.findall(r"^#+ (.*)$", page.read_text(), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
@@ -83,10 +83,14 @@ def test_links_between_pages_lead_somewhere():
                 continue
             other = page.parent / target if target else page
             assert other.exists(), f"{page.name}: {target}"
-            assert not heading or heading in headings_of(other), f"{page.name}: {target}#{heading}"
+            assert not heading or heading in find_heading_anchors(other), f"{page.name}: {target}#{heading}"
 
 
-def test_the_number_of_the_guide_is_one(tmp_path):
+def test_the_example_metric_of_the_manual_is_valid(tmp_path):
     (tmp_path / "site.yaml").write_text(find_yaml("cloud_flux_adu"))
-    facts = load_metrics(tmp_path).describe("cloud_flux_adu")
-    assert (facts.title, facts.unit, facts.column) == ("Cloud brightness", "adu", True)
+    metric_definition = load_metrics(tmp_path).describe("cloud_flux_adu")
+    assert (metric_definition.title, metric_definition.unit, metric_definition.column) == (
+        "Cloud brightness",
+        "adu",
+        True,
+    )

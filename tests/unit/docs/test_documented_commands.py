@@ -15,8 +15,8 @@ from rapid.system.settings import RoleSettings
 from tests.support.paths import ROOT
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
-COMMAND = re.compile(r"(?:[A-Z_]+=\S+ +)*(?:\S*/)?rapid +(.*)")
-ENDS = {"|", "&&", "||", ">", "<", "&", ";"}
+COMMAND_PATTERN = re.compile(r"(?:[A-Z_]+=\S+ +)*(?:\S*/)?rapid +(.*)")
+SHELL_OPERATORS = {"|", "&&", "||", ">", "<", "&", ";"}
 
 
 @pytest.fixture(scope="module")
@@ -25,7 +25,7 @@ def root() -> Any:
     return typer.main.get_command(app)
 
 
-def commands_in(text: str) -> Iterator[str]:
+def find_commands(text: str) -> Iterator[str]:
     """Yield what follows ``rapid`` in blocks of shell lines and in code between back ticks."""
     # Every block is matched: the end of one in another language would be taken for the begin of the next.
     blocks = re.findall(r"^```(\w*)[^\n]*\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
@@ -35,18 +35,20 @@ def commands_in(text: str) -> Iterator[str]:
         code.replace("\n", " ") for code in re.findall(r"`([^`]+)`", re.sub(r"```.*?```", "", text, flags=re.DOTALL))
     ]
     for line in lines:
-        # Two spaces begin the words that explain a line, as a # does.
+        # Text after two spaces, like text after a #, is an explanation and not part of the command.
         for part in re.split(r"\s{2,}|\s#", line.strip().removeprefix("$ "))[0].split("; "):
-            found = COMMAND.fullmatch(part.strip())
-            if found is not None and not re.match(r"\w+\|", found[1]):  # rapid head|worker: a list, not a line
-                yield found[1]
+            command_match = COMMAND_PATTERN.fullmatch(part.strip())
+            if command_match is not None and not re.match(
+                r"\w+\|", command_match[1]
+            ):  # rapid head|worker: a list, not a line
+                yield command_match[1]
 
 
-def faults_of(line: str, root: Any) -> Iterator[str]:
+def find_unknown_names(line: str, root: Any) -> Iterator[str]:
     """Yield the commands and options of a line that do not exist."""
     command, takes_value, is_value = root, {"--help": False, "--version": False}, False
     for word in shlex.split(line):
-        if word in ENDS:
+        if word in SHELL_OPERATORS:
             return
         if is_value:
             is_value = False
@@ -60,27 +62,29 @@ def faults_of(line: str, root: Any) -> Iterator[str]:
                 yield f"no command {word}"
                 return
             command = command.commands[word]
-            for one in command.params:
-                takes_value |= dict.fromkeys((*one.opts, *one.secondary_opts), not getattr(one, "is_flag", False))
+            for parameter in command.params:
+                takes_value |= dict.fromkeys(
+                    (*parameter.opts, *parameter.secondary_opts), not getattr(parameter, "is_flag", False)
+                )
 
 
 @pytest.mark.parametrize("page", PAGES, ids=[page.name for page in PAGES])
 def test_the_commands_of_a_page_exist_with_their_options(page: Path, root: Any) -> None:
-    lines = list(commands_in(page.read_text(encoding="utf-8")))
-    assert [f"rapid {line}: {fault}" for line in lines for fault in faults_of(line, root)] == []
+    lines = list(find_commands(page.read_text(encoding="utf-8")))
+    assert [f"rapid {line}: {fault}" for line in lines for fault in find_unknown_names(line, root)] == []
 
 
 def test_the_pages_are_read_as_a_person_reads_them(root: Any) -> None:
-    assert sum(len(list(commands_in(page.read_text(encoding="utf-8")))) for page in PAGES) > 100
+    assert sum(len(list(find_commands(page.read_text(encoding="utf-8")))) for page in PAGES) > 100
     text = (
         "```sh\n.venv/bin/rapid up --ravs /data   starts\n```\n`rapid exclude exposure 1 --reason x; rapid calib undo`"
     )
-    assert [(line, list(faults_of(line, root))) for line in commands_in(text)] == [
+    assert [(line, list(find_unknown_names(line, root))) for line in find_commands(text)] == [
         ("up --ravs /data", ["no option --ravs"]),
         ("exclude exposure 1 --reason x", []),
         ("calib undo", ["no command undo"]),
     ]
-    assert list(faults_of("upp --camera X", root)) == ["no command upp"]
+    assert list(find_unknown_names("upp --camera X", root)) == ["no command upp"]
 
 
 def test_the_settings_that_pages_name_exist() -> None:

@@ -13,7 +13,7 @@ import rapid
 from rapid.stores.alerts.site_file import load_alerts
 from tests.support.paths import ROOT
 
-EXPECTED = {
+EXPECTED_TEXT_BY_SECTION = {
     "alert_rules": "## `full_disk`",
     "causes": "## `clouds`",
     "commands": "### rapid calib build",
@@ -28,7 +28,7 @@ EXPECTED = {
 
 @pytest.mark.parametrize("name", SECTIONS)
 def test_a_list_is_generated_and_one_page_shows_it(name):
-    assert EXPECTED[name] in import_module(f"docs.generate.{name}").render()
+    assert EXPECTED_TEXT_BY_SECTION[name] in import_module(f"docs.generate.{name}").render()
     pages = [page for page in (ROOT / "docs").rglob("*.md") if f"<!-- generated: {name} -->" in page.read_text()]
     assert len(pages) == 1
 

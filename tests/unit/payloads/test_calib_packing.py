@@ -35,7 +35,7 @@ def make_masters(n_inputs: int, hottest_e: float) -> dict[str, tuple[np.ndarray,
     return masters
 
 
-def write(kind: str, *planes: np.ndarray) -> bytes:
+def write_calib_bytes(kind: str, *planes: np.ndarray) -> bytes:
     begin = datetime.fromisoformat("2026-11-20T20:00:00")
     return write_calib(CalibMetadata(kind, "LSSTCam", 94, begin, table={"C00": {"gain": 1.5}}), *planes)
 
@@ -44,8 +44,8 @@ def write(kind: str, *planes: np.ndarray) -> bytes:
 @pytest.mark.parametrize("hottest_e", [100.0, 15_000.0, 30_000.0, 60_000.0, 150_000.0])
 def test_rounding_adds_less_than_one_percent_of_noise_and_four_calibs_take_at_most_12_bytes(n_inputs, hottest_e):
     masters = make_masters(n_inputs, hottest_e)
-    files = {kind: write(kind, *planes[1:], np.full(SHAPE, n_inputs)) for kind, planes in masters.items()}
-    files["defects"] = write("defects", np.eye(*SHAPE, dtype=np.float32))
+    files = {kind: write_calib_bytes(kind, *planes[1:], np.full(SHAPE, n_inputs)) for kind, planes in masters.items()}
+    files["defects"] = write_calib_bytes("defects", np.eye(*SHAPE, dtype=np.float32))
     assert sum(map(len, files.values())) <= 12 * np.prod(SHAPE)
     truth, exact = ({kind: planes[index] for kind, planes in masters.items()} for index in (0, 1))
     stored = {kind: read_planes(files[kind])["image"] for kind in masters}
@@ -63,7 +63,7 @@ def test_astropy_and_the_kernels_read_the_same_pixels(hottest_e, bitpix):
     _, image, variance = make_masters(5, hottest_e)["dark"]
     counts = np.full(SHAPE, 5)
     image[:20, 100:120] = counts[:20, 100:120] = 0
-    data = write("dark", image, variance, counts)
+    data = write_calib_bytes("dark", image, variance, counts)
     pixels = read_planes(data)["image"]
     with fits.open(io.BytesIO(data)) as hdus:
         hdus.verify("exception")
@@ -81,7 +81,7 @@ def test_astropy_and_the_kernels_read_the_same_pixels(hottest_e, bitpix):
 
 def test_a_calib_of_unknown_noise_is_stored_exactly():
     _, image, _ = make_masters(5, 100.0)["flat"]
-    np.testing.assert_array_equal(read_planes(write("flat", image))["image"], image)
+    np.testing.assert_array_equal(read_planes(write_calib_bytes("flat", image))["image"], image)
 
 
 def test_the_quietest_amplifier_limits_the_rounding():

@@ -21,13 +21,13 @@ from payloads.movie import extract_tail
 from tests.support.records import make_summary
 
 
-def jpeg(level: int, shape=(300, 400)) -> bytes:
+def make_jpeg(level: int, shape=(300, 400)) -> bytes:
     return cv2.imencode(".jpg", np.full(shape, level, np.uint8))[1].tobytes()
 
 
 def test_frames_are_decoded_in_order_with_their_grey_levels():
     levels = [30, 90, 150, 210, 60]
-    frames = [encode_frame(make_frame(jpeg(level), caption=f"frame {level}")) for level in levels]
+    frames = [encode_frame(make_frame(make_jpeg(level), caption=f"frame {level}")) for level in levels]
     movie = encode_movie(frames, frames_per_s=4)
     assert movie[4:8] == b"ftyp"
     assert movie.find(b"moov") < movie.find(b"mdat"), "a player would have to load all of it first"
@@ -41,7 +41,7 @@ def test_frames_are_decoded_in_order_with_their_grey_levels():
 
 def test_the_end_of_a_movie_has_its_last_frames():
     levels = [30, 90, 150, 210, 60, 120, 180, 40, 100]
-    frames = [encode_frame(make_frame(jpeg(level), caption="")) for level in levels]
+    frames = [encode_frame(make_frame(make_jpeg(level), caption="")) for level in levels]
     end = extract_tail(encode_movie(frames, frames_per_s=4), n_frames=3)
     with av.open(io.BytesIO(end)) as container:
         shown = [int(np.median(frame.to_ndarray(format="gray"))) for frame in container.decode(video=0)]
@@ -53,10 +53,10 @@ def test_the_end_of_a_movie_has_its_last_frames():
 
 @pytest.mark.parametrize("shape", [(300, 400), (4000, 900), (2, 2), (1, 50)])
 def test_any_mosaic_fits_a_frame(shape):
-    assert make_frame(jpeg(100, shape), caption="r_57 — ″").shape == (SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)
+    assert make_frame(make_jpeg(100, shape), caption="r_57 — ″").shape == (SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)
 
 
-@pytest.mark.parametrize("data", [b"", b"no picture", jpeg(10)[:40]])
+@pytest.mark.parametrize("data", [b"", b"no picture", make_jpeg(10)[:40]])
 def test_data_that_are_not_a_picture_are_refused(data):
     with pytest.raises(ValueError, match="not a picture"):
         make_frame(data, caption="")

@@ -1,4 +1,4 @@
-"""The quick medians and percentiles give numpy's numbers."""
+"""The fast medians and percentiles agree with numpy."""
 
 import numpy as np
 import pytest

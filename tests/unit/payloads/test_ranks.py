@@ -5,7 +5,7 @@ import pytest
 
 from payloads.ranks import mean_of_ranks, median, sort
 
-KINDS = {
+SAMPLE_GENERATORS = {
     "random numbers": lambda rng, n: rng.normal(size=n),
     "many of them equal": lambda rng, n: rng.integers(0, 4, n).astype(float),
     "sorted already": lambda _rng, n: np.arange(n, dtype=float),
@@ -14,7 +14,7 @@ KINDS = {
 }
 
 
-@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
+@pytest.mark.parametrize("kind", SAMPLE_GENERATORS.values(), ids=SAMPLE_GENERATORS)
 def test_they_agree_with_numpy(kind):
     rng = np.random.default_rng(5)
     for n in (*range(1, 50), 1000):

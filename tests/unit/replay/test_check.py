@@ -16,7 +16,7 @@ from replay.recording.events import RequestEvent
 from replay.recording.files import write_recording
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
 
-E = 2026112000001
+FIRST_EXPOSURE = 2026112000001
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def night():
         events=[RequestEvent(at_s=1, request_id="1-1", spec={}, ended="done")],
         results=[
             ResultTable(
-                exposure=E + n,
+                exposure=FIRST_EXPOSURE + n,
                 pipeline="quicklook",
                 detectors=(94, 95),
                 metrics={"psf_fwhm_arcsec": (0.8, 0.9), "n_stars": (100, 90), "band": ("r", "r"), "total_s": (1.0, 2.0)},
@@ -37,7 +37,7 @@ def night():
         ],
         summaries=[
             RecordedSummary(
-                exposure=E + n,
+                exposure=FIRST_EXPOSURE + n,
                 pipeline="quicklook",
                 n_finished=2,
                 n_expected=2,
@@ -76,7 +76,7 @@ def slow_down(recording: Recording):
 
 
 def add_exposure(recording: Recording):
-    recording.summaries.append(recording.summaries[0].model_copy(update={"exposure": E + 9}))
+    recording.summaries.append(recording.summaries[0].model_copy(update={"exposure": FIRST_EXPOSURE + 9}))
 
 
 def violate_invariant(recording: Recording):
@@ -183,7 +183,7 @@ def test_a_mistake_in_the_tolerances_names_the_field(tmp_path, text, field):
 
 
 @pytest.mark.parametrize(("factor", "label"), [(1.005, ">+1<"), (1.5, ">+5e+02<")], ids=["near", "far off"])
-def test_a_plot_says_how_far_a_value_is_off(night, replayed, factor, label):
+def test_the_html_report_shows_how_far_a_value_deviates(night, replayed, factor, label):
     change_metric(replayed, "psf_fwhm_arcsec", (0.8 * factor, 0.9))
     assert label in render_html(check(night, replayed))
 
@@ -265,7 +265,7 @@ def test_the_calibration_loop_has_a_duration():
 
 
 def test_requests_are_paired_regardless_of_number_format(night):
-    spec = {"select": {"exposures": [E]}, "deadline_s": 3000}
+    spec = {"select": {"exposures": [FIRST_EXPOSURE]}, "deadline_s": 3000}
     night.events = [RequestEvent(at_s=1, request_id="1-1", spec=spec, ended="cancelled")]
     replayed = copy.deepcopy(night)
     replayed.events = [RequestEvent(at_s=2, request_id="7-7", spec=spec | {"deadline_s": 3000.0}, ended="cancelled")]
@@ -278,7 +278,7 @@ def test_requests_are_paired_regardless_of_number_format(night):
 def with_request(recording, *, ticket, ended="done", **metrics):
     """Return a recording in which an image was processed again, on request."""
     extended = copy.deepcopy(recording)
-    spec = {"select": {"exposures": [E]}, "pipeline": "quicklook", "reuse": False}
+    spec = {"select": {"exposures": [FIRST_EXPOSURE]}, "pipeline": "quicklook", "reuse": False}
     run = f"request-{ticket}"
     extended.events = [*extended.events, RequestEvent(at_s=1, request_id=ticket, spec=spec, ended=ended, run=run)]
     extended.results = [*extended.results, extended.results[0].model_copy(update={"run": run, "metrics": metrics})]
@@ -293,7 +293,7 @@ def test_request_results_are_compared_across_run_names(night):
     brighter = with_request(night, ticket="7-7", sky_level=(100.0, *(200.0,) * (n_detectors - 1)))
     findings = check(before, brighter).findings
     assert {(finding.kind, finding.where.partition(" detector")[0]) for finding in findings} == {
-        (FindingKind.METRIC, f"{E} quicklook of request 1-1")
+        (FindingKind.METRIC, f"{FIRST_EXPOSURE} quicklook of request 1-1")
     }
     assert len(findings) == n_detectors - 1
     nothing = with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)

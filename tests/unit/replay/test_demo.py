@@ -46,7 +46,7 @@ def make_bad_verdict(kind: CauseKind) -> Verdict:
     return Verdict(judgement=Judgement.BAD, causes=(Cause(kind=kind, text="", evidence=(Evidence(what="", value=1),)),))
 
 
-def test_every_exposure_of_the_story_is_checked():
+def test_every_exposure_of_the_demo_night_is_checked():
     exposures = load_plan(NIGHTS / "demo.yaml").exposures()
     expected = expect_verdicts(exposures, include_clear=True)
     assert list(expected.values()) == [CLEAR] * 6 + [CLOUD] * 3 + [CLEAR] * 2 + [DEFOCUS] * 2 + [CLEAR] * 3

@@ -35,7 +35,7 @@ def apply_faults(night, *faults, at_s=0.0):
     return apply_raw_faults(with_faults(night, [fault_event(at_s, parse_fault(fault)) for fault in faults]))
 
 
-def arrivals(night):
+def list_arrivals(night):
     """Return, by exposure, the detectors whose raws arrive, in order of time, each with its quarantine code."""
     arrived: dict[int, list[tuple[str, str]]] = {}
     for event in night.events:
@@ -45,13 +45,13 @@ def arrivals(night):
 
 
 def test_only_dropped_raws_fail_to_arrive(night):
-    arrived = arrivals(apply_faults(night, {"kind": "drop", "exposures": [1], "detectors": ["R22_S11"]}))
+    arrived = list_arrivals(apply_faults(night, {"kind": "drop", "exposures": [1], "detectors": ["R22_S11"]}))
     assert [len(arrived[exposure]) for exposure in (FIRST, SECOND)] == [8, 9]
     assert "R22_S11" not in dict(arrived[FIRST])
 
 
 def test_no_raw_of_a_dropped_exposure_arrives(night):
-    assert arrivals(apply_faults(night, {"kind": "drop", "exposures": [SECOND]})).keys() == {FIRST}
+    assert list_arrivals(apply_faults(night, {"kind": "drop", "exposures": [SECOND]})).keys() == {FIRST}
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_no_raw_of_a_dropped_exposure_arrives(night):
     ],
 )
 def test_damaged_raws_arrive_damaged(night, fault, expected):
-    arrived = arrivals(apply_faults(night, fault | {"exposures": [FIRST], "detectors": ["R22_S11"]}))
+    arrived = list_arrivals(apply_faults(night, fault | {"exposures": [FIRST], "detectors": ["R22_S11"]}))
     assert [problem for name, problem in arrived[FIRST] if name == "R22_S11"] == expected
     assert {problem for _, problem in arrived[SECOND]} == {""}
 
@@ -96,16 +96,16 @@ def test_a_replacement_arrives_after_the_truncated_raw_is_quarantined(night):
 
 def test_a_fault_of_raws_begins_at_its_moment_and_ends(night):
     first_s, second_s = (event.at_s for event in night.events if isinstance(event, RawsEvent))
-    assert arrivals(apply_faults(night, {"kind": "drop"}, at_s=second_s)).keys() == {FIRST}
-    assert arrivals(apply_faults(night, {"kind": "drop", "until_s": first_s + 5})).keys() == {SECOND}
+    assert list_arrivals(apply_faults(night, {"kind": "drop"}, at_s=second_s)).keys() == {FIRST}
+    assert list_arrivals(apply_faults(night, {"kind": "drop", "until_s": first_s + 5})).keys() == {SECOND}
 
 
 def test_random_faults_depend_only_on_the_seed(night):
     half = {"kind": "drop", "probability": 0.5}
-    arrived = arrivals(apply_faults(night, half))
+    arrived = list_arrivals(apply_faults(night, half))
     assert 0 < sum(len(raws) for raws in arrived.values()) < 18
-    assert arrived == arrivals(apply_faults(night, half))
-    assert arrived != arrivals(apply_faults(night.with_manifest(seed=99), half))
+    assert arrived == list_arrivals(apply_faults(night, half))
+    assert arrived != list_arrivals(apply_faults(night.with_manifest(seed=99), half))
 
 
 def test_only_faults_of_processes_stay_in_a_night(night):
@@ -209,7 +209,7 @@ def test_a_fault_of_an_unknown_worker_is_refused(night):
     validate_fault_targets(with_faults(night, [fault_event(1.0, Kill(target="valkey"))]), [], has_bucket=False)
 
 
-def test_an_outage_of_a_bucket_needs_one(night):
+def test_a_bucket_outage_requires_a_bucket(night):
     faulty = with_faults(night, [fault_event(1.0, parse_fault({"kind": "s3_outage", "for_s": 1}))])
     validate_fault_targets(faulty, [], has_bucket=True)
     with pytest.raises(ConfigurationError, match=r"s3_outage.*not in a bucket"):

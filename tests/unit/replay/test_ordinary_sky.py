@@ -13,7 +13,7 @@ from replay.simulated.scene import Target, TargetKind
 from tests.support.ordinary_nights import FULL_MOON, NEW_MOON, ordinary_night
 from tests.support.small_field import SmallField, small_lsstcam
 
-CENTRE = 94
+CENTRAL_DETECTOR = 94
 
 
 def plan_exposures(n: int, sky: dict | None, **plan) -> list[PlannedExposure]:
@@ -89,7 +89,9 @@ def test_an_impossible_sky_is_refused_with_its_reason(n, sky, field):
 
 @pytest.mark.parametrize("name", ["g_6", "z_20"])
 def test_throughput_pointing_error_and_sky_are_measured_again(name, tmp_path):
-    (taken,) = ordinary_night(1, seed=5, detectors=[CENTRE], filters=[name], throughput=0.8, target_fraction=0)
+    (taken,) = ordinary_night(
+        1, seed=5, detectors=[CENTRAL_DETECTOR], filters=[name], throughput=0.8, target_fraction=0
+    )
     exposure, scene = taken.exposure, taken.exposure.scene
     metrics = SmallField(tmp_path).measure(exposure)[0].metrics
     assert metrics["transparency"] == pytest.approx(scene.throughput, abs=0.04)
@@ -103,8 +105,8 @@ def test_an_extended_target_adds_light_and_only_a_cluster_adds_stars(kind):
     camera = small_lsstcam()
 
     def render(**sky):
-        (taken,) = ordinary_night(1, day_obs=NEW_MOON, detectors=[CENTRE], targets=[kind], **sky)
-        return Renderer(camera, 1).render(taken.exposure, camera.by_id[CENTRE])
+        (taken,) = ordinary_night(1, day_obs=NEW_MOON, detectors=[CENTRAL_DETECTOR], targets=[kind], **sky)
+        return Renderer(camera, 1).render(taken.exposure, camera.by_id[CENTRAL_DETECTOR])
 
     (plain, field_stars), (with_target, stars) = render(target_fraction=0), render(target_fraction=1)
     assert np.mean(with_target - plain > 100) > 0.02
@@ -112,7 +114,7 @@ def test_an_extended_target_adds_light_and_only_a_cluster_adds_stars(kind):
 
 
 def test_a_nebula_continues_from_one_detector_to_the_next():
-    left, right = (load_camera("TestCam205").by_id[number] for number in (CENTRE, CENTRE + 1))
+    left, right = (load_camera("TestCam205").by_id[number] for number in (CENTRAL_DETECTOR, CENTRAL_DETECTOR + 1))
     target = Target(kind="nebula", x_mm=left.x_mm, y_mm=left.y_mm, radius_mm=300.0, peak_e_s=100.0)
     images = [diffuse_light(target, detector, field_seed=1) for detector in (left, right)]
     np.testing.assert_allclose(images[0][:, -1], images[1][:, 0], rtol=0.05)

@@ -103,7 +103,7 @@ def test_detectors_are_accepted_by_number_name_or_raft():
     assert exposure.detectors == (90, 91, 92, 93, 95, 96, 97, 98, 23, 150)
 
 
-SCIENCE = {"kind": "science", "n": 2, "physical_filter": "r_03"}
+SCIENCE_BLOCK = {"kind": "science", "n": 2, "physical_filter": "r_03"}
 
 
 @pytest.mark.parametrize(
@@ -113,27 +113,29 @@ SCIENCE = {"kind": "science", "n": 2, "physical_filter": "r_03"}
         pytest.param({"detectors": [3, 3]}, "detectors: detector 3 is listed twice", id="a detector twice"),
         pytest.param({"first_seq_num": 99_999}, "blocks: 2 exposures from 99999 on", id="too many for one day"),
         pytest.param(
-            {"blocks": [SCIENCE | {"physical_filter": "r_57"}]},
+            {"blocks": [SCIENCE_BLOCK | {"physical_filter": "r_57"}]},
             "blocks.0.science.physical_filter: LSSTComCam has no r_57",
             id="another camera's filter",
         ),
         pytest.param(
-            {"blocks": [SCIENCE | {"missing": {1: [9]}}]},
+            {"blocks": [SCIENCE_BLOCK | {"missing": {1: [9]}}]},
             "missing.1: LSSTComCam has no detector '9'",
             id="unknown missing detector",
         ),
         pytest.param(
-            {"blocks": [SCIENCE | {"missing": {2: [8]}}]},
+            {"blocks": [SCIENCE_BLOCK | {"missing": {2: [8]}}]},
             "missing: 2 is not an index in a block of 2",
             id="unknown missing index",
         ),
         pytest.param(
-            {"blocks": [SCIENCE | {"missing": {0: [*range(9)]}}]}, "missing.0: leaves no detector", id="all missing"
+            {"blocks": [SCIENCE_BLOCK | {"missing": {0: [*range(9)]}}]},
+            "missing.0: leaves no detector",
+            id="all missing",
         ),
     ],
 )
 def test_a_plan_that_does_not_fit_the_camera_is_refused_with_the_field(change, complaint):
-    plan = NightPlan.model_validate({"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [SCIENCE]} | change)
+    plan = NightPlan.model_validate({"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [SCIENCE_BLOCK]} | change)
     with pytest.raises(ConfigurationError, match=complaint):
         recording_of_plan(plan)
 
@@ -145,7 +147,11 @@ def test_a_night_without_a_filter_takes_one_of_the_camera(camera, tmp_path):
 
 
 def test_a_grating_beside_a_filter_is_taken_as_it_is():
-    fields = {"camera": "LATISS", "day_obs": 20261120, "blocks": [SCIENCE | {"physical_filter": "empty_1~holo4_003"}]}
+    fields = {
+        "camera": "LATISS",
+        "day_obs": 20261120,
+        "blocks": [SCIENCE_BLOCK | {"physical_filter": "empty_1~holo4_003"}],
+    }
     assert NightPlan.model_validate(fields).exposures()[0].physical_filter == "empty_1~holo4_003"
 
 

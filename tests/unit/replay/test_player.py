@@ -45,13 +45,13 @@ def play(recording, clock=None, **options):
     return keys, player
 
 
-def exposures(keys: list[str]) -> list[str]:
+def list_seq_nums(keys: list[str]) -> list[str]:
     return [key.split("/")[-2].split("_")[-1] for key in keys]
 
 
 def test_everything_is_delivered_once_and_in_order(recording):
     keys, player = play(recording, n_threads=2)
-    assert exposures(keys) == [FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3
+    assert list_seq_nums(keys) == [FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3
     assert keys[0].endswith("_expectedSensors.json")
     assert len(set(keys)) == 9
     assert (player.delivered.n_raws, player.progress.n_raws, player.progress.n_done) == (6, 6, 9)
@@ -64,14 +64,14 @@ def test_the_order_is_the_same_for_a_seed(recording):
 
 def test_a_loop_plays_the_night_again(recording):
     keys, player = play(recording, loops=2)
-    assert exposures(keys) == ([FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3) * 2
+    assert list_seq_nums(keys) == ([FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3) * 2
     assert player.delivered.n_duplicates == 6
 
 
 def test_seeking_forward_plays_only_the_rest(recording):
     clock = NightClock(math.inf)
     clock.seek(60.0)
-    assert exposures(play(recording, clock)[0]) == [THIRD] * 3
+    assert list_seq_nums(play(recording, clock)[0]) == [THIRD] * 3
 
 
 def test_seeking_back_plays_events_again(recording):
@@ -83,7 +83,7 @@ def test_seeking_back_plays_events_again(recording):
             clock.seek(0.0)
 
     keys, _ = play(recording, clock, on_step=back)
-    assert exposures(keys) == [FIRST] * 3 + [SECOND] * 3 + [FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3
+    assert list_seq_nums(keys) == [FIRST] * 3 + [SECOND] * 3 + [FIRST] * 3 + [SECOND] * 3 + [THIRD] * 3
 
 
 def test_a_night_that_is_stopped_delivers_no_more(recording):

@@ -12,7 +12,7 @@ from replay.recording.queueing import (
 )
 
 SPANS = {
-    1: Span(0.0, 1.0, 9.0),  # gone before 3 came, but 2 waited for it
+    1: Span(0.0, 1.0, 9.0),  # finished before 3 arrived, but 2 waited for it
     2: Span(5.0, 6.0, 14.0),
     3: Span(10.0, 11.0, 30.0),  # the subject
     4: Span(12.0, 13.0, 20.0),  # newer, and taken first

@@ -29,7 +29,7 @@ from replay.simulated.plan import make_plan
 
 CAMERA = load_camera("TestCam205")
 EPOCH_S = 1_790_000_000.0
-FIRST = 2026092100001
+FIRST_EXPOSURE = 2026092100001
 
 
 @pytest.fixture
@@ -39,8 +39,8 @@ def results(tmp_path):
     store.close()
 
 
-def make_seen_raw(number: int, at_s: float) -> RecordedRaw:
-    exposure = FIRST + number
+def make_recorded_raw(number: int, at_s: float) -> RecordedRaw:
+    exposure = FIRST_EXPOSURE + number
     info = ExposureInfo(
         camera="TestCam205",
         exposure_id=exposure,
@@ -99,15 +99,15 @@ def store_change(results, version: int, to_queue_time_s: float, **fields) -> Non
     )
 
 
-def make_notes(*at_s: float) -> CollectedNight:
+def make_collected_night(*at_s: float) -> CollectedNight:
     notes = CollectedNight()
     for number, arrival_s in enumerate(at_s):
-        notes.add_arrival(make_seen_raw(number, arrival_s))
+        notes.add_arrival(make_recorded_raw(number, arrival_s))
     return notes
 
 
 def test_a_night_played_ten_times_as_fast_is_recorded_at_its_own_pace(results):
-    notes = make_notes(1.0, 4.0, 7.0)
+    notes = make_collected_night(1.0, 4.0, 7.0)
     # Ten times as fast from the beginning on.
     notes.add_events(make_event(at_s / 2, at_s * 5) for at_s in range(20))
     store_change(
@@ -123,19 +123,19 @@ def test_a_night_played_ten_times_as_fast_is_recorded_at_its_own_pace(results):
 
 def test_a_night_without_queue_events_is_recorded_in_real_time(results):
     store_change(results, 1, 2.0, pattern="ccd_checkerboard")
-    recording = Recorder(CAMERA, results).record(make_notes(1.0, 4.0))
+    recording = Recorder(CAMERA, results).record(make_collected_night(1.0, 4.0))
     assert [event.at_s for event in recording.events] == [0.0, 1.0, 3.0]
 
 
 def test_a_change_in_force_before_it_was_made_reveals_a_moved_clock(results):
     store_change(results, 1, 500.0, pattern="ccd_checkerboard")
-    results.put_summary(make_summary(FIRST, at_s=EPOCH_S + 6.0, control={"version": 1}))
+    results.put_summary(make_summary(FIRST_EXPOSURE, at_s=EPOCH_S + 6.0, control={"version": 1}))
     with pytest.raises(ConfigurationError, match=r"the job queue's clock differed from real time.*--redis"):
-        Recorder(CAMERA, results).record(make_notes(1.0, 4.0))
+        Recorder(CAMERA, results).record(make_collected_night(1.0, 4.0))
 
 
 def test_a_moved_clock_without_early_events_is_refused(results):
-    notes = make_notes(1.0, 4.0)
+    notes = make_collected_night(1.0, 4.0)
     notes.add_events([make_event(400.0, 4000.0), make_event(401.0, 4010.0)])
     with pytest.raises(ConfigurationError, match=r"go back to .* only"):
         Recorder(CAMERA, results).record(notes)
@@ -178,7 +178,7 @@ def store_result(results, number: int, begin_s: float, end_s: float, run: str = 
         DetectorResult(
             camera="TestCam205",
             run=run,
-            exposure=FIRST + number,
+            exposure=FIRST_EXPOSURE + number,
             day_obs=20260921,
             seq_num=number + 1,
             detector=94,
@@ -198,7 +198,7 @@ def store_result(results, number: int, begin_s: float, end_s: float, run: str = 
             finished_at=finished_at,
         )
     )
-    results.put_summary(make_summary(FIRST + number, at_s=EPOCH_S + end_s + 0.1, pipeline="bias", run=run))
+    results.put_summary(make_summary(FIRST_EXPOSURE + number, at_s=EPOCH_S + end_s + 0.1, pipeline="bias", run=run))
 
 
 def store_failure(results, job_id: str) -> None:
@@ -217,12 +217,14 @@ def store_failure(results, job_id: str) -> None:
 
 
 def record(results, raws, number: int, **options):
-    recording, _ = record_incident(str(FIRST + number), camera=CAMERA, results=results, raws=str(raws), **options)
+    recording, _ = record_incident(
+        str(FIRST_EXPOSURE + number), camera=CAMERA, results=results, raws=str(raws), **options
+    )
     return recording
 
 
 @pytest.fixture
-def one_worker(results, raws):
+def night_with_one_worker(results, raws):
     """Three exposures at once for one worker, newest first; and one long before."""
     set_arrival_times(raws, -500.0, 0.0, 0.2, 0.4)
     store_result(results, 0, -500.0, -495.0)
@@ -232,11 +234,11 @@ def one_worker(results, raws):
     return results
 
 
-def test_an_incident_includes_the_exposures_that_delayed_it(one_worker, raws):
-    recording = record(one_worker, raws, 1)
+def test_an_incident_includes_the_exposures_that_delayed_it(night_with_one_worker, raws):
+    recording = record(night_with_one_worker, raws, 1)
     wait = recording.manifest.incident.wait
     assert wait is not None
-    assert wait.others == (FIRST + 2, FIRST + 3)
+    assert wait.others == (FIRST_EXPOSURE + 2, FIRST_EXPOSURE + 3)
     assert wait.n_workers == recording.manifest.system.n_workers == 1
     assert (wait.took_s, wait.alone_s) == (15.0, 5.0)
     assert recording.manifest.system.max_open == 3
@@ -244,18 +246,22 @@ def test_an_incident_includes_the_exposures_that_delayed_it(one_worker, raws):
     assert raws_at_s == pytest.approx([0.0, 0.2, 0.4], abs=0.002)
     assert "it waited for 2 other exposures" in recording.manifest.story
     # The other exposures are included for their load, without their results.
-    assert {table.exposure for table in recording.results} == {FIRST + 1}
-    assert {summary.exposure for summary in recording.summaries} == {FIRST + 1, FIRST + 2, FIRST + 3}
+    assert {table.exposure for table in recording.results} == {FIRST_EXPOSURE + 1}
+    assert {summary.exposure for summary in recording.summaries} == {
+        FIRST_EXPOSURE + 1,
+        FIRST_EXPOSURE + 2,
+        FIRST_EXPOSURE + 3,
+    }
 
 
-def test_an_incident_that_waited_can_be_recorded_alone(one_worker, raws):
-    recording = record(one_worker, raws, 1, alone=True)
+def test_an_incident_that_waited_can_be_recorded_alone(night_with_one_worker, raws):
+    recording = record(night_with_one_worker, raws, 1, alone=True)
     assert recording.n_raws == 1
     assert recording.manifest.incident.wait is None
 
 
-def test_an_exposure_that_was_taken_first_waited_for_nothing(one_worker, raws):
-    recording = record(one_worker, raws, 3)
+def test_an_exposure_that_was_taken_first_waited_for_nothing(night_with_one_worker, raws):
+    recording = record(night_with_one_worker, raws, 3)
     assert recording.n_raws == 1
     assert recording.manifest.incident.wait is None
 
@@ -274,7 +280,7 @@ def test_later_campaign_results_are_not_part_of_an_incident(results, raws):
     store_result(results, 1, 0.5, 2.0)
     store_result(results, 1, 86_400.0, 86_500.0, run="deep")
     store_result(results, 2, 86_300.0, 86_400.0, run="deep")
-    store_failure(results, f"deep.{FIRST + 1}.bias.094")
+    store_failure(results, f"deep.{FIRST_EXPOSURE + 1}.bias.094")
     recording = record(results, raws, 1)
     assert recording.manifest.incident.wait is None
     assert recording.manifest.incident.slowest[0].total_s == 1.5
@@ -284,9 +290,9 @@ def test_later_campaign_results_are_not_part_of_an_incident(results, raws):
 
 def test_an_exposures_own_dead_letters_are_part_of_it(results, raws):
     set_arrival_times(raws, -500.0, 0.0, 0.2, 0.4)
-    store_failure(results, f"prompt.{FIRST + 1}.bias.094")
+    store_failure(results, f"prompt.{FIRST_EXPOSURE + 1}.bias.094")
     (error,) = record(results, raws, 1).manifest.incident.errors
-    assert error["job_id"] == f"prompt.{FIRST + 1}.bias.094"
+    assert error["job_id"] == f"prompt.{FIRST_EXPOSURE + 1}.bias.094"
 
 
 def test_an_incident_begins_with_the_control_state_of_its_own_summary(results, raws):
@@ -294,15 +300,19 @@ def test_an_incident_begins_with_the_control_state_of_its_own_summary(results, r
     store_result(results, 1, 0.5, 2.0)
     store_change(results, 1, 9000.0, pattern="ccd_checkerboard")  # on a clock that was moved
     store_change(results, 2, 9500.0, pattern="raft_checkerboard")
-    results.put_summary(make_summary(FIRST + 1, at_s=EPOCH_S + 2.5, pipeline="bias", version=2, control={"version": 1}))
+    results.put_summary(
+        make_summary(FIRST_EXPOSURE + 1, at_s=EPOCH_S + 2.5, pipeline="bias", version=2, control={"version": 1})
+    )
     recording = record(results, raws, 1)
     (control,) = (event for event in recording.events if isinstance(event, ControlEvent))
     assert (control.at_s, control.change) == (0.0, {"pattern": "ccd_checkerboard"})
 
 
-def test_a_replayed_incident_reports_its_new_duration(one_worker, raws):
-    original = record(one_worker, raws, 1).manifest.incident.wait
-    replayed = measure_replayed_wait(original, one_worker.results(FIRST + 2, camera="TestCam205"), EPOCH_S + 1.0)
+def test_a_replayed_incident_reports_its_new_duration(night_with_one_worker, raws):
+    original = record(night_with_one_worker, raws, 1).manifest.incident.wait
+    replayed = measure_replayed_wait(
+        original, night_with_one_worker.results(FIRST_EXPOSURE + 2, camera="TestCam205"), EPOCH_S + 1.0
+    )
     assert (replayed.took_s, replayed.alone_s, replayed.others) == (9.0, 5.0, original.others)
     # The replay produced no result.
     assert measure_replayed_wait(original, [], EPOCH_S + 1.0).took_s == 0.0

@@ -43,7 +43,7 @@ def stacks(renderer) -> dict[str, np.ndarray]:
     return {name: renderer.render(exposure, DETECTOR)[0] for name, exposure in taken.items()}
 
 
-def imaging(stack: np.ndarray, amp_index: int) -> np.ndarray:
+def extract_imaging_section(stack: np.ndarray, amp_index: int) -> np.ndarray:
     amp = DETECTOR.amps[amp_index]
     level = np.median(stack[amp_index][: amp.data.height, amp.data.x1 + 4 :], axis=1)
     return stack[amp_index][amp.data.slices].astype(np.float64) - level[:, None]
@@ -77,7 +77,10 @@ def test_read_noise_and_gain_are_those_of_the_truth(renderer, stacks):
         overscan = stacks["bias"][amp_index][: amp.data.height, amp.data.x1 + 4 :].astype(float)
         noise_e = (overscan - overscan.mean(axis=1, keepdims=True)).std() * electronics.gain
         assert noise_e == pytest.approx(electronics.read_noise, rel=0.02)
-        a, b = imaging(stacks["flat_a"], amp_index), imaging(stacks["flat_b"], amp_index)
+        a, b = (
+            extract_imaging_section(stacks["flat_a"], amp_index),
+            extract_imaging_section(stacks["flat_b"], amp_index),
+        )
         good = slice(200, 1800)
         difference = (a - b)[good]
         keep = np.abs(difference - np.median(difference)) < 5 * difference.std()

@@ -7,7 +7,7 @@ from rapid.errors import ConfigurationError
 from replay.checking.same_requests import comparable_runs, narrow_request, pair_requests
 from replay.recording.events import RequestEvent
 
-E = 2026112000007
+EXPOSURE = 2026112000007
 
 
 def make_record(run: str = "request-5-0", /, **spec) -> RequestRecord:
@@ -19,12 +19,12 @@ def make_record(run: str = "request-5-0", /, **spec) -> RequestRecord:
         spec=parsed_spec,
         run=run,
         asked_by="ann",
-        members=(E, E + 1),
+        members=(EXPOSURE, EXPOSURE + 1),
     )
 
 
 def narrow_spec(record: RequestRecord, detector: str = "R22_S11") -> dict:
-    event = narrow_request(record, E, detector, at_s=9.0)
+    event = narrow_request(record, EXPOSURE, detector, at_s=9.0)
     assert (event.at_s, event.by, event.run) == (9.0, "ann", record.run)
     assert RequestSpec.model_validate(event.spec)
     return event.spec
@@ -32,7 +32,7 @@ def narrow_spec(record: RequestRecord, detector: str = "R22_S11") -> dict:
 
 def test_a_request_narrowed_to_one_detector_keeps_its_settings():
     record = make_record(
-        select={"exposures": [E, E + 1, E + 2]},
+        select={"exposures": [EXPOSURE, EXPOSURE + 1, EXPOSURE + 2]},
         detectors="all",
         pipeline="quicklook",
         config={"isr": {"flat": False}},
@@ -40,7 +40,7 @@ def test_a_request_narrowed_to_one_detector_keeps_its_settings():
         client_key="once",
     )
     assert narrow_spec(record) == {
-        "select": {"exposures": [E]},
+        "select": {"exposures": [EXPOSURE]},
         "detectors": ["R22_S11"],
         "pipeline": "quicklook",
         "config": {"isr": {"flat": False}},
@@ -51,7 +51,7 @@ def test_a_request_narrowed_to_one_detector_keeps_its_settings():
 def test_a_campaign_request_is_narrowed_to_one_exposure_under_its_name():
     record = make_record("deep", run="deep", select={"campaign": {"nights": [20261120]}})
     assert narrow_spec(record) == {
-        "select": {"exposures": [E]},
+        "select": {"exposures": [EXPOSURE]},
         "detectors": ["R22_S11"],
         "run": "deep",
         "reuse": False,
@@ -60,22 +60,22 @@ def test_a_campaign_request_is_narrowed_to_one_exposure_under_its_name():
 
 def test_a_combining_request_keeps_all_its_exposures():
     record = make_record(select={"next": {"n": 2, "image_type": "focus"}}, combine="donut_pair")
-    assert narrow_spec(record, "")["select"] == {"exposures": [E, E + 1]}
+    assert narrow_spec(record, "")["select"] == {"exposures": [EXPOSURE, EXPOSURE + 1]}
 
 
 def test_a_guaranteed_exposure_stays_guaranteed_unless_narrowed_to_one_detector():
-    record = make_record(select={"exposures": [E]}, guaranteed=True)
+    record = make_record(select={"exposures": [EXPOSURE]}, guaranteed=True)
     assert narrow_spec(record, "")["guaranteed"] is True
     assert "guaranteed" not in narrow_spec(record)
 
 
 def test_a_request_that_replaced_other_results_cannot_be_narrowed():
     with pytest.raises(ConfigurationError, match="under a run of its own"):
-        narrow_request(make_record(select={"affected": {"calib": "LSSTCam.bias.*"}}), E, "", at_s=1.0)
+        narrow_request(make_record(select={"affected": {"calib": "LSSTCam.bias.*"}}), EXPOSURE, "", at_s=1.0)
 
 
 def make_event(request_id: str, ended: str = "done", run: str = "", **spec) -> RequestEvent:
-    full_spec = {"select": {"exposures": [E]}} | spec
+    full_spec = {"select": {"exposures": [EXPOSURE]}} | spec
     return RequestEvent(
         at_s=1.0, request_id=request_id, spec=full_spec, ended=ended, run=run or f"request-{request_id}"
     )

@@ -19,9 +19,9 @@ from rapid.errors import ConfigurationError, StoreError
 RNG = np.random.default_rng(1)
 
 
-def write(folder, ra, dec, mag, **facts):
+def write_test_catalogue(folder, ra, dec, mag, **catalogue_fields):
     return write_catalogue(
-        folder, ra, dec, {"r": mag}, **{"name": "test", "system": "AB", "made_on": date(2026, 1, 2), **facts}
+        folder, ra, dec, {"r": mag}, **{"name": "test", "system": "AB", "made_on": date(2026, 1, 2), **catalogue_fields}
     )
 
 
@@ -32,7 +32,7 @@ def write(folder, ra, dec, mag, **facts):
 def test_a_circle_has_all_its_stars_and_no_others(tmp_path, ra, dec):
     rng = np.random.default_rng(2)
     n = 1500
-    # Stars all over the sky's neighbourhood of the place, poles and the meridian of zero included.
+    # The stars surround the position, including across the poles and across RA = 0.
     z = np.clip(np.sin(np.radians(dec)) + rng.normal(0, 0.02, n), -1, 1)
     decs = np.degrees(np.arcsin(z))
     ras = np.where(np.abs(decs) > 85, rng.uniform(0, 360, n), ra + rng.normal(0, 1.5, n)) % 360
@@ -40,12 +40,12 @@ def test_a_circle_has_all_its_stars_and_no_others(tmp_path, ra, dec):
     ras[:100], decs[:100] = ra, np.clip(dec + np.repeat(radii, 50) * rng.uniform(-1, 1, 100), -90, 90)
     mags = rng.uniform(16, 22, n)
     mags[::7] = np.nan
-    write(tmp_path / "c", ras, decs, mags)
+    write_test_catalogue(tmp_path / "c", ras, decs, mags)
     for radius in radii:
-        found = ReferenceCatalogue(tmp_path / "c").stars_around(ra, dec, radius, "r")
+        stars_around = ReferenceCatalogue(tmp_path / "c").stars_around(ra, dec, radius, "r")
         inside = (separation_deg(ra, dec, ras, decs) <= radius) & np.isfinite(mags)
-        assert len(found) == inside.sum() > 0
-        np.testing.assert_allclose(found.mag, np.sort(mags[inside]), atol=1e-5)
+        assert len(stars_around) == inside.sum() > 0
+        np.testing.assert_allclose(stars_around.mag, np.sort(mags[inside]), atol=1e-5)
 
 
 def test_every_star_is_in_a_tile_that_its_surroundings_name():
@@ -61,8 +61,8 @@ def test_an_ecsv_tile_written_by_hand_serves_as_well(tmp_path):
     Table({"ra_deg": [60.0, 60.001], "dec_deg": [-30.5, -30.5], "mag_r": [18.0, 17.0]}).write(
         tmp_path / "tiles" / f"{tile_name(zone, tile)}.ecsv"
     )
-    found = ReferenceCatalogue(tmp_path).stars_around(60.0, -30.5, 0.1, "r")
-    assert found.mag.tolist() == [17.0, 18.0]
+    stars_around = ReferenceCatalogue(tmp_path).stars_around(60.0, -30.5, 0.1, "r")
+    assert stars_around.mag.tolist() == [17.0, 18.0]
     assert len(ReferenceCatalogue(tmp_path).stars_around(60.0, -30.5, 0.1, "i")) == 0
     assert len(ReferenceCatalogue(tmp_path).stars_around(200.0, 30.5, 0.1, "r")) == 0
 
@@ -86,7 +86,7 @@ def test_a_folder_that_is_not_a_catalogue_is_refused_with_a_reason(tmp_path, tex
 
 
 def test_a_damaged_tile_is_named(tmp_path):
-    write(tmp_path / "c", [60.0], [-30.5], [18.0])
+    write_test_catalogue(tmp_path / "c", [60.0], [-30.5], [18.0])
     (tile,) = (tmp_path / "c/tiles").iterdir()
     tile.write_bytes(b"SIMPLE  = nonsense")
     with pytest.raises(StoreError, match=tile.name):
@@ -99,9 +99,9 @@ def test_a_damaged_tile_is_named(tmp_path):
 def test_a_catalogue_does_not_overwrite_existing_files(tmp_path):
     (tmp_path / "notes.txt").write_text("mine")
     with pytest.raises(ConfigurationError, match="not empty"):
-        write(tmp_path, [60.0], [-30.5], [18.0])
+        write_test_catalogue(tmp_path, [60.0], [-30.5], [18.0])
     with pytest.raises(ValueError, match="length"):
-        write(tmp_path / "c", [60.0, 61.0], [-30.5], [18.0])
+        write_test_catalogue(tmp_path / "c", [60.0, 61.0], [-30.5], [18.0])
     with pytest.raises(ValueError, match="declination"):
-        write(tmp_path / "c", [60.0], [-91], [18.0])
-    assert write(tmp_path / "c", [], [], []) == 0
+        write_test_catalogue(tmp_path / "c", [60.0], [-91], [18.0])
+    assert write_test_catalogue(tmp_path / "c", [], [], []) == 0

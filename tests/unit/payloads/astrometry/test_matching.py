@@ -48,7 +48,7 @@ def test_the_position_angle_of_the_focal_planes_y_is_that_of_the_pointing(angle,
     assert (across - angle) % 360 == pytest.approx(90 if parity == 1 else 270, abs=1e-4)
 
 
-SKY_OF_THE_OBSERVATORY = [
+LSST_WCS_REFERENCE_POSITIONS = [
     # Camera, detector; boresight and ROTPA; where lsst.obs.base.createInitialSkyWcsFromBoresight has pixel (1000.5, 3000.25).
     ("LSSTCam", 0, 60.0, -30.0, 0.0, 61.16999435, -31.58347657),
     ("LSSTCam", 94, 60.0, -30.0, 17.0, 60.08295648, -29.96390816),
@@ -62,13 +62,13 @@ SKY_OF_THE_OBSERVATORY = [
 ]
 
 
-@pytest.mark.parametrize(("name", "number", "ra", "dec", "angle", "star_ra", "star_dec"), SKY_OF_THE_OBSERVATORY)
+@pytest.mark.parametrize(("name", "number", "ra", "dec", "angle", "star_ra", "star_dec"), LSST_WCS_REFERENCE_POSITIONS)
 def test_pixels_are_where_the_observatorys_own_pipelines_have_them(name, number, ra, dec, angle, star_ra, star_dec):
     camera = load_camera(name)
     angles = pixels_to_field_angle(camera, camera.by_id[number], 1000.5, 3000.25)
     points = Pointing(ra, dec, angle, camera.parity).to_plane(*angles)
-    found = unproject(points, centre_ra_deg=ra, centre_dec_deg=dec)
-    assert 3600 * separation_deg(star_ra, star_dec, *found)[0] < 0.001
+    sky_positions = unproject(points, centre_ra_deg=ra, centre_dec_deg=dec)
+    assert 3600 * separation_deg(star_ra, star_dec, *sky_positions)[0] < 0.001
 
 
 def make_sky(detector, pointing, *, offset=(0.0, 0.0), roll_deg=0.0, n=80, n_extra=300, seed=3):
@@ -105,8 +105,8 @@ def test_stars_are_matched_and_the_pointing_error_is_recovered(detector, offset,
     solution = solve(CAMERA, det, pointing, x, y, lookup, radius_arcsec=reach)
     assert solution is not None
     assert solution.orientation_change == ""
-    found = project(solution.ra_deg[:80], solution.dec_deg[:80], centre_ra_deg=60, centre_dec_deg=-30)
-    assert np.abs(found - truth).max() < 0.06
+    projected = project(solution.ra_deg[:80], solution.dec_deg[:80], centre_ra_deg=60, centre_dec_deg=-30)
+    assert np.abs(projected - truth).max() < 0.06
     assert solution.match.rms_arcsec == pytest.approx(0.05, rel=0.25)
     assert len(solution.match.point_indices) >= 75
     assert solution.match.rotation_deg == pytest.approx(-roll, abs=0.01)
@@ -128,9 +128,9 @@ def test_a_header_with_another_meaning_of_its_angle_is_still_solved(angle, parit
 
 
 def test_the_headers_orientation_comes_first_and_none_comes_twice():
-    found = [(p.angle_deg % 360, p.parity) for p, _ in list_candidate_orientations(Pointing(1, 2, 17.0, 1))]
-    assert found[0] == (17.0, 1)
-    assert len(found) == len(set(found)) == 16
+    orientations = [(p.angle_deg % 360, p.parity) for p, _ in list_candidate_orientations(Pointing(1, 2, 17.0, 1))]
+    assert orientations[0] == (17.0, 1)
+    assert len(orientations) == len(set(orientations)) == 16
     assert len(list_candidate_orientations(Pointing(1, 2, 90.0, 1))) == 8
 
 

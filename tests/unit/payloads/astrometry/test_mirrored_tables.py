@@ -25,11 +25,11 @@ def make_table(camera, number, *, parity, n=40, angle=213.5, scale=1.0):
 def test_mirrored_positions_become_the_true_ones(name, number, n):
     camera = load_camera(name)
     truth = make_table(camera, number, parity=-1, n=n)
-    found = correct_positions(make_table(camera, number, parity=1, n=n), camera, camera.by_id[number])
+    corrected_table = correct_positions(make_table(camera, number, parity=1, n=n), camera, camera.by_id[number])
     for column in ("ra_deg", "dec_deg"):
-        np.testing.assert_allclose(found[column], truth[column], atol=0.001 / 3600)
-    assert found["snr"] == truth["snr"]
-    assert correct_positions(found, camera, camera.by_id[number]) is found
+        np.testing.assert_allclose(corrected_table[column], truth[column], atol=0.001 / 3600)
+    assert corrected_table["snr"] == truth["snr"]
+    assert correct_positions(corrected_table, camera, camera.by_id[number]) is corrected_table
 
 
 @pytest.mark.parametrize(("name", "parity"), [("LSSTCam", -1), ("LATISS", 1)])
@@ -44,7 +44,7 @@ def test_missing_positions_stay_missing_and_few_stars_are_not_corrected():
     camera = load_camera("LSSTCam")
     table = make_table(camera, 94, parity=1)
     table["ra_deg"][7] = table["dec_deg"][7] = None
-    found = correct_positions(table, camera, camera.by_id[94])
-    assert [at for at, value in enumerate(found["ra_deg"]) if value is None] == [7]
+    corrected_table = correct_positions(table, camera, camera.by_id[94])
+    assert [at for at, value in enumerate(corrected_table["ra_deg"]) if value is None] == [7]
     for few in (make_table(camera, 94, parity=1, n=2), {"x": [], "y": []}):
         assert correct_positions(few, camera, camera.by_id[94]) is few

@@ -227,8 +227,8 @@ async def test_gaia_stars_are_fetched_once_and_serve_the_next_exposure(tmp_path,
 
 def test_proper_motions_move_the_stars_to_the_day_of_the_fetch(tmp_path, tap):
     cache = GaiaCache(tmp_path, tap.url)
-    for place in cache.missing_tiles(STARS[0][0], STARS[1][0], 0.001):
-        cache.fetch(*place, today=TODAY)
+    for tile_index in cache.missing_tiles(STARS[0][0], STARS[1][0], 0.001):
+        cache.fetch(*tile_index, today=TODAY)
     assert len(ReferenceCatalogue(tmp_path).stars_around(STARS[0][0], STARS[1][0], 0.01 / 3600, "Gaia_G")) == 1
 
 

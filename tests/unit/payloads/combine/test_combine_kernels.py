@@ -7,7 +7,7 @@ from payloads.isr.inputs import make_amp_layout
 from rapid.definitions.camera.store import load_camera
 
 
-def combine(values, noise):
+def combine_with_kernel(values, noise):
     n = values.shape[1]
     mean, variance = np.empty(n, np.float32), np.empty(n, np.float32)
     counts = np.empty(n, np.int32)
@@ -15,7 +15,7 @@ def combine(values, noise):
     return mean, variance, counts
 
 
-def combine_slowly(values, noise):
+def combine_pixel_by_pixel(values, noise):
     """Clip as the docstring says, one pixel at a time."""
     results = []
     for column in values.T:
@@ -44,8 +44,8 @@ def test_agrees_with_a_plain_loop(n_exposures):
     values = rng.normal(100, 5, (n_exposures, 1000)).astype(np.float32)
     values[rng.random(values.shape) < 0.02] += 500
     values[rng.random(values.shape) < 0.05] = np.nan
-    mean, _, counts = combine(values, 5.0)
-    expected_mean, expected_counts = combine_slowly(values, 5.0)
+    mean, _, counts = combine_with_kernel(values, 5.0)
+    expected_mean, expected_counts = combine_pixel_by_pixel(values, 5.0)
     np.testing.assert_array_equal(counts, expected_counts)
     np.testing.assert_allclose(mean, expected_mean, rtol=1e-5)
 
@@ -55,7 +55,7 @@ def test_a_cosmic_ray_in_one_exposure_leaves_no_trace(n_exposures):
     rng = np.random.default_rng(n_exposures)
     values = rng.normal(0, 5, (n_exposures, 5000)).astype(np.float32)
     values[rng.integers(n_exposures, size=5000), np.arange(5000)] += rng.uniform(200, 50_000, 5000)
-    mean, _, counts = combine(values, 5.0)
+    mean, _, counts = combine_with_kernel(values, 5.0)
     assert np.abs(mean).max() < 5 * 5.0 / np.sqrt(max(1, n_exposures - 2)) + 5
     assert (counts < n_exposures).all()
 
@@ -64,7 +64,7 @@ def test_a_cosmic_ray_in_one_exposure_leaves_no_trace(n_exposures):
 def test_mean_and_variance_of_clean_noise(n_exposures):
     rng = np.random.default_rng(1)
     values = rng.normal(100, 5, (n_exposures, 200_000)).astype(np.float32)
-    mean, variance, _ = combine(values, 5.0)
+    mean, variance, _ = combine_with_kernel(values, 5.0)
     assert abs(mean.mean() - 100) < 0.02
     assert abs(mean.std() / (5 / np.sqrt(n_exposures)) - 1) < 0.03
     assert abs(variance.mean() / (25 / n_exposures) - 1) < 0.05
@@ -85,7 +85,7 @@ def test_stack_combines_its_images_in_strips():
         with pytest.raises(ValueError, match="stack of"):
             stack.append(images[0, 1:])
     some = slice(None, None, 17)  # of every row, and every column in the end: all of them take a quarter of a minute
-    expected, expected_counts = combine_slowly(images.reshape(6, -1)[:, some], 1.0)
+    expected, expected_counts = combine_pixel_by_pixel(images.reshape(6, -1)[:, some], 1.0)
     np.testing.assert_allclose(mean.ravel()[some], expected, rtol=1e-4)
     np.testing.assert_array_equal(counts.ravel()[some], expected_counts)
     assert counts[70, 33] == 0

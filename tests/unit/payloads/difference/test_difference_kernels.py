@@ -21,7 +21,7 @@ pytestmark = pytest.mark.timeout(900)
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
 
 
-def blobs(shape, x, y, sigma=2.0, flux=1000.0):
+def make_gaussian_stars(shape, x, y, sigma=2.0, flux=1000.0):
     yy, xx = np.mgrid[: shape[0], : shape[1]]
     image = np.zeros(shape)
     for star_x, star_y in zip(x, y, strict=True):
@@ -52,14 +52,14 @@ def test_a_warp_preserves_flux_position_and_width(angle_deg, scale) -> None:
     matrix = scale * np.array([[cos, -sin], [sin, cos]])
     # The star is at the middle of either image, off a pixel's centre in both.
     source_xy, output_xy = np.array([60.3, 55.8]), np.array([50.6, 48.1])
-    image = blobs((120, 130), [source_xy[0]], [source_xy[1]])
+    image = make_gaussian_stars((120, 130), [source_xy[0]], [source_xy[1]])
     out, variance, quality = warp_affine(image, (100, 104), matrix, source_xy - matrix @ output_xy)
     yy, xx = np.mgrid[:100, :104]
     assert out.sum() == pytest.approx(1000.0, rel=1e-3)
     # Lanczos-3 moves a slope by up to 0.02 pixel, as its weights' first moment is not nil.
     assert (out * xx).sum() / out.sum() == pytest.approx(output_xy[0], abs=0.03)
     assert (out * yy).sum() / out.sum() == pytest.approx(output_xy[1], abs=0.03)
-    expected = blobs((100, 104), [output_xy[0]], [output_xy[1]], sigma=2.0 / scale)
+    expected = make_gaussian_stars((100, 104), [output_xy[0]], [output_xy[1]], sigma=2.0 / scale)
     assert np.abs(out - expected).max() < 0.01 * expected.max()
     covered = quality == GOOD
     np.testing.assert_allclose(variance[covered], scale**2, rtol=1e-5)

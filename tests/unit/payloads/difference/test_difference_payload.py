@@ -51,7 +51,7 @@ def templates(sky, tmp_path_factory):
     return folder
 
 
-def new_sources(n_side=5, reach_arcsec=80.0):
+def make_transients(n_side=5, reach_arcsec=80.0):
     """Return positions and fluxes on a jittered grid."""
     rng = np.random.default_rng(5)
     steps = np.linspace(-reach_arcsec, reach_arcsec, n_side)
@@ -77,7 +77,7 @@ def transient_pixels(exposure):
     ids=["as the templates", "better seeing", "worse seeing and cloud", "upside down", "other shape"],
 )
 def test_a_transient_is_detected_with_its_position_and_flux(sky, templates, conditions) -> None:
-    exposure = Exposure(50, new=new_sources(), **conditions)
+    exposure = Exposure(50, new=make_transients(), **conditions)
     frame = subtract_from(templates, take(sky, exposure))
     metrics, table = frame.metrics, frame.tables["difference_sources"]
     assert set(DIFFERENCE_METRICS) <= set(metrics)

@@ -60,7 +60,7 @@ def test_the_mesh_of_a_small_image_is_its_median(shape):
     assert np.isfinite(sky_mesh(nothing)).all()
 
 
-def zero_points(**values):
+def make_zero_point_metrics(**values):
     return {
         number: {"zero_point_mag": value, "zero_point_error_mag": 0.01, "zero_point_system": "AB"}
         for number, value in enumerate(values.values())
@@ -68,7 +68,7 @@ def zero_points(**values):
 
 
 def test_flux_is_in_nanojansky_with_zero_points_of_ab_magnitudes():
-    scale = flux_scale(zero_points(a=28.0, b=28.5), exposure_time_s=30.0)
+    scale = flux_scale(make_zero_point_metrics(a=28.0, b=28.5), exposure_time_s=30.0)
     assert scale.unit == "nJy"
     # A star of 28.0 mag has 10^(0.4 (31.4 - 28.0)) nJy, and gives one electron per second.
     assert scale.factors[0] == pytest.approx(10 ** (0.4 * 3.4) / 30)
@@ -76,7 +76,7 @@ def test_flux_is_in_nanojansky_with_zero_points_of_ab_magnitudes():
 
 
 def test_a_detector_without_a_good_zero_point_uses_that_of_the_others():
-    metrics = zero_points(a=28.0, b=28.0, c=28.0)
+    metrics = make_zero_point_metrics(a=28.0, b=28.0, c=28.0)
     metrics[1] = {"zero_point_mag": 22.0, "zero_point_error_mag": 0.4, "zero_point_system": "AB"}
     metrics[2] = {"zero_point_mag": None}
     scale = flux_scale(metrics, exposure_time_s=30.0)
@@ -90,7 +90,7 @@ def test_without_zero_points_everything_stays_in_electron():
 
 
 def test_relative_zero_points_bring_the_detectors_to_one_throughput():
-    metrics = zero_points(a=28.0, b=28.5, c=28.0)
+    metrics = make_zero_point_metrics(a=28.0, b=28.5, c=28.0)
     for actual in metrics.values():
         actual["zero_point_system"] = "instrument"
     scale = flux_scale(metrics, exposure_time_s=30.0)

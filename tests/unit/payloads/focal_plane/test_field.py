@@ -8,17 +8,17 @@ from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
 
 CAMERA = load_camera("LSSTCam")
-SCIENCE = sorted(CAMERA.science_ids)
+SCIENCE_IDS = sorted(CAMERA.science_ids)
 
 
-def angles(numbers):
+def compute_field_angles(numbers):
     return focal_plane_to_field_angle(
         CAMERA, [CAMERA.by_id[n].x_mm for n in numbers], [CAMERA.by_id[n].y_mm for n in numbers]
     )
 
 
 def test_a_tilted_curved_surface_is_found_within_its_errors():
-    x, y = angles(SCIENCE)
+    x, y = compute_field_angles(SCIENCE_IDS)
     rng = np.random.default_rng(8)
     pulls = []
     for _ in range(40):
@@ -33,7 +33,7 @@ def test_a_tilted_curved_surface_is_found_within_its_errors():
 
 
 def test_a_few_bad_detectors_do_not_bias_the_fit():
-    x, y = angles(SCIENCE)
+    x, y = compute_field_angles(SCIENCE_IDS)
     values = 0.8 + 0.03 * x + np.random.default_rng(2).normal(0, 0.01, len(x))
     values[:9] += 2.0
     values[20] = np.nan
@@ -58,21 +58,22 @@ def test_a_raft_of_five_gives_a_plane_without_curvature():
 
 
 def test_noiseless_values_can_be_fitted():
-    x, y = angles(SCIENCE)
+    x, y = compute_field_angles(SCIENCE_IDS)
     fit = fit_surface(x, y, np.full(len(x), 0.8))
     assert fit.centre == pytest.approx(0.8)
     assert abs(fit.tilt_x) < 1e-9
 
 
 def test_field_metrics_use_only_science_detectors():
-    x, _ = angles(SCIENCE)
+    x, _ = compute_field_angles(SCIENCE_IDS)
     metrics = {
-        n: {"psf_fwhm_arcsec": 0.7 + 0.02 * float(a), "zero_point_mag": 28.0} for n, a in zip(SCIENCE, x, strict=True)
+        n: {"psf_fwhm_arcsec": 0.7 + 0.02 * float(a), "zero_point_mag": 28.0}
+        for n, a in zip(SCIENCE_IDS, x, strict=True)
     }
     metrics[192] = {"psf_fwhm_arcsec": 9.0}  # a wavefront sensor, out of focus by design
     actual = field_metrics(CAMERA, metrics)
     assert actual["fwhm_field_tilt_x_arcsec_per_deg"] == pytest.approx(0.02, abs=1e-6)
-    assert actual["n_detectors_fwhm_field"] == len(SCIENCE)
+    assert actual["n_detectors_fwhm_field"] == len(SCIENCE_IDS)
     assert actual["zero_point_field_centre_mag"] == pytest.approx(28.0)
     assert field_metrics(CAMERA, {94: {"psf_fwhm_arcsec": 0.7}}) == {}
     assert field_metrics(CAMERA, {}) == {}

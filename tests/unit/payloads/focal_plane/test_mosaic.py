@@ -14,7 +14,7 @@ QUADRANTS = {(0.25, 0.25): 0.0, (0.75, 0.25): 1.0, (0.25, 0.75): 2.0, (0.75, 0.7
 """One value for each quadrant of a detector, so that any rotation or reflection is detected."""
 
 
-def asymmetric(detector):
+def make_asymmetric_image(detector):
     height, width = detector.height // 8, detector.width // 8
     y, x = np.mgrid[:height, :width]
     return ((x >= width / 2) + 2.0 * (y >= height / 2)).astype(np.float32)
@@ -38,7 +38,7 @@ def test_a_marked_corner_appears_where_geometry_says(number):
 @pytest.mark.parametrize("name", ["LSSTCam", "TestCam205"])
 def test_every_detector_has_the_position_and_orientation_of_the_camera_geometry(name):
     camera = load_camera(name)
-    images = {d.id: asymmetric(d) for d in camera.detectors}
+    images = {d.id: make_asymmetric_image(d) for d in camera.detectors}
     stretch = Stretch(curve=Curve.LINEAR, low=0.0, high=3.0)
     mosaic = draw_mosaic(camera, images, stretch)
     scale = native_scale(camera)

@@ -23,7 +23,7 @@ from rapid.definitions.camera.store import load_camera
 LATITUDE = -30.2446
 
 
-def equatorial(azimuth, elevation):
+def to_equatorial(azimuth, elevation):
     """Return declination and hour angle [deg] of a direction."""
     a, h, lat = map(math.radians, (azimuth, elevation, LATITUDE))
     dec = math.asin(math.sin(h) * math.sin(lat) + math.cos(h) * math.cos(lat) * math.cos(a))
@@ -33,7 +33,7 @@ def equatorial(azimuth, elevation):
     return math.degrees(dec), math.degrees(hour)
 
 
-def horizontal(dec, hour):
+def to_horizontal(dec, hour):
     """Return azimuth and elevation [deg]."""
     d, t, lat = map(math.radians, (dec, hour, LATITUDE))
     elevation = math.asin(math.sin(d) * math.sin(lat) + math.cos(d) * math.cos(lat) * math.cos(t))
@@ -54,7 +54,7 @@ def test_a_step_along_the_axes_is_a_step_in_azimuth_and_altitude(azimuth, elevat
         rotator_angle_deg=rotator,
         parity=parity,
     )
-    dec, hour = equatorial(azimuth, elevation)
+    dec, hour = to_equatorial(azimuth, elevation)
     pointing = Pointing(100.0, dec, rotator, parity)
     step = 0.02  # degrees in the focal plane
     for vector in np.linalg.inv(altaz_axes(zenith, parity)).T:
@@ -62,7 +62,7 @@ def test_a_step_along_the_axes_is_a_step_in_azimuth_and_altitude(azimuth, elevat
         plane = pointing.to_plane(x, y)
         ra, star_dec = unproject(plane, centre_ra_deg=100.0, centre_dec_deg=dec)
         # A larger right ascension is a smaller hour angle.
-        there = horizontal(float(star_dec[0]), hour - (float(ra[0]) - 100.0))
+        there = to_horizontal(float(star_dec[0]), hour - (float(ra[0]) - 100.0))
         moved = ((there[0] - azimuth) * math.cos(math.radians(elevation)), there[1] - elevation)
         expected = step * (altaz_axes(zenith, parity) @ vector)
         assert moved == pytest.approx(tuple(expected), abs=step * 0.01)

@@ -22,7 +22,7 @@ def products(tmp_path):
     return open_products(str(tmp_path))
 
 
-def stars(n=400, seed=1):
+def make_star_table(n=400, seed=1):
     rng = np.random.default_rng(seed)
     return {
         "x": rng.uniform(0, 4072, n).tolist(),
@@ -34,7 +34,7 @@ def stars(n=400, seed=1):
     }
 
 
-def with_stars(products, table, *, seq_num=1, detector=94, camera="LSSTCam"):
+def make_result_with_stars(products, table, *, seq_num=1, detector=94, camera="LSSTCam"):
     key = f"{camera}/{seq_num}/{detector}.stars.json"
     products.put(key, table if isinstance(table, bytes) else json.dumps(table).encode())
     return make_result(seq_num, detector, camera=camera, metrics=METRICS, products={"stars": key})
@@ -42,7 +42,10 @@ def with_stars(products, table, *, seq_num=1, detector=94, camera="LSSTCam"):
 
 def test_a_single_detector_gets_a_grid_and_a_whole_camera_a_whisker_each(products):
     item = make_psf_map(
-        load_camera("LATISS"), [with_stars(products, stars(3000), detector=0, camera="LATISS")], products, {}
+        load_camera("LATISS"),
+        [make_result_with_stars(products, make_star_table(3000), detector=0, camera="LATISS")],
+        products,
+        {},
     )
     assert len(item.whiskers) == choose_grid_size(1) ** 2 == 64
     assert sum(w.n_stars for w in item.whiskers) == 2950, "stars that are no PSF stars were used"
@@ -52,7 +55,7 @@ def test_a_single_detector_gets_a_grid_and_a_whole_camera_a_whisker_each(product
 
 
 def test_a_detector_with_few_stars_gets_one_whisker(products):
-    few = with_stars(products, stars(60), detector=0, camera="LATISS")
+    few = make_result_with_stars(products, make_star_table(60), detector=0, camera="LATISS")
     (whisker,) = make_psf_map(load_camera("LATISS"), [few], products, {}).whiskers
     assert (whisker.fwhm_arcsec, whisker.n_stars) == (0.8, 40)
 
@@ -68,11 +71,11 @@ def test_whiskers_turn_with_their_detectors_and_keep_their_length(products):
 
 @pytest.mark.parametrize(
     "table",
-    [b"{", b"[]", b'{"x": [1], "y": [2]}', json.dumps({**stars(5), "e1": ["no number"] * 5}).encode()],
+    [b"{", b"[]", b'{"x": [1], "y": [2]}', json.dumps({**make_star_table(5), "e1": ["no number"] * 5}).encode()],
     ids=["cut short", "no table", "columns missing", "words for numbers"],
 )
 def test_an_unreadable_star_table_falls_back_to_the_detector_medians(products, table):
-    result = with_stars(products, table, detector=4, camera="LSSTComCam")
+    result = make_result_with_stars(products, table, detector=4, camera="LSSTComCam")
     (whisker,) = make_psf_map(load_camera("LSSTComCam"), [result], products, INFO).whiskers
     assert whisker.fwhm_arcsec == pytest.approx(0.8)
 

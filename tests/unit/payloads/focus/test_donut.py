@@ -21,19 +21,19 @@ from rapid.errors import PayloadError
 from tests.unit.payloads.focus.focus_images import add_donut, make_frame, with_noise
 
 SHAPE = (1200, 1300)
-PLACES = [(250.3, 300.8), (700.0, 280.5), (1050.6, 350.1), (300.2, 850.9), (760.7, 900.4)]
+DONUT_POSITIONS = [(250.3, 300.8), (700.0, 280.5), (1050.6, 350.1), (300.2, 850.9), (760.7, 900.4)]
 
 
-def run(image, *, config=None, **fields):
+def run_donut_payload(image, *, config=None, **fields):
     frame = make_frame(image, **fields)
     DonutQuickLook(config or DonutSettings()).run(frame)
     json.dumps({"m": frame.metrics, "t": frame.tables}, allow_nan=False)
     return frame
 
 
-def field(radius_px=66.5, *, flux=2e6, **shape):
+def make_donut_field(radius_px=66.5, *, flux=2e6, **shape):
     light = np.zeros(SHAPE, np.float32)
-    for k, (x, y) in enumerate(PLACES):
+    for k, (x, y) in enumerate(DONUT_POSITIONS):
         add_donut(light, x, y, radius_px=radius_px, flux=flux / (1 + 0.3 * k), **shape)
     return light
 
@@ -42,45 +42,45 @@ def field(radius_px=66.5, *, flux=2e6, **shape):
 @pytest.mark.parametrize("blur_px", [1.2, 2.5], ids=["good seeing", "bad seeing"])
 def test_diameter_centre_and_defocus(defocus_mm, blur_px):
     radius = abs(defocus_mm) / 0.010 * beam_slope(load_camera("LSSTCam").f_ratio)
-    frame = run(with_noise(field(radius, blur_px=blur_px)), focus_z_mm=defocus_mm)
+    frame = run_donut_payload(with_noise(make_donut_field(radius, blur_px=blur_px)), focus_z_mm=defocus_mm)
     metrics, table = frame.metrics, frame.tables["donuts"]
-    assert metrics["n_donuts"] == len(PLACES)
+    assert metrics["n_donuts"] == len(DONUT_POSITIONS)
     # Blur rounds the edge of a small ring, whose brightest part then stands lower: 1.2 % at 0.5 mm in bad seeing.
     assert metrics["donut_diameter_px"] == pytest.approx(2 * radius, abs=0.6)
     assert metrics["defocus_um"] == pytest.approx(1000 * defocus_mm, abs=7.0)
     assert metrics["defocus_residual_um"] == pytest.approx(0.0, abs=7.0)
     assert metrics["donut_inner_diameter_px"] == pytest.approx(0.61 * 2 * radius, abs=2.5)
-    for k, (x, y) in enumerate(PLACES):
+    for k, (x, y) in enumerate(DONUT_POSITIONS):
         assert (table["x"][k], table["y"][k]) == pytest.approx((x, y), abs=0.3)
         assert table["flux_e"][k] == pytest.approx(2e6 / (1 + 0.3 * k), rel=0.03)
 
 
 @pytest.mark.parametrize(("e", "angle"), [(0.04, 0.0), (0.06, np.pi / 4), (0.05, 2.0)], ids=["x", "diagonal", "tilted"])
 def test_the_shape_of_the_outer_edge(e, angle):
-    metrics = run(with_noise(field(ellipticity=e, angle=angle))).metrics
+    metrics = run_donut_payload(with_noise(make_donut_field(ellipticity=e, angle=angle))).metrics
     assert metrics["donut_e1"] == pytest.approx(e * np.cos(2 * angle), abs=0.004)
     assert metrics["donut_e2"] == pytest.approx(e * np.sin(2 * angle), abs=0.004)
     assert metrics["donut_diameter_px"] == pytest.approx(133.0, rel=0.005)
 
 
 def test_a_vignetted_donut_keeps_its_size():
-    light = field()
+    light = make_donut_field()
     yy, xx = np.mgrid[: SHAPE[0], : SHAPE[1]]
-    for x, y in PLACES:  # the upper left tenth of each pupil is in the shade
+    for x, y in DONUT_POSITIONS:  # the upper left tenth of each pupil is in the shade
         light[((xx - x) - (yy - y) < -1.7 * 60) & (np.hypot(xx - x, yy - y) < 90)] *= 0.0
-    metrics = run(with_noise(light)).metrics
+    metrics = run_donut_payload(with_noise(light)).metrics
     assert metrics["donut_diameter_px"] == pytest.approx(133.0, rel=0.015)
 
 
 def test_the_sign_of_an_uncommanded_defocus_is_unknown():
-    metrics = run(with_noise(field())).metrics
+    metrics = run_donut_payload(with_noise(make_donut_field())).metrics
     assert metrics["defocus_um"] == pytest.approx(1500.0, rel=0.01)
     assert metrics["defocus_sign_known"] is False
     assert metrics["defocus_residual_um"] is None
 
 
 @pytest.mark.parametrize(("half", "expected"), [("R00_SW0", 1500.0), ("R00_SW1", -1500.0)], ids=["extra", "intra"])
-def test_wavefront_halves_stand_on_either_side_of_focus(half, expected):
+def test_wavefront_half_sensors_are_on_either_side_of_focus(half, expected):
     detector = load_camera("LSSTCam").by_name[half]
     assert commanded_defocus_um(make_frame(None, detector=detector.id).info, detector) == expected
     moved = make_frame(None, detector=detector.id, focus_z_mm=0.2)
@@ -102,27 +102,27 @@ def test_overlapping_and_cut_donuts_are_left_out():
     add_donut(light, 800.0, 800.0, radius_px=66.5, flux=2e6)
     add_donut(light, 880.0, 830.0, radius_px=66.5, flux=1.5e6)
     add_donut(light, 1285.0, 300.0, radius_px=66.5, flux=2e6)
-    table = run(with_noise(light), focus_z_mm=1.5).tables["donuts"]
+    table = run_donut_payload(with_noise(light), focus_z_mm=1.5).tables["donuts"]
     assert len(table["x"]) == 1
     assert (table["x"][0], table["y"][0]) == pytest.approx((300.0, 300.0), abs=0.3)
 
 
 def test_a_donut_on_bad_pixels_is_left_out():
     mask = np.zeros(SHAPE, np.int32)
-    x, y = PLACES[0]
+    x, y = DONUT_POSITIONS[0]
     mask[round(y) - 30 : round(y) + 30, round(x) - 30 : round(x) + 30] = BAD
-    table = run(with_noise(field()), mask=mask).tables["donuts"]
-    assert len(table["x"]) == len(PLACES) - 1
+    table = run_donut_payload(with_noise(make_donut_field()), mask=mask).tables["donuts"]
+    assert len(table["x"]) == len(DONUT_POSITIONS) - 1
 
 
 def test_a_bad_column_through_a_donut_does_not_move_its_edges():
-    light = field()
+    light = make_donut_field()
     image = with_noise(light)
     mask = np.zeros(SHAPE, np.int32)
     image[:, 700] = 6e4
     mask[:, 700] = BAD
-    frame = run(image, mask=mask)
-    assert frame.metrics["n_donuts"] == len(PLACES)
+    frame = run_donut_payload(image, mask=mask)
+    assert frame.metrics["n_donuts"] == len(DONUT_POSITIONS)
     assert frame.metrics["donut_diameter_px"] == pytest.approx(133.0, rel=0.005)
 
 
@@ -141,7 +141,7 @@ STARS[100:1100:100, 100:1200:100] = 3e5
     ],
 )
 def test_without_donuts_the_numbers_are_absent(image):
-    metrics = run(image, focus_z_mm=1.5).metrics
+    metrics = run_donut_payload(image, focus_z_mm=1.5).metrics
     assert metrics["n_donuts"] == 0
     assert metrics["donut_diameter_px"] is None
     assert metrics["defocus_um"] is None
@@ -149,23 +149,23 @@ def test_without_donuts_the_numbers_are_absent(image):
 
 def test_a_frame_that_was_never_assembled_is_a_clear_error():
     with pytest.raises(PayloadError, match="isr or assemble"):
-        run(None)
+        run_donut_payload(None)
 
 
 def test_image_quality_measures_donuts_where_stars_are_donuts():
-    frame = make_frame(with_noise(field()), focus_z_mm=-1.5)
+    frame = make_frame(with_noise(make_donut_field()), focus_z_mm=-1.5)
     ImageQuality(QualityConfig()).run(frame)
     assert frame.metrics["quality_mode"] == Mode.DONUT.value
     assert frame.metrics["defocus_um"] == pytest.approx(-1500.0, rel=0.01)
-    assert len(frame.tables["donuts"]["x"]) == len(PLACES)
+    assert len(frame.tables["donuts"]["x"]) == len(DONUT_POSITIONS)
     assert "psf_fwhm_arcsec" not in frame.metrics
 
 
 def test_counts_become_electrons():
-    image = with_noise(field())
-    expected = run(image).metrics
+    image = with_noise(make_donut_field())
+    expected = run_donut_payload(image).metrics
     gain = float(np.median([amp.gain for amp in make_frame(None).detector.amps]))
-    measured = run(image / np.float32(gain), unit="ADU").metrics
+    measured = run_donut_payload(image / np.float32(gain), unit="ADU").metrics
     for key in ("donut_flux_e", "sky_level_e", "donut_diameter_px"):
         assert measured[key] == pytest.approx(expected[key], rel=2e-3), key
 

@@ -17,14 +17,16 @@ from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wa
 from rapid.base.runtime.line_process import request_once
 from tests.unit.payloads.focus.test_wavefront import N_FULL, render, rss_nm, simulate
 
-ZERO = np.zeros(len(NOLL_INDICES))
+ZERO_ZERNIKES = np.zeros(len(NOLL_INDICES))
 
 
 def make_donut(stamp: DonutStamp, x: float = 100.0, y: float = 100.0, fwhm: float = 0.9) -> FittedDonut:
-    return FittedDonut(stamp, x, y, fwhm, ZERO)
+    return FittedDonut(stamp, x, y, fwhm, ZERO_ZERNIKES)
 
 
-def simulate_at(thx_deg, thy_deg, truth, rng, *, defocus_mm=0.0, camera_mm=0.0, fwhm=0.85, flux=2e6) -> DonutStamp:
+def simulate_donut_at(
+    thx_deg, thy_deg, truth, rng, *, defocus_mm=0.0, camera_mm=0.0, fwhm=0.85, flux=2e6
+) -> DonutStamp:
     thx, thy = np.deg2rad([thx_deg, thy_deg])
     light = render(truth, defocus_mm=defocus_mm, camera_mm=camera_mm, thx=thx, thy=thy, fwhm=fwhm, flux=flux)
     noisy = light + rng.normal(size=light.shape) * np.sqrt(np.maximum(light, 0) + 800.0)
@@ -42,7 +44,7 @@ def test_corners_give_their_wavefronts_with_errors_and_the_fields_mean_and_tilt(
     files = {}
     for name, (u, v) in {"R00": (-1, -1), "R04": (-1, 1), "R40": (1, -1), "R44": (1, 1)}.items():
         truth = mean + u * tilt_x
-        sides = [simulate_at(1.125 * u, 1.125 * v, truth, rng, defocus_mm=dz) for dz in (1.5, -1.5)]
+        sides = [simulate_donut_at(1.125 * u, 1.125 * v, truth, rng, defocus_mm=dz) for dz in (1.5, -1.5)]
         files[name] = tuple(make_donut_file(make_donut(stamp), name=name) for stamp in sides)
     report, pairs = fit_sites(files, n_pairs=3)
     assert (report.n_pairs, report.n_pairs_possible, report.notes) == (4, 4, [])
@@ -87,32 +89,32 @@ def test_several_pairs_are_better_than_one_and_one_is_better_than_a_donut_alone(
 def test_a_moved_camera_is_not_a_moved_detector():
     """FOCUSZ moves the lenses along, which adds astigmatism and coma off the axis."""
     rng = np.random.default_rng(5)
-    sides = [simulate_at(1.0, 1.0, ZERO, rng, camera_mm=dz) for dz in (1.5, -1.5)]
+    sides = [simulate_donut_at(1.0, 1.0, ZERO_ZERNIKES, rng, camera_mm=dz) for dz in (1.5, -1.5)]
     right = fit_wavefront(sides)
     assert right.chi2_per_dof == pytest.approx(1.0, abs=0.05)
-    assert rss_nm(right, ZERO) < 110
+    assert rss_nm(right, ZERO_ZERNIKES) < 110
     wrong = fit_wavefront(
         [
             DonutStamp(s.image, s.sky_variance, s.pixel_m, s.pixel_arcsec, s.camera_mm, s.thx_rad, s.thy_rad)
             for s in sides
         ]
     )
-    # What the lenses add has another sign on the other side: no wavefront explains both donuts. (0.011 is a sigma.)
+    # The aberration of the lenses changes sign across focus, so no wavefront fits both donuts. (One sigma is 0.011.)
     assert wrong.chi2_per_dof > right.chi2_per_dof + 0.03
 
 
 @pytest.mark.slow("fits of whole fields of donuts, with known truth")
 def test_a_donut_of_the_other_side_of_focus_does_not_fit():
     rng = np.random.default_rng(6)
-    stamp = simulate_at(1.0, 1.0, ZERO, rng, camera_mm=1.5)
+    stamp = simulate_donut_at(1.0, 1.0, ZERO_ZERNIKES, rng, camera_mm=1.5)
     flipped = DonutStamp(
         stamp.image, stamp.sky_variance, stamp.pixel_m, stamp.pixel_arcsec, 0.0, stamp.thx_rad, stamp.thy_rad, -1.5
     )
     right, wrong = fit_wavefront([stamp]), fit_wavefront([flipped])
     assert right.chi2_per_dof == pytest.approx(1.0, abs=0.05)
-    assert rss_nm(right, ZERO) < 150
+    assert rss_nm(right, ZERO_ZERNIKES) < 150
     assert wrong.chi2_per_dof > right.chi2_per_dof + 0.05
-    assert rss_nm(wrong, ZERO) > 400
+    assert rss_nm(wrong, ZERO_ZERNIKES) > 400
 
 
 @pytest.mark.parametrize("optic", ["Detector", "LSSTCamera"])
@@ -170,21 +172,21 @@ def test_a_field_without_a_site_is_refused():
 
 # Pairs, files, the program
 
-BLANK = DonutStamp(np.zeros((5, 5)), 100.0, 20e-6, 0.4, 1.5, 0.0, 0.0)
+BLANK_STAMP = DonutStamp(np.zeros((5, 5)), 100.0, 20e-6, 0.4, 1.5, 0.0, 0.0)
 
 
 def test_the_same_star_is_paired_if_it_can_be_found_else_the_next_brightest():
-    extra = tuple(make_donut(BLANK, x=x) for x in (100, 900, 1700))
-    intra = tuple(make_donut(BLANK, x=x) for x in (1750, 3000, 110))
+    extra = tuple(make_donut(BLANK_STAMP, x=x) for x in (100, 900, 1700))
+    intra = tuple(make_donut(BLANK_STAMP, x=x) for x in (1750, 3000, 110))
     assert [(a.x, b.x) for a, b in pair_donuts(extra, intra, 3)] == [(100, 110), (900, 1750), (1700, 3000)]
     assert len(pair_donuts(extra, intra, 2)) == 2
     larger = DonutStamp(np.zeros((7, 7)), 100.0, 20e-6, 0.4, 1.5, 0.0, 0.0)
-    intra = (make_donut(larger, x=1750), make_donut(BLANK, x=3000), make_donut(larger, x=110))
+    intra = (make_donut(larger, x=1750), make_donut(BLANK_STAMP, x=3000), make_donut(larger, x=110))
     assert [b.x for _, b in pair_donuts(extra, intra, 3)] == [110, 1750, 3000]
     assert pair_donuts(extra, (), 3) == []
 
 
-def test_any_first_part_of_the_order_is_spread_over_the_whole():
+def test_any_prefix_of_the_order_is_evenly_spread():
     names = [f"{k:02}" for k in range(21)]
     order = interleave(names)
     assert sorted(order) == names
@@ -210,12 +212,15 @@ def test_a_file_of_donuts_can_be_read_back(tmp_path):
 
 def test_donuts_of_two_filters_are_not_fitted_together():
     with pytest.raises(ValueError, match="different optics or filters"):
-        fit_sites({"R00": (make_donut_file(make_donut(BLANK)), make_donut_file(make_donut(BLANK), band="g"))})
+        fit_sites(
+            {"R00": (make_donut_file(make_donut(BLANK_STAMP)), make_donut_file(make_donut(BLANK_STAMP), band="g"))}
+        )
 
 
 def test_a_failed_pair_is_noted_and_the_time_budget_is_kept(monkeypatch):
     files = {
-        name: (make_donut_file(make_donut(BLANK)), make_donut_file(make_donut(BLANK))) for name in ("R00", "R04", "R40")
+        name: (make_donut_file(make_donut(BLANK_STAMP)), make_donut_file(make_donut(BLANK_STAMP)))
+        for name in ("R00", "R04", "R40")
     }
     report, pairs = fit_sites(files)
     assert (pairs, report.field, report.n_pairs, report.n_pairs_possible) == ([], None, 0, 3)
@@ -230,7 +235,7 @@ def test_a_failed_pair_is_noted_and_the_time_budget_is_kept(monkeypatch):
 
 async def test_the_child_process_returns_a_report(tmp_path):
     path = tmp_path / "a.fits"
-    path.write_bytes(to_fits(make_donut_file(make_donut(BLANK))))
+    path.write_bytes(to_fits(make_donut_file(make_donut(BLANK_STAMP))))
     site = SiteInput(name="R00", extra=path, intra=path)
     request = JointInput(sites=[site], folder=tmp_path).model_dump_json()
     report = JointReport.model_validate_json(await request_once("payloads.focus.joint", request, timeout_s=200))

@@ -7,13 +7,19 @@ import pytest
 from payloads.focus.optics import donut_factory
 from payloads.focus.pupil_mesh import join_triangles
 
-SQUARE = [[[0, 0], [1, 0], [1, 1]], [[0, 0], [1, 1], [0, 1]]]
-LINE = [[2, 2], [2, 2], [3, 3]]
+SQUARE_TRIANGLES = [[[0, 0], [1, 0], [1, 1]], [[0, 0], [1, 1], [0, 1]]]
+DEGENERATE_TRIANGLE = [[2, 2], [2, 2], [3, 3]]
 
 
 @pytest.mark.parametrize(
     "triangles",
-    [SQUARE, [LINE, *SQUARE], [LINE], [SQUARE[1], [[1 + 1e-13, 1], [5, 5], [0, 1]]], []],
+    [
+        SQUARE_TRIANGLES,
+        [DEGENERATE_TRIANGLE, *SQUARE_TRIANGLES],
+        [DEGENERATE_TRIANGLE],
+        [SQUARE_TRIANGLES[1], [[1 + 1e-13, 1], [5, 5], [0, 1]]],
+        [],
+    ],
     ids=["two that touch", "one without area", "nothing but a line", "corners equal but for rounding", "none"],
 )
 def test_triangles_become_the_mesh_that_danish_makes(triangles):

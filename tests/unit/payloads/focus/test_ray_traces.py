@@ -15,7 +15,7 @@ from replay.simulated.render import donut_template
 from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
 from tests.unit.payloads.focus.focus_images import make_frame, with_noise
 
-CORNER = float(np.deg2rad(1.19))
+CORNER_FIELD_ANGLE_RAD = float(np.deg2rad(1.19))
 
 
 def test_the_fit_finds_every_zernike_term_of_a_traced_telescope():
@@ -73,13 +73,15 @@ def test_the_simulator_draws_each_aberration_as_traced_rays_do(index, noll, defo
 
 
 @cache
-def corner_donut(defocus_mm: float, fwhm_arcsec: float = 0.8, aberration_um: float = 0.0) -> np.ndarray:
+def trace_corner_donut(defocus_mm: float, fwhm_arcsec: float = 0.8, aberration_um: float = 0.0) -> np.ndarray:
     terms = {5: 2 * aberration_um, 7: aberration_um, 10: aberration_um}
     telescope = with_mirror_figure(nominal_telescope(), terms)
-    return trace_donut(telescope, CORNER, CORNER, defocus_mm=defocus_mm, fwhm_arcsec=fwhm_arcsec)
+    return trace_donut(
+        telescope, CORNER_FIELD_ANGLE_RAD, CORNER_FIELD_ANGLE_RAD, defocus_mm=defocus_mm, fwhm_arcsec=fwhm_arcsec
+    )
 
 
-def found_donuts(donut: np.ndarray, stars: list[tuple[int, int, float]]) -> list[tuple[int, int]]:
+def find_selected_donuts(donut: np.ndarray, stars: list[tuple[int, int, float]]) -> list[tuple[int, int]]:
     """Return the stars that are used, brightest first."""
     light = np.zeros((700, 1100))
     for x, y, flux in stars:
@@ -97,14 +99,17 @@ def found_donuts(donut: np.ndarray, stars: list[tuple[int, int, float]]) -> list
 )  # fmt: skip
 def test_a_blended_donut_is_not_used_although_it_is_the_brightest(dx, dy, fraction, defocus_mm):
     stars = [(300, 350, 8e6), (300 + dx, 350 + dy, fraction * 8e6), (850, 310, 2e6)]
-    assert found_donuts(corner_donut(defocus_mm), stars) == [(850, 310)]
+    assert find_selected_donuts(trace_corner_donut(defocus_mm), stars) == [(850, 310)]
 
 
 @pytest.mark.parametrize("defocus_mm", [1.5, -1.5], ids=["extra", "intra"])
 @pytest.mark.parametrize(("fwhm_arcsec", "aberration_um"), [(0.8, 0.0), (2.0, 0.0), (0.8, 1.0), (1.6, -1.0)])
 def test_vignetting_aberrations_and_bad_seeing_are_no_blends(fwhm_arcsec, aberration_um, defocus_mm):
     stars = [(300, 350, 2e8), (850, 310, 1e6)]
-    assert found_donuts(corner_donut(defocus_mm, fwhm_arcsec, aberration_um), stars) == [(300, 350), (850, 310)]
+    assert find_selected_donuts(trace_corner_donut(defocus_mm, fwhm_arcsec, aberration_um), stars) == [
+        (300, 350),
+        (850, 310),
+    ]
 
 
 @pytest.mark.parametrize("focus_z_mm", [0.8, -0.8])

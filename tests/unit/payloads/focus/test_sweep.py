@@ -8,12 +8,12 @@ from payloads.focus.plot import plot_focus_sweep
 from payloads.focus.sweep import fit_focus_sweep
 from rapid.errors import PayloadError
 
-K = 11.2
+BLUR_ARCSEC_PER_MM = 11.2
 """Growth of the image with defocus [arcsec/mm]."""
 
 
-def curve(z, *, best=0.05, fwhm=0.8):
-    return np.hypot(fwhm, K * (z - best))
+def compute_focus_curve(z, *, best=0.05, fwhm=0.8):
+    return np.hypot(fwhm, BLUR_ARCSEC_PER_MM * (z - best))
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ def test_hundreds_of_noisy_sweeps_are_unbiased_where_a_parabola_in_fwhm_is_not(r
     z = np.linspace(-reach_mm, reach_mm, 9)
     ours, errors, parabola = [], [], []
     for _ in range(400):
-        fwhm = curve(z, best=best_mm) * (1 + 0.03 * rng.normal(size=9))
+        fwhm = compute_focus_curve(z, best=best_mm) * (1 + 0.03 * rng.normal(size=9))
         fit = fit_focus_sweep(z, fwhm)
         ours.append(1000 * (fit.best_focus_mm - best_mm))
         errors.append(1000 * fit.best_focus_error_mm)
@@ -43,12 +43,12 @@ def test_hundreds_of_noisy_sweeps_are_unbiased_where_a_parabola_in_fwhm_is_not(r
 
 def test_a_perfect_sweep_returns_its_curve():
     z = np.linspace(-0.1, 0.1, 5)
-    fit = fit_focus_sweep(z, curve(z))
+    fit = fit_focus_sweep(z, compute_focus_curve(z))
     assert fit.best_focus_mm == pytest.approx(0.05, abs=1e-9)
     assert fit.best_fwhm_arcsec == pytest.approx(0.8, abs=1e-6)
-    assert fit.slope_arcsec_per_mm == pytest.approx(K, rel=1e-6)
+    assert fit.slope_arcsec_per_mm == pytest.approx(BLUR_ARCSEC_PER_MM, rel=1e-6)
     assert fit.is_outside_sweep is False
-    np.testing.assert_allclose(fit.fwhm_at(z), curve(z), rtol=1e-6)
+    np.testing.assert_allclose(fit.fwhm_at(z), compute_focus_curve(z), rtol=1e-6)
 
 
 def test_given_errors_set_chi2_and_the_weights():
@@ -57,7 +57,7 @@ def test_given_errors_set_chi2_and_the_weights():
     error = np.where(np.arange(12) % 2, 0.01, 0.08)
     pulls, chi2 = [], []
     for _ in range(300):
-        fit = fit_focus_sweep(z, curve(z) + error * rng.normal(size=12), error)
+        fit = fit_focus_sweep(z, compute_focus_curve(z) + error * rng.normal(size=12), error)
         pulls.append((fit.best_focus_mm - 0.05) / fit.best_focus_error_mm)
         chi2.append(fit.chi2 / fit.n_dof)
     assert np.mean(chi2) == pytest.approx(1.0, abs=0.1)
@@ -68,7 +68,7 @@ def test_given_errors_set_chi2_and_the_weights():
 def test_an_outlier_is_left_out_and_named(outlier):
     rng = np.random.default_rng(7)
     z = np.linspace(-0.1, 0.1, 9)
-    fwhm = curve(z, best=0.01) * (1 + 0.01 * rng.normal(size=9))
+    fwhm = compute_focus_curve(z, best=0.01) * (1 + 0.01 * rng.normal(size=9))
     fwhm[outlier] *= 2.0
     fit = fit_focus_sweep(z, fwhm)
     assert list(np.flatnonzero(~fit.used)) == [outlier]
@@ -77,7 +77,7 @@ def test_an_outlier_is_left_out_and_named(outlier):
 
 def test_missing_sizes_are_left_out():
     z = np.linspace(-0.1, 0.1, 7)
-    fwhm = curve(z)
+    fwhm = compute_focus_curve(z)
     fwhm[[1, 5]] = np.nan, np.inf
     fit = fit_focus_sweep(z, fwhm)
     assert fit.best_focus_mm == pytest.approx(0.05, abs=1e-6)
@@ -87,7 +87,7 @@ def test_missing_sizes_are_left_out():
 def test_best_focus_outside_the_sweep_is_flagged():
     rng = np.random.default_rng(8)
     z = np.linspace(-0.1, 0.1, 9)
-    fit = fit_focus_sweep(z, curve(z, best=0.14) * (1 + 0.002 * rng.normal(size=9)))
+    fit = fit_focus_sweep(z, compute_focus_curve(z, best=0.14) * (1 + 0.002 * rng.normal(size=9)))
     assert fit.is_outside_sweep
     assert fit.best_focus_mm == pytest.approx(0.14, abs=0.02)
 
@@ -114,12 +114,12 @@ def test_three_points_are_fitted_with_an_error_that_holds(noise):
     z = np.array([-0.05, 0.03, 0.11])
     pulls = []
     for _ in range(500):
-        fit = fit_focus_sweep(z, curve(z) * (1 + noise * rng.normal(size=3)))
+        fit = fit_focus_sweep(z, compute_focus_curve(z) * (1 + noise * rng.normal(size=3)))
         assert fit.is_error_assumed
         assert fit.fractional_scatter is None
         pulls.append((fit.best_focus_mm - 0.05) / fit.best_focus_error_mm)
     assert np.std(pulls) == pytest.approx(noise / 0.05, rel=0.2)
-    assert not fit_focus_sweep(z, curve(z), np.full(3, 0.02)).is_error_assumed
+    assert not fit_focus_sweep(z, compute_focus_curve(z), np.full(3, 0.02)).is_error_assumed
 
 
 def test_invalid_arguments_raise_value_error():
@@ -131,7 +131,7 @@ def test_invalid_arguments_raise_value_error():
 
 def test_astigmatism_flips_at_focus():
     z = np.linspace(-0.1, 0.1, 9)
-    fwhm = curve(z, best=0.02)
+    fwhm = compute_focus_curve(z, best=0.02)
     trace = 2 * fwhm**2 / (8 * np.log(2))  # for small ellipticities
     fit = fit_astigmatism(z, fwhm, 0.4 * (z - 0.03) / trace, np.zeros(9))
     assert fit.slope_arcsec2_per_mm[0] == pytest.approx(0.4, rel=0.02)
@@ -144,7 +144,7 @@ def test_astigmatism_flips_at_focus():
 @pytest.mark.parametrize("best", [0.02, 0.14, 0.4], ids=["inside", "just outside", "far outside"])
 def test_the_plot_is_a_picture(best):
     z = np.linspace(-0.1, 0.1, 9)
-    fwhm = curve(z, best=best)
+    fwhm = compute_focus_curve(z, best=best)
     fwhm[2] = np.nan
     fit = fit_focus_sweep(z, fwhm)
     png = plot_focus_sweep(z, fwhm, fit, error_arcsec=np.full(9, 0.02))

@@ -201,19 +201,19 @@ def test_binning_adds_up_and_leaves_an_odd_number():
 
 def test_the_mean_of_wavefronts_is_weighted_by_their_errors():
     rng = np.random.default_rng(2)
-    base = fit_like(np.zeros(len(NOLL_INDICES)), 0.05)
-    other = fit_like(np.full(len(NOLL_INDICES), 0.1), 0.05)
-    good = fit_like(np.full(len(NOLL_INDICES), 0.1), 0.005)
+    base = make_wavefront_fit(np.zeros(len(NOLL_INDICES)), 0.05)
+    other = make_wavefront_fit(np.full(len(NOLL_INDICES), 0.1), 0.05)
+    good = make_wavefront_fit(np.full(len(NOLL_INDICES), 0.1), 0.005)
     assert wavefront_metrics([base, other])["z7_um"] == pytest.approx(0.05)
     assert wavefront_metrics([base, other])["z7_error_um"] == pytest.approx(np.hypot(0.05, 0.012))
     assert wavefront_metrics([base, good])["z7_um"] == pytest.approx(0.1, abs=0.002)
-    assert wavefront_metrics([fit_like(rng.normal(size=len(NOLL_INDICES)), 0.1)])["z4_error_um"] == pytest.approx(
-        np.hypot(0.1, 0.017)
-    )
+    assert wavefront_metrics([make_wavefront_fit(rng.normal(size=len(NOLL_INDICES)), 0.1)])[
+        "z4_error_um"
+    ] == pytest.approx(np.hypot(0.1, 0.017))
     assert wavefront_metrics([good] * 100)["z5_error_um"] > 0.05, "many donuts do not mend the model"
 
 
-def fit_like(zernikes_um, error_um):
+def make_wavefront_fit(zernikes_um, error_um):
     from payloads.focus.wavefront import WavefrontFit
 
     return WavefrontFit(zernikes_um, np.full(len(NOLL_INDICES), error_um), (0.8,), 1.0, 0.1, True)

@@ -80,7 +80,7 @@ def test_stamps_and_positions_follow_the_detector_orientation(guider, segment):
     view = StampView.from_header(detector, {"ROISEG": segment})
     amp = next(amp for amp in detector.amps if amp.name == f"C{segment[-2:]}")
     steps = np.linspace(-3.0, 3.0, 7)
-    # In the focal plane, from there to the detector, from there to what the amp reads.
+    # Convert from focal-plane coordinates to detector pixels, and then to the pixels of the amplifier.
     cos, sin = ((1, 0), (0, 1), (-1, 0), (0, -1))[detector.n_quarter]
     x = (cos * steps) * (-1 if amp.flip_x else 1) + 24.5
     y = (-sin * steps) * (-1 if amp.flip_y else 1) + 49.5
@@ -106,7 +106,7 @@ def test_all_movies_play_side_by_side():
     assert len(frames) == 6
     assert frames[0].shape == (648, 600)
     assert frames[-1][24:324, 300:].max() > 200  # the shorter one has stayed
-    assert frames[-1][360:, 300:].max() < 40  # and nothing stands where no guider is
+    assert frames[-1][360:, 300:].max() < 40  # the area without a guider stays dark
 
 
 def test_a_plot_is_drawn_though_a_star_was_lost():

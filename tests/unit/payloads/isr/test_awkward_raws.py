@@ -13,13 +13,13 @@ from tests.unit.payloads.raw.amp_raws import detector, expose, frame_of, raw_byt
 SKY_E = 300.0
 
 
-def sky_stack(det, seed=31):
+def make_sky_counts(det, seed=31):
     rng = np.random.default_rng(seed)
     return expose(det, rng.poisson(SKY_E, (det.height, det.width)).astype(float), rng=rng), rng
 
 
-def run(det, stack, **facts):
-    frame = frame_of(raw_bytes(det, stack), **facts)
+def run_isr(det, stack, **info_fields):
+    frame = frame_of(raw_bytes(det, stack), **info_fields)
     Isr(IsrConfig()).run(frame)
     return frame
 
@@ -29,11 +29,11 @@ def run(det, stack, **facts):
 )
 def test_a_dead_amp_is_masked_reported_and_omitted_from_statistics(level, noise):
     det = detector()
-    stack, rng = sky_stack(det)
-    whole = run(det, stack)
-    place = [amp.name for amp in det.amps].index("C10")
-    stack[place] = np.rint(rng.normal(level, noise, stack[place].shape))
-    frame = run(det, stack)
+    stack, rng = make_sky_counts(det)
+    whole = run_isr(det, stack)
+    amp_index = [amp.name for amp in det.amps].index("C10")
+    stack[amp_index] = np.rint(rng.normal(level, noise, stack[amp_index].shape))
+    frame = run_isr(det, stack)
     box = det.amp_by_name["C10"].trimmed
     is_bad = (frame.mask & BAD) != 0
     assert is_bad[box.slices].all()
@@ -50,13 +50,15 @@ def test_a_dead_amp_is_masked_reported_and_omitted_from_statistics(level, noise)
 
 def test_the_dead_region_of_an_amp_is_masked():
     det = detector()
-    stack, rng = sky_stack(det)
+    stack, rng = make_sky_counts(det)
     amp = det.amp_by_name["C10"]
-    place = [one.name for one in det.amps].index("C10")
+    amp_index = [amplifier.name for amplifier in det.amps].index("C10")
     rows = slice(amp.data.y0, amp.data.y0 + amp.data.height // 2)
-    overscan = np.median(stack[place][:, amp.serial_overscan.slices[1]])
-    stack[place, rows, amp.data.slices[1]] = np.rint(rng.normal(overscan, 4.0, (amp.data.height // 2, amp.data.width)))
-    frame = run(det, stack)
+    overscan = np.median(stack[amp_index][:, amp.serial_overscan.slices[1]])
+    stack[amp_index, rows, amp.data.slices[1]] = np.rint(
+        rng.normal(overscan, 4.0, (amp.data.height // 2, amp.data.width))
+    )
+    frame = run_isr(det, stack)
     is_bad = (frame.mask & BAD) != 0
     half = amp.trimmed.width * amp.trimmed.height / 2
     assert half <= is_bad.sum() <= half + 17 * amp.trimmed.width, "and a block or two at its edge"
@@ -67,39 +69,39 @@ def test_the_dead_region_of_an_amp_is_masked():
 
 def test_a_dead_amp_is_not_masked_in_a_calibration_exposure():
     det = detector()
-    stack, _ = sky_stack(det)
+    stack, _ = make_sky_counts(det)
     stack[3] = 100
-    frame = run(det, stack, image_type=ImageType.FLAT)
+    frame = run_isr(det, stack, image_type=ImageType.FLAT)
     assert not (frame.mask & BAD).any()
 
 
 @pytest.mark.parametrize("fading_px", [2.0, 5.0, 15.0])
 def test_residual_charge_in_the_overscan_is_not_subtracted_from_its_rows(fading_px):
     det = detector()
-    stack, _ = sky_stack(det)
-    plain = run(det, stack).image
+    stack, _ = make_sky_counts(det)
+    plain = run_isr(det, stack).image
     amp = det.amps[0]
     rows, start = slice(40, 44), amp.serial_overscan.x0
     tail = 400 * np.exp(-np.arange(amp.serial_overscan.width) / fading_px)
     stack[0, rows, start:] += np.rint(tail).astype(np.int32)
-    change = run(det, stack).image - plain
+    change = run_isr(det, stack).image - plain
     assert abs(change[amp.trimmed.slices].mean(axis=1)).max() < 4.5 * amp.gain
 
 
 def test_a_level_that_jumps_without_fading_is_a_bias_level():
     det = detector()
-    stack, _ = sky_stack(det)
-    plain = run(det, stack).image
+    stack, _ = make_sky_counts(det)
+    plain = run_isr(det, stack).image
     stack[0, 40:44] += 30
-    assert abs(run(det, stack).image - plain).max() < 0.01
+    assert abs(run_isr(det, stack).image - plain).max() < 0.01
 
 
 @pytest.mark.parametrize("top", [65_535, 262_143])
 def test_a_frame_at_the_adc_maximum_is_saturated_not_empty(top):
     det = detector()
-    stack, _ = sky_stack(det)
+    stack, _ = make_sky_counts(det)
     stack[:] = top
-    frame = run(det, stack)
+    frame = run_isr(det, stack)
     assert (frame.mask & SAT).all()
     assert frame.metrics["n_saturated"] == det.width * det.height
     assert frame.metrics["image_median_electron"] is None

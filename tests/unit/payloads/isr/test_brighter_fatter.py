@@ -40,9 +40,9 @@ def expose(light, kernel, n_steps=60):
     return collected
 
 
-def shape_of(image):
-    found = galsim.hsm.FindAdaptiveMom(galsim.Image((image - SKY)[30:91, 30:91].astype(float)))
-    return found.moments_sigma, found.observed_shape.e1
+def measure_size_and_e1(image):
+    moments = galsim.hsm.FindAdaptiveMom(galsim.Image((image - SKY)[30:91, 30:91].astype(float)))
+    return moments.moments_sigma, moments.observed_shape.e1
 
 
 @pytest.mark.parametrize("flux", [2e4, 4e5, 1.2e6])
@@ -50,9 +50,13 @@ def test_the_width_and_shape_of_a_star_are_restored(flux):
     kernel, light = make_kernel(), make_star(flux)
     seen = expose(light, kernel)
     image = seen.astype(np.float32)
-    found = correct_brighter_fatter(image, kernel)
-    assert found.has_converged
-    (true, e1), (wide, _), (back, back_e1) = shape_of(light), shape_of(seen), shape_of(image)
+    correction = correct_brighter_fatter(image, kernel)
+    assert correction.has_converged
+    (true, e1), (wide, _), (back, back_e1) = (
+        measure_size_and_e1(light),
+        measure_size_and_e1(seen),
+        measure_size_and_e1(image),
+    )
     assert wide / true - 1 > 0.015 * flux / 1.2e6  # the effect is there: 2 % at 65 ke-
     assert abs(back / true - 1) < 0.05 * (wide / true - 1)
     assert back_e1 == pytest.approx(e1, abs=1e-4)
@@ -82,11 +86,11 @@ def test_one_iteration_matches_the_divergence_in_numpy():
     divergence[:, 1:] -= across
     divergence[:-1] += along
     divergence[1:] -= along
-    found = correct_brighter_fatter(image, kernel, config=BrighterFatterConfig(max_iterations=1))
+    correction = correct_brighter_fatter(image, kernel, config=BrighterFatterConfig(max_iterations=1))
     np.testing.assert_allclose(image, f + 0.5 * divergence, rtol=1e-5, atol=0.02)
-    assert found.n_iterations == 1
-    assert not found.has_converged
-    assert found.change_electron == pytest.approx(np.abs(0.5 * divergence).mean(), rel=1e-3)
+    assert correction.n_iterations == 1
+    assert not correction.has_converged
+    assert correction.change_electron == pytest.approx(np.abs(0.5 * divergence).mean(), rel=1e-3)
 
 
 def test_the_variance_of_a_flat_is_restored():
@@ -114,7 +118,7 @@ def test_an_invalid_kernel_is_refused(kernel):
 def test_an_iteration_that_diverges_leaves_the_image_as_it_was(scale):
     image = make_star(2e5).astype(np.float32)
     before = image.copy()
-    found = correct_brighter_fatter(image, make_kernel() * np.float32(scale))
-    assert found.has_diverged
-    assert not found.has_converged
+    correction = correct_brighter_fatter(image, make_kernel() * np.float32(scale))
+    assert correction.has_diverged
+    assert not correction.has_converged
     np.testing.assert_array_equal(image, before)

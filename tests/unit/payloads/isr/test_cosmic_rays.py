@@ -1,4 +1,4 @@
-"""Tracks are found, stars are not; the compiled search does what the plain one says."""
+"""Cosmic-ray tracks are flagged and stars are not; the compiled search agrees with a pure-Python reference."""
 
 import numpy as np
 import pytest
@@ -17,9 +17,9 @@ from payloads.isr.cosmic_rays import (
 from payloads.mask import BAD, CR, INTRP, NO_DATA, SAT
 from replay.simulated import kernels
 
-SCALE = 0.2
+PIXEL_SCALE_ARCSEC = 0.2
 READ_NOISE = 6.0
-PAIRS = ((0, 1), (1, 0), (1, 1), (1, -1))
+NEIGHBOUR_DIRECTIONS = ((0, 1), (1, 0), (1, 1), (1, -1))
 
 
 def add_tracks(rng, shape, n):
@@ -40,7 +40,7 @@ def make_image(fwhm_arcsec, *, seed, shape=(900, 900), n_stars=250, n_tracks=60,
     rng = np.random.default_rng(seed)
     light = np.zeros(shape, np.float32)
     x, y = rng.uniform(30, shape[1] - 30, n_stars), rng.uniform(30, shape[0] - 30, n_stars)
-    alpha = fwhm_arcsec / SCALE / (2 * np.sqrt(2 ** (1 / 3.5) - 1))
+    alpha = fwhm_arcsec / PIXEL_SCALE_ARCSEC / (2 * np.sqrt(2 ** (1 / 3.5) - 1))
     each = np.ones(n_stars)
     kernels.add_stars(
         light, x, y, 10 ** rng.uniform(2.8, 5.8, n_stars), alpha * each, 0.03 * each, -0.02 * each, 3.5,
@@ -64,7 +64,7 @@ def ring_level(image, mask, y, x):
     return float(np.sort(part)[len(part) // 4]) if len(part) >= MIN_RING_PIXELS else np.nan
 
 
-def judge(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
+def check_cosmic_ray_pixel(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
     if (
         mask[y, x] & (UNUSABLE_PLANES | CR)
         or (mask[max(0, y - 2) : y + 3, max(0, x - 2) : x + 3] & (SAT | NO_DATA)).any()
@@ -75,7 +75,7 @@ def judge(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
     floor = max(own - peak, 0.05 * own)
     if not peak > (height_sigma + QUARTILE_SIGMA) * np.sqrt(floor):
         return False
-    for (dy, dx), part in zip(PAIRS, (contrast[0], contrast[0], contrast[1], contrast[1]), strict=True):
+    for (dy, dx), part in zip(NEIGHBOUR_DIRECTIONS, (contrast[0], contrast[0], contrast[1], contrast[1]), strict=True):
         if (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & UNUSABLE_PLANES:
             continue
         mean = 0.5 * (float(image[y + dy, x + dx]) + float(image[y - dy, x - dx])) - level
@@ -85,12 +85,12 @@ def judge(image, variance, mask, y, x, contrast, height_sigma, contrast_sigma):
     return False
 
 
-def find_plainly(image, variance, mask, config, scale):
+def find_cosmic_rays_pixel_by_pixel(image, variance, mask, config, scale):
     image, mask = image.copy(), mask.copy()
     contrast = star_neighbour_fractions(config.sharpest_fwhm_arcsec / scale)
     lowest = np.full(image.shape, np.inf, np.float32)
     inner = (slice(1, -1), slice(1, -1))
-    for dy, dx in PAIRS:
+    for dy, dx in NEIGHBOUR_DIRECTIONS:
         total = np.roll(image, (dy, dx), (0, 1)) + np.roll(image, (-dy, -dx), (0, 1))
         np.minimum(lowest, total, out=lowest)
     excess = image - np.float32(0.5) * lowest
@@ -100,7 +100,7 @@ def find_plainly(image, variance, mask, config, scale):
     new = [
         (y, x)
         for y, x in np.argwhere(hot)
-        if judge(image, variance, mask, y, x, contrast, config.min_sigma, config.contrast_sigma)
+        if check_cosmic_ray_pixel(image, variance, mask, y, x, contrast, config.min_sigma, config.contrast_sigma)
     ]
     for y, x in new:
         mask[y, x] |= CR
@@ -108,7 +108,7 @@ def find_plainly(image, variance, mask, config, scale):
         for y, x in new:
             means = [
                 0.5 * (float(image[y + dy, x + dx]) + float(image[y - dy, x - dx]))
-                for dy, dx in PAIRS
+                for dy, dx in NEIGHBOUR_DIRECTIONS
                 if not (mask[y + dy, x + dx] | mask[y - dy, x - dx]) & (UNUSABLE_PLANES | CR)
             ]
             image[y, x] = min(means) if means else ring_level(image, mask, y, x)
@@ -116,7 +116,9 @@ def find_plainly(image, variance, mask, config, scale):
         for y, x in old:
             for yy in range(max(1, y - 1), min(image.shape[0] - 1, y + 2)):
                 for xx in range(max(1, x - 1), min(image.shape[1] - 1, x + 2)):
-                    if judge(image, variance, mask, yy, xx, contrast, config.grow_sigma, config.grow_sigma):
+                    if check_cosmic_ray_pixel(
+                        image, variance, mask, yy, xx, contrast, config.grow_sigma, config.grow_sigma
+                    ):
                         mask[yy, xx] |= CR
                         new.append((yy, xx))
     return mask
@@ -127,14 +129,14 @@ def test_the_compiled_search_matches_the_numpy_reference(fwhm, seed):
     image, variance, _, _ = make_image(fwhm, seed=seed, shape=(300, 317), n_stars=60, n_tracks=25)
     mask = np.zeros(image.shape, np.int32)
     mask[40:46, 100:140], mask[:, 200], mask[150:170, 50:60], mask[-4:, -30:] = BAD, BAD, SAT, NO_DATA
-    expected = find_plainly(image, variance, mask, CosmicRayConfig(), SCALE)
+    expected = find_cosmic_rays_pixel_by_pixel(image, variance, mask, CosmicRayConfig(), PIXEL_SCALE_ARCSEC)
     before = image.copy()
-    found = find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE)
+    search_result = find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC)
     np.testing.assert_array_equal(mask, expected)
     np.testing.assert_array_equal(image, before)
     flagged = (mask & CR) != 0
-    assert found.n_pixels == flagged.sum() > 100
-    assert found.n_rays == ndimage.label(flagged, np.ones((3, 3)))[1]
+    assert search_result.n_pixels == flagged.sum() > 100
+    assert search_result.n_rays == ndimage.label(flagged, np.ones((3, 3)))[1]
 
 
 @pytest.mark.parametrize("sharpest", [0.3, 0.5, 1.5])
@@ -148,43 +150,43 @@ def test_marginal_hits_match_the_numpy_reference(sky, sharpest):
     variance = (np.maximum(image, 0) + READ_NOISE**2).astype(np.float32)
     mask = np.zeros(image.shape, np.int32)
     config = CosmicRayConfig(sharpest_fwhm_arcsec=sharpest, max_fraction=1.0)
-    expected = find_plainly(image, variance, mask, config, SCALE)
-    found = find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE, config=config)
+    expected = find_cosmic_rays_pixel_by_pixel(image, variance, mask, config, PIXEL_SCALE_ARCSEC)
+    search_result = find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC, config=config)
     np.testing.assert_array_equal(mask, expected)
-    assert found.n_rays > 50
+    assert search_result.n_rays > 50
 
 
 @pytest.mark.parametrize("fwhm", [0.6, 0.8, 1.0, 1.2])
 def test_tracks_are_found_and_stars_are_not(fwhm):
     image, variance, light, charge = make_image(fwhm, seed=11)
     mask = np.zeros(image.shape, np.int32)
-    find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE)
-    found = (mask & CR) != 0
+    find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC)
+    is_flagged = (mask & CR) != 0
     clear = charge > 6 * np.sqrt(light + 1000 + READ_NOISE**2)
     assert clear.sum() > 500
-    assert found[clear].mean() > 0.95
-    assert charge[found].sum() > 0.9 * charge.sum()
+    assert is_flagged[clear].mean() > 0.95
+    assert charge[is_flagged].sum() > 0.9 * charge.sum()
     label, n = ndimage.label(charge > 0, np.ones((3, 3)))
-    hit = ndimage.maximum(found, label, np.arange(1, n + 1))
+    hit = ndimage.maximum(is_flagged, label, np.arange(1, n + 1))
     assert hit.mean() > 0.97
     # Nothing where no particle came near: 250 stars, 8e5 pixels of sky.
-    assert (found & ~ndimage.binary_dilation(charge > 0, np.ones((3, 3)))).sum() <= 1
+    assert (is_flagged & ~ndimage.binary_dilation(charge > 0, np.ones((3, 3)))).sum() <= 1
 
 
 def test_a_field_of_bright_sharp_stars_and_no_tracks_is_left_alone():
     image, variance, _, _ = make_image(0.55, seed=4, n_tracks=0, n_stars=500)
     mask = np.zeros(image.shape, np.int32)
-    assert find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE).n_pixels <= 1
+    assert find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC).n_pixels <= 1
 
 
 def test_repaired_pixels_have_the_sky_level_and_are_flagged():
     image, variance, light, charge = make_image(0.8, seed=5, n_stars=1)
     mask = np.zeros(image.shape, np.int32)
-    find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=SCALE, config=CosmicRayConfig(repair=True))
-    found = (mask & CR) != 0
-    assert (mask[found] & INTRP).all()
-    assert not (mask[~found] & INTRP).any()
-    away = found & (light < 5)
+    find_cosmic_rays(image, variance, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC, config=CosmicRayConfig(repair=True))
+    is_flagged = (mask & CR) != 0
+    assert (mask[is_flagged] & INTRP).all()
+    assert not (mask[~is_flagged] & INTRP).any()
+    away = is_flagged & (light < 5)
     assert abs(np.median(image[away]) - 1000) < 15
     assert np.abs(image[away] - 1000).mean() < 50 < charge[away].mean()
     assert abs(np.median(variance[away]) - 1036) < 40
@@ -195,8 +197,10 @@ def test_an_image_full_of_spikes_is_left_as_it_was():
     image = rng.normal(1000, 30, (200, 200)).astype(np.float32)
     image[rng.random(image.shape) < 0.03] += 5000
     before, mask = image.copy(), np.zeros(image.shape, np.int32)
-    found = find_cosmic_rays(image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=SCALE)
-    assert found.has_too_many_hits
+    search_result = find_cosmic_rays(
+        image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC
+    )
+    assert search_result.has_too_many_hits
     np.testing.assert_array_equal(image, before)
     assert not mask.any()
 
@@ -208,10 +212,10 @@ def test_exceeding_the_limit_while_growing_is_also_undone():
     image[49, 20:60] += 900
     before, mask = image.copy(), np.zeros(image.shape, np.int32)
     config = CosmicRayConfig(max_fraction=0.0050)
-    found = find_cosmic_rays(
-        image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=SCALE, config=config
+    search_result = find_cosmic_rays(
+        image, np.full(image.shape, 900, np.float32), mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC, config=config
     )
-    assert found.has_too_many_hits
+    assert search_result.has_too_many_hits
     np.testing.assert_array_equal(image, before)
     assert not mask.any()
 
@@ -220,7 +224,7 @@ def test_exceeding_the_limit_while_growing_is_also_undone():
 def test_tiny_and_constant_images_have_no_hits(shape):
     mask = np.zeros(shape, np.int32)
     ones = np.ones(shape, np.float32)
-    assert find_cosmic_rays(7 * ones, ones, mask, pixel_scale_arcsec=SCALE).n_pixels == 0
+    assert find_cosmic_rays(7 * ones, ones, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC).n_pixels == 0
 
 
 def test_planes_of_different_sizes_are_refused():
@@ -239,8 +243,8 @@ def test_hits_next_to_earlier_ones_are_counted_separately():
     mask[151, 10:290] = CR
     mask[152:290, 10:290] = CR
     before = mask.copy()
-    found = find_cosmic_rays(image, np.full_like(image, 1024.0), mask, pixel_scale_arcsec=SCALE)
-    assert (found.n_pixels, found.n_rays) == (1, 1)
+    search_result = find_cosmic_rays(image, np.full_like(image, 1024.0), mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC)
+    assert (search_result.n_pixels, search_result.n_rays) == (1, 1)
     before[150, 100] |= CR
     np.testing.assert_array_equal(mask, before)
 

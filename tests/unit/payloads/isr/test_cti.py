@@ -9,7 +9,7 @@ from rapid.errors import PayloadError
 from tests.unit.payloads.raw.amp_raws import detector
 
 
-def shift_out(row, cti, n_prescan):
+def simulate_serial_transfer(row, cti, n_prescan):
     """Read a row out shift by shift: at each, every pixel leaves the fraction ``cti`` behind. The first is read first."""
     register = np.concatenate([np.zeros(n_prescan), row, np.zeros(3)])
     out = []
@@ -22,7 +22,7 @@ def shift_out(row, cti, n_prescan):
     return np.array(out)[n_prescan : n_prescan + len(row)]
 
 
-def remember(row, scale, decay_px, limit):
+def add_amplifier_memory(row, scale, decay_px, limit):
     """Add the amplifier's memory of the pixels before."""
     out, offset = np.empty_like(row), 0.0
     for x, charge in enumerate(row):
@@ -31,7 +31,7 @@ def remember(row, scale, decay_px, limit):
     return out
 
 
-def place_of(*, flip_x):
+def make_amp_placement(*, flip_x):
     return np.array([[0, 0, flip_x, 0]], dtype=np.int64)
 
 
@@ -41,15 +41,15 @@ def test_a_simulated_serial_transfer_is_inverted(cti, flip_x):
     rng = np.random.default_rng(1)
     rows = rng.poisson(800, (3, 200)).astype(float)
     rows[:, 60], rows[:, 150:155] = 90_000, 30_000
-    seen = np.stack([shift_out(row, cti, 10) for row in rows])
+    seen = np.stack([simulate_serial_transfer(row, cti, 10) for row in rows])
     assert np.abs(seen - rows).max() > 60 * cti * 90_000
     image = (seen[:, ::-1] if flip_x else seen).astype(np.float32)
     correct_serial_cti(
-        image, place_of(flip_x=flip_x), width=200, height=3, n_prescan=10,
+        image, make_amp_placement(flip_x=flip_x), width=200, height=3, n_prescan=10,
         parameters=cti_parameters({"C00": {"cti": cti}}, ["C00"]),
     )  # fmt: skip
     back = image[:, ::-1] if flip_x else image
-    # What is left: shares that fall back twice, (n cti)^2, and rounding.
+    # The residual comes from charge that is deferred twice, (n cti)^2, and from rounding.
     np.testing.assert_allclose(back, rows, atol=0.02 + 90_000 * (210 * cti) ** 2)
 
 
@@ -58,11 +58,11 @@ def test_the_amplifier_offset_is_removed():
     numbers = {"offset_scale": 5e-4, "offset_decay_px": 12.0, "offset_max_electron": 60_000.0}
     rows = rng.poisson(500, (4, 300)).astype(float)
     rows[:, 40], rows[:, 200:210] = 150_000, 40_000
-    seen = np.stack([remember(row, 5e-4, 12.0, 60_000.0) for row in rows])
+    seen = np.stack([add_amplifier_memory(row, 5e-4, 12.0, 60_000.0) for row in rows])
     assert (seen - rows).max() == pytest.approx(30, abs=0.1)
     image = seen.astype(np.float32)
     correct_serial_cti(
-        image, place_of(flip_x=False), width=300, height=4, n_prescan=3,
+        image, make_amp_placement(flip_x=False), width=300, height=4, n_prescan=3,
         parameters=cti_parameters({"C00": numbers}, ["C00"]),
     )  # fmt: skip
     np.testing.assert_allclose(image, rows, rtol=1e-6, atol=0.02)
@@ -72,12 +72,12 @@ def test_the_overscan_trail_equals_the_missing_charge():
     row = np.full(100, 50_000.0)
     cti = 1e-5
     register_total = row.sum()
-    seen = shift_out(row, cti, 0)
+    seen = simulate_serial_transfer(row, cti, 0)
     deferred = register_total - seen.sum()
     assert deferred == pytest.approx(50_000 * 100 * cti, rel=1e-2)  # EPER: the last pixel's transfers
     image = seen[None].astype(np.float32)
     correct_serial_cti(
-        image, place_of(flip_x=False), width=100, height=1, n_prescan=0,
+        image, make_amp_placement(flip_x=False), width=100, height=1, n_prescan=0,
         parameters=cti_parameters({"C00": {"cti": cti}}, ["C00"]),
     )  # fmt: skip
     assert image.sum(dtype=float) == pytest.approx(register_total, rel=1e-6)
@@ -93,7 +93,7 @@ def test_every_amp_is_read_towards_its_own_amplifier():
     for name, (x0, y0, flip_x, _) in zip(layout.names, layout.placements, strict=True):
         region = (slice(y0, y0 + box.height), slice(x0, x0 + box.width))
         rows = truth[region][:, ::-1] if flip_x else truth[region]
-        out = np.stack([shift_out(row, table.get(name, {}).get("cti", 0.0), box.x0) for row in rows])
+        out = np.stack([simulate_serial_transfer(row, table.get(name, {}).get("cti", 0.0), box.x0) for row in rows])
         seen[region] = out[:, ::-1] if flip_x else out
     image = seen.astype(np.float32)
     correct_serial_cti(

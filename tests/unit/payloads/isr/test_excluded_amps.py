@@ -10,27 +10,27 @@ from payloads.plugin import CalibPlane
 from rapid.definitions.exposure.models import ImageType
 from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
 
-OFF = {"R22_S11": {"C10": "noisy (ann)"}}
+EXCLUDED_AMPS = {"R22_S11": {"C10": "noisy (ann)"}}
 
 
-def sky_raw(det, level=900.0, wild=50_000.0):
-    """Return a raw whose amp C10 shows something wild."""
+def make_sky_raw(det, level=900.0, wild=50_000.0):
+    """Return a raw whose amplifier C10 has grossly wrong values."""
     rng = np.random.default_rng(21)
     sky = rng.poisson(level, (det.height, det.width)).astype(float)
     sky[det.amp_by_name["C10"].trimmed.slices] += wild
     return raw_bytes(det, expose(det, sky, rng=rng))
 
 
-def run(raw, off=None, *, calibs=None, detector_id=94, **facts):
-    frame = frame_of(raw, detector_id=detector_id, calibs=calibs, **facts)
+def run_isr(raw, off=None, *, calibs=None, detector_id=94, **info_fields):
+    frame = frame_of(raw, detector_id=detector_id, calibs=calibs, **info_fields)
     Isr(IsrConfig(parallel_overscan=False, excluded_amps=off or {})).run(frame)
     return frame
 
 
 def test_only_the_pixels_of_an_excluded_amp_are_bad():
     det = detector()
-    raw = sky_raw(det)
-    frame, plain = run(raw, OFF), run(raw)
+    raw = make_sky_raw(det)
+    frame, plain = run_isr(raw, EXCLUDED_AMPS), run_isr(raw)
     box = det.amp_by_name["C10"].trimmed.slices
     assert (frame.mask[box] & BAD).all()
     expected = plain.mask & BAD
@@ -42,15 +42,15 @@ def test_only_the_pixels_of_an_excluded_amp_are_bad():
 
 def test_an_excluded_amp_has_a_reason_and_contributes_no_metrics():
     det = detector()
-    raw = sky_raw(det)
-    frame, plain = run(raw, OFF), run(raw)
+    raw = make_sky_raw(det)
+    frame, plain = run_isr(raw, EXCLUDED_AMPS), run_isr(raw)
     row = frame.amps["C10"]
     assert row.pop("excluded") == "noisy (ann)"
     assert row.keys() == plain.amps["C10"].keys()
     assert set(row.values()) == {None}
     for name in set(frame.amps) - {"C10"}:
         # Which amp another one resembles most is a matter of all that are measured.
-        both = [{**one.amps[name], "level_correlation_max": None} for one in (frame, plain)]
+        both = [{**compared_frame.amps[name], "level_correlation_max": None} for compared_frame in (frame, plain)]
         assert both[0] == both[1]
     assert frame.metrics["n_excluded_amps"] == 1
     assert frame.metrics["amp_median_scatter"] < 0.01 < plain.metrics["amp_median_scatter"]
@@ -64,14 +64,14 @@ def test_known_defects_stay_masked_beside_an_excluded_amp():
     det = detector()
     defects = np.zeros((det.height, det.width), np.float32)
     defects[3, 4:9] = 1
-    frame = run(sky_raw(det), OFF, calibs=DictCalibs(defects=CalibPlane("defects-1", defects)))
+    frame = run_isr(make_sky_raw(det), EXCLUDED_AMPS, calibs=DictCalibs(defects=CalibPlane("defects-1", defects)))
     assert (frame.mask[3, 4:9] & BAD).all()
     assert (frame.mask[det.amp_by_name["C10"].trimmed.slices] & BAD).all()
     assert {"defects", "excluded_amps"} <= set(frame.applied)
 
 
 def test_amps_of_the_same_name_in_other_detectors_are_untouched():
-    isr = Isr(IsrConfig(parallel_overscan=False, excluded_amps=OFF))
+    isr = Isr(IsrConfig(parallel_overscan=False, excluded_amps=EXCLUDED_AMPS))
     for detector_id in (94, 0, 204, 94):
         det = detector(detector_id=detector_id)
         rng = np.random.default_rng(22)
@@ -84,13 +84,13 @@ def test_amps_of_the_same_name_in_other_detectors_are_untouched():
 @pytest.mark.parametrize("kind", [ImageType.BIAS, ImageType.DARK, ImageType.FLAT])
 def test_calibration_checks_skip_an_excluded_amp(kind):
     det = detector()
-    raw = sky_raw(det, level=500.0)
-    frame, plain = run(raw, OFF, image_type=kind), run(raw, image_type=kind)
-    for one in (frame, plain):
-        CalibrationStatistics(CalibrationStatisticsConfig()).run(one)
+    raw = make_sky_raw(det, level=500.0)
+    frame, plain = run_isr(raw, EXCLUDED_AMPS, image_type=kind), run_isr(raw, image_type=kind)
+    for compared_frame in (frame, plain):
+        CalibrationStatistics(CalibrationStatisticsConfig()).run(compared_frame)
     row = frame.amps["C10"]
     assert row["excluded"] == "noisy (ann)"
     assert {value for name, value in row.items() if not name.startswith(("n_", "excluded"))} == {None}
     assert frame.metrics.keys() - {"n_excluded_amps"} == plain.metrics.keys()
-    both = [{**one.amps["C11"], "level_correlation_max": None} for one in (frame, plain)]
+    both = [{**compared_frame.amps["C11"], "level_correlation_max": None} for compared_frame in (frame, plain)]
     assert both[0] == both[1]

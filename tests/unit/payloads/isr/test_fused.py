@@ -16,7 +16,7 @@ from payloads.raw.segments import UndecodedSegments
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError, PayloadError
-from tests.unit.payloads.isr.test_isr_steps_and_kernels import full_inputs, troubled_stack
+from tests.unit.payloads.isr.test_isr_steps_and_kernels import make_faulty_counts, make_inputs_with_all_corrections
 from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
 
 PLANES = ("image", "mask", "variance", "binned", "serial_levels", "overscan_noise", "parallel_levels", "flag_counts")
@@ -27,10 +27,10 @@ PLANES = ("image", "mask", "variance", "binned", "serial_levels", "overscan_nois
 def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     rng = np.random.default_rng(detector_id)
     det = detector(detector_id=detector_id)
-    stack, inputs = troubled_stack(det, rng), full_inputs(det, rng)
-    found = UndecodedSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
-    planes, readout = PlanePool().acquire(inputs.layout, *found.shape)
-    assert read_segments(found, inputs.layout, readout, SegmentBuffer())
+    stack, inputs = make_faulty_counts(det, rng), make_inputs_with_all_corrections(det, rng)
+    undecoded = UndecodedSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
+    planes, readout = PlanePool().acquire(inputs.layout, *undecoded.shape)
+    assert read_segments(undecoded, inputs.layout, readout, SegmentBuffer())
     run_kernels(readout, inputs, planes)
     decoded = calibrate_stack(stack, inputs)
     for name in PLANES:
@@ -50,9 +50,11 @@ def test_damaged_row_is_named():
 def test_bands_that_share_rows_agree():
     rng = np.random.default_rng(4)
     det = detector()
-    amps = tuple(amp.model_copy(update={"flip_y": place % 2 == 1}) for place, amp in enumerate(det.amps))
+    amps = tuple(
+        amp.model_copy(update={"flip_y": buffer_address % 2 == 1}) for buffer_address, amp in enumerate(det.amps)
+    )
     mixed = det.model_copy(update={"amps": amps})
-    stack, inputs = troubled_stack(mixed, rng), full_inputs(mixed, rng)
+    stack, inputs = make_faulty_counts(mixed, rng), make_inputs_with_all_corrections(mixed, rng)
     assert not inputs.layout.bands_are_disjoint
     fast, slow = calibrate_stack(stack, inputs), run_steps(stack, inputs)
     np.testing.assert_array_equal(fast.mask, slow.mask)
@@ -70,14 +72,14 @@ def test_amps_that_fill_the_same_pixels_are_refused():
 def test_memory_is_reused_only_when_no_view_of_it_remains():
     pool = PlanePool()
     plane = pool.array("image", (5, 7), np.float32)
-    place, rows = plane.ctypes.data, plane[1:3]
+    buffer_address, rows = plane.ctypes.data, plane[1:3]
     del plane
     other = pool.array("image", (5, 7), np.float32)
-    assert other.ctypes.data != place
-    place = other.ctypes.data
-    assert place % CACHE_LINE == 0
+    assert other.ctypes.data != buffer_address
+    buffer_address = other.ctypes.data
+    assert buffer_address % CACHE_LINE == 0
     del other, rows
-    assert pool.array("image", (5, 7), np.float32).ctypes.data == place
+    assert pool.array("image", (5, 7), np.float32).ctypes.data == buffer_address
 
 
 def test_no_plane_is_allocated_for_the_next_image():
@@ -104,15 +106,18 @@ def test_no_plane_is_allocated_for_the_next_image():
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
-    # One float32 plane has 66 MB; a quarter of one is what all small arrays of a run may need.
+    # One float32 plane has 66 MB. All temporary arrays of a run together may use a quarter of that.
     assert peak < 0.25 * flat.nbytes, f"{peak / 1e6:.0f} MB"
 
 
 def test_the_ccds_of_both_vendors_share_their_planes():
     pool = PlanePool()
     itl, e2v = (4000, 4072), (4004, 4096)
-    place = pool.array("image", itl, np.float32).ctypes.data
+    buffer_address = pool.array("image", itl, np.float32).ctypes.data
     held = pool._buffers["image"][0]  # so that new memory cannot have the same address
-    assert [pool.array("image", shape, np.float32).ctypes.data for shape in (e2v, itl)] == [place, place]
+    assert [pool.array("image", shape, np.float32).ctypes.data for shape in (e2v, itl)] == [
+        buffer_address,
+        buffer_address,
+    ]
     pool.array("image", (100, 100), np.float32)
     assert pool._buffers["image"][0] is not held, "a small image does not keep a large buffer"

@@ -15,10 +15,10 @@ from rapid.errors import CorruptRawError, PayloadError
 from tests.support import paths
 from tests.unit.payloads.raw.amp_raws import DictCalibs, amp_pixels, detector, expose, frame_of, raw_bytes
 
-SHARED = paths.SHARED / "data"
+SHARED_DATA = paths.SHARED / "data"
 
 
-def plain_isr(**config):
+def make_isr(**config):
     return Isr(IsrConfig(**config))
 
 
@@ -31,7 +31,7 @@ def test_sky_is_recovered_in_electrons_with_unit_pulls(det):
     rng = np.random.default_rng(11)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
     frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=det.id)
-    plain_isr(parallel_overscan=False).run(frame)
+    make_isr(parallel_overscan=False).run(frame)
     pulls = (frame.image - 900.0) / np.sqrt(frame.variance)
     n = pulls.size
     assert abs(pulls.mean()) < 0.1  # overscan levels of narrow test overscans wander a little
@@ -66,7 +66,7 @@ def test_applying_calibs_recovers_the_sky(det):
     calibs = {kind: CalibPlane(f"{kind}-1", plane.astype(np.float32)) for kind, plane in size32.items()}
     calibs["crosstalk"] = CalibPlane("ct-1", np.empty((0, 0), np.float32), table=crosstalk)
     frame = frame_of(raw_bytes(det, stack), detector_id=det.id, calibs=DictCalibs(**calibs))
-    plain_isr(parallel_overscan=False).run(frame)
+    make_isr(parallel_overscan=False).run(frame)
     # Crosstalk of crosstalk, (2e-3)^2 of some tens of amps' signals, is left: the correction is linear.
     assert np.abs(frame.image / sky - 1).max() < 2e-3
     assert set(frame.calib_ids) == {"bias", "dark", "flat", "crosstalk"}
@@ -96,7 +96,7 @@ def test_quadratic_crosstalk_is_corrected_when_configured():
 
     def ghost(**config):
         frame = frame_of(raw, detector_id=det.id, calibs=calibs)
-        plain_isr(parallel_overscan=False, **config).run(frame)
+        make_isr(parallel_overscan=False, **config).run(frame)
         target = amp_pixels(frame.image, det.amps[0])
         return target[20:40, 5:15].mean() - target[60:, 5:15].mean(), frame
 
@@ -116,15 +116,15 @@ def test_quadratic_crosstalk_is_corrected_when_configured():
 def test_calibs_with_invalid_values():
     det = detector()
     raw = raw_bytes(det, expose(det, np.full((det.height, det.width), 500.0), rng=np.random.default_rng(3)))
-    one, other = det.amps[0].name, det.amps[1].name
+    first_amp, second_amp = det.amps[0].name, det.amps[1].name
     for kind in ("crosstalk", "crosstalk_quadratic"):
-        calib = CalibPlane("ct-1", np.empty((0, 0), np.float32), table={one: {other: float("nan")}})
-        with pytest.raises(PayloadError, match=f"crosstalk of {other} into {one} is nan"):
-            plain_isr(quadratic_crosstalk=True).run(frame_of(raw, calibs=DictCalibs(**{kind: calib})))
+        calib = CalibPlane("ct-1", np.empty((0, 0), np.float32), table={first_amp: {second_amp: float("nan")}})
+        with pytest.raises(PayloadError, match=f"crosstalk of {second_amp} into {first_amp} is nan"):
+            make_isr(quadratic_crosstalk=True).run(frame_of(raw, calibs=DictCalibs(**{kind: calib})))
     size = (det.height, det.width)
     variance = np.full(size, np.nan, np.float32)
     frame = frame_of(raw, calibs=DictCalibs(bias=CalibPlane("b", np.zeros(size, np.float32), variance=variance)))
-    plain_isr().run(frame)
+    make_isr().run(frame)
     assert frame.metrics["image_median_electron"] == pytest.approx(500, abs=3)
 
 
@@ -133,7 +133,7 @@ def test_an_invalid_kernel_leaves_the_image_uncorrected_and_is_reported():
     raw = raw_bytes(det, expose(det, np.full((det.height, det.width), 500.0), rng=np.random.default_rng(3)))
     kernel = CalibPlane("bf-1", np.full((5, 5), -1.0, np.float32))
     frame = frame_of(raw, calibs=DictCalibs(brighter_fatter=kernel))
-    plain_isr(brighter_fatter=True).run(frame)
+    make_isr(brighter_fatter=True).run(frame)
     assert "brighter_fatter" not in frame.applied
     assert "brighter_fatter" not in frame.calib_ids
     assert frame.metrics["brighter_fatter_converged"] is False
@@ -145,16 +145,16 @@ def test_parallel_overscan_removes_column_structure():
     rng = np.random.default_rng(13)
     stack = expose(det, np.full((det.height, det.width), 500.0), rng=rng)
     pattern = np.rint(rng.normal(0, 30, det.amps[0].data.width) / 8).astype(int)
-    for place in range(len(stack)):
-        x0 = det.amps[place].data.x0
-        stack[place, :, x0 : x0 + len(pattern)] += np.minimum(pattern, 2)
+    for amp_index in range(len(stack)):
+        x0 = det.amps[amp_index].data.x0
+        stack[amp_index, :, x0 : x0 + len(pattern)] += np.minimum(pattern, 2)
     frame = frame_of(raw_bytes(det, stack))
-    plain_isr().run(frame)
+    make_isr().run(frame)
     box = det.amps[0].trimmed.slices
     columns = frame.image[box].mean(axis=0)
     noise = det.amps[0].read_noise / np.sqrt(6)
     assert columns.std() < 2 * noise
-    plain_isr(parallel_overscan=False).run(frame)
+    make_isr(parallel_overscan=False).run(frame)
     assert frame.image[box].mean(axis=0).std() > 3
 
 
@@ -169,7 +169,7 @@ def test_saturation_and_ptc():
         table={amp.name: {"gain": amp.gain * 2, "read_noise": 9.0, "turnoff_electron": 80_000 * 2} for amp in det.amps},
     )  # fmt: skip
     frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), calibs=DictCalibs(ptc=ptc))
-    plain_isr().run(frame)
+    make_isr().run(frame)
     assert (frame.mask[30:33, 40:43] & SAT).all()
     assert (frame.mask[31, 39:44] & (SAT | INTRP)).all(), "saturation grows by one pixel"
     assert frame.mask[60, 60] & SUSPECT
@@ -185,7 +185,7 @@ def test_railed_amp_is_saturated_and_the_rest_is_fine():
     stack = expose(det, rng.poisson(500, (det.height, det.width)).astype(float), rng=rng)
     stack[3] = 262143
     frame = frame_of(raw_bytes(det, stack))
-    plain_isr().run(frame)
+    make_isr().run(frame)
     railed = det.amps[3]
     assert (frame.mask[railed.trimmed.slices] & SAT).all()
     assert frame.amps[railed.name]["image_median_electron"] is None
@@ -199,7 +199,7 @@ def test_calib_of_another_size_is_an_error():
     raw = raw_bytes(det, expose(det, np.zeros((det.height, det.width)), rng=np.random.default_rng(1)))
     frame = frame_of(raw, calibs=DictCalibs(bias=CalibPlane("b-7", np.zeros((3, 3), np.float32))))
     with pytest.raises(PayloadError, match="b-7"):
-        plain_isr().run(frame)
+        make_isr().run(frame)
 
 
 def test_dark_needs_a_time():
@@ -207,7 +207,7 @@ def test_dark_needs_a_time():
     raw = raw_bytes(det, expose(det, np.zeros((det.height, det.width)), rng=np.random.default_rng(1)))
     dark = CalibPlane("d-1", np.ones((det.height, det.width), np.float32))
     frame = frame_of(raw, calibs=DictCalibs(dark=dark), dark_time_s=None, exposure_time_s=None)
-    plain_isr().run(frame)
+    make_isr().run(frame)
     assert "dark" not in frame.applied
     assert "dark" not in frame.calib_ids
 
@@ -217,7 +217,7 @@ def test_adu_when_gain_is_off():
     rng = np.random.default_rng(16)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
     frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)))
-    plain_isr(gain=False, parallel_overscan=False).run(frame)
+    make_isr(gain=False, parallel_overscan=False).run(frame)
     assert frame.unit == "ADU"
     amp = det.amps[0]
     part = frame.image[amp.trimmed.slices]
@@ -230,7 +230,7 @@ def test_planes_in_use_are_not_overwritten():
     det = detector()
     rng = np.random.default_rng(17)
     raws = [raw_bytes(det, expose(det, np.full((det.height, det.width), v), rng=rng)) for v in (100.0, 900.0)]
-    isr = plain_isr()
+    isr = make_isr()
     first = frame_of(raws[0])
     isr.run(first)
     part = first.image[3:5]
@@ -248,14 +248,14 @@ def test_planes_in_use_are_not_overwritten():
 
 def test_raw_without_bytes():
     with pytest.raises(PayloadError):
-        plain_isr().run(frame_of(None))
+        make_isr().run(frame_of(None))
 
 
 def test_binned_is_the_mean_of_blocks():
     det = detector()
     rng = np.random.default_rng(18)
     frame = frame_of(raw_bytes(det, expose(det, rng.poisson(900, (det.height, det.width)).astype(float), rng=rng)))
-    plain_isr().run(frame)
+    make_isr().run(frame)
     np.testing.assert_allclose(frame.binned, bin_image(frame.image, 8), rtol=1e-5)
 
 
@@ -276,14 +276,14 @@ def test_damaged_raw_is_a_raw_error():
     det = detector()
     raw = raw_bytes(det, expose(det, np.zeros((det.height, det.width)), rng=np.random.default_rng(1)), compressed=True)
     damaged = bytearray(raw)
-    for place in range(20_000, len(raw), 3000):
-        damaged[place : place + 40] = b"\xff" * 40
+    for byte_offset in range(20_000, len(raw), 3000):
+        damaged[byte_offset : byte_offset + 40] = b"\xff" * 40
     with pytest.raises(CorruptRawError):
-        plain_isr().run(frame_of(bytes(damaged)))
+        make_isr().run(frame_of(bytes(damaged)))
 
 
-def real_frame(name):
-    data = (SHARED / name).read_bytes()
+def load_real_frame(name):
+    data = (SHARED_DATA / name).read_bytes()
     info, structure = read_info(data, uri=name)
     camera = load_camera(info.camera)
     frame = frame_of(structure.data)
@@ -292,29 +292,29 @@ def real_frame(name):
 
 
 @pytest.mark.shared_data
-@pytest.mark.skipif(not SHARED.is_dir(), reason="the real raws are not here")
+@pytest.mark.skipif(not SHARED_DATA.is_dir(), reason="the real raws are not here")
 def test_itl_marker_raw_assembles_exactly():
-    frame = real_frame("itl_spot.fits.gz")
+    frame = load_real_frame("itl_spot.fits.gz")
     AssembleRaw(AssembleRaw.Config()).run(frame)
-    np.testing.assert_array_equal(frame.image, fits.getdata(SHARED / "itl_expected_assembled.fits.gz"))
+    np.testing.assert_array_equal(frame.image, fits.getdata(SHARED_DATA / "itl_expected_assembled.fits.gz"))
 
 
 @pytest.mark.shared_data
-@pytest.mark.skipif(not SHARED.is_dir(), reason="the real raws are not here")
+@pytest.mark.skipif(not SHARED_DATA.is_dir(), reason="the real raws are not here")
 @pytest.mark.parametrize("name", ["7024032100720-R22-S11-det094.fits.fz", "CC_S_20240404_000780_R22_S01.fits"])
 def test_real_raw_is_calibrated(name):
-    frame = real_frame(name)
-    plain_isr().run(frame)
+    frame = load_real_frame(name)
+    make_isr().run(frame)
     assert np.isfinite(frame.image).all()
     assert frame.image.shape == (frame.detector.height, frame.detector.width)
     assert frame.binned.shape == (frame.detector.height // 8, frame.detector.width // 8)
 
 
 @pytest.mark.shared_data
-@pytest.mark.skipif(not SHARED.is_dir(), reason="the real raws are not here")
+@pytest.mark.skipif(not SHARED_DATA.is_dir(), reason="the real raws are not here")
 @pytest.mark.parametrize("payload", [AssembleRaw(AssembleRaw.Config()), Isr(IsrConfig())], ids=["assemble", "isr"])
 def test_guider_stamps(payload):
-    frame = real_frame("MC_C_20240918_000013_R00_SG0_guider.fits")
+    frame = load_real_frame("MC_C_20240918_000013_R00_SG0_guider.fits")
     frame.info = frame.info.model_copy(update={"is_guider": True})
     payload.run(frame)
     table = frame.tables["stamps"]
@@ -323,7 +323,7 @@ def test_guider_stamps(payload):
 
 
 def test_values_derived_from_recent_calibs_are_cached():
-    payload, made = plain_isr(), []
+    payload, made = make_isr(), []
 
     def derive(kind, key):
         def make():
@@ -351,7 +351,7 @@ def test_alternating_detectors_each_use_their_own_calibs():
     for number in (0, 94):
         det = detector(detector_id=number)
         raws[number] = raw_bytes(det, expose(det, rng.poisson(900, (det.height, det.width)).astype(float), rng=rng))
-    payload = plain_isr(parallel_overscan=False)
+    payload = make_isr(parallel_overscan=False)
 
     def calibrated(number, isr):
         det = detector(detector_id=number)
@@ -367,7 +367,7 @@ def test_alternating_detectors_each_use_their_own_calibs():
         return frame.image.copy(), frame.mask.copy()
 
     for number in (0, 94):
-        found[number] = calibrated(number, plain_isr(parallel_overscan=False))
+        found[number] = calibrated(number, make_isr(parallel_overscan=False))
     for number in (0, 94, 0, 94):
         image, mask = calibrated(number, payload)
         assert np.array_equal(image, found[number][0])
@@ -391,9 +391,9 @@ def test_a_pixel_clipped_by_the_adc_is_saturated(of_camera, setting, dtype, n_sa
     for place, count in enumerate((65_535, 65_535, 60_000)):
         stack[0, box.y0 + 5, box.x0 + 2 + 3 * place] = count
     frame = frame_of(raw_bytes(det, stack.astype(dtype)), detector_id=det.id)
-    # A full well far above what the converter can count, as cameras of 16 bits have it.
+    # The full well is far above the range of the ADC, as is common for 16-bit cameras.
     amps = tuple(amp.model_copy(update={"saturation": 1e6}) for amp in det.amps)
     frame.detector = det.model_copy(update={"amps": amps})
     frame.camera = frame.camera.model_copy(update={"adc_max": of_camera})
-    plain_isr(interpolate=False, **setting).run(frame)
+    make_isr(interpolate=False, **setting).run(frame)
     assert frame.metrics["n_saturated"] == n_saturated

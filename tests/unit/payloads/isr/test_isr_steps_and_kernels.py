@@ -15,7 +15,7 @@ from payloads.small_blocks import BLOCK_SIDE_PX
 from tests.unit.payloads.raw.amp_raws import detector, expose
 
 
-def full_inputs(det, rng):
+def make_inputs_with_all_corrections(det, rng):
     """Every correction, with some impossible values among the calibs."""
     n = len(det.amps)
     layout = make_amp_layout(det.amps, height=det.height, width=det.width)
@@ -55,8 +55,8 @@ def full_inputs(det, rng):
     )
 
 
-def troubled_stack(det, rng):
-    """Counts with everything that has gone wrong with a raw."""
+def make_faulty_counts(det, rng):
+    """Return raw counts that contain many kinds of fault."""
     stack = expose(det, rng.poisson(800, (det.height, det.width)).astype(float), rng=rng)
     box, overscan = det.amps[0].data, det.amps[0].serial_overscan
     stack[2, 10:20, box.x0 + 5 : box.x0 + 12] = 262143  # a bright star
@@ -69,7 +69,7 @@ def troubled_stack(det, rng):
     return stack
 
 
-def compare(stack, inputs):
+def compare_kernel_with_steps(stack, inputs):
     fast, readout = PlanePool().acquire(inputs.layout, *stack.shape[1:])
     for name in ("image", "variance", "serial_levels", "parallel_levels", "overscan_noise"):
         getattr(fast, name)[...] = np.nan  # whatever a reused buffer holds must not matter
@@ -94,7 +94,7 @@ def compare(stack, inputs):
     return fast
 
 
-SWITCHES = {
+CORRECTION_VARIANTS = {
     "everything": {},
     "no calibs": {
         "crosstalk": None, "quadratic_crosstalk": None, "linearity": None, "bias": None, "dark": None, "flat": None,
@@ -111,12 +111,14 @@ SWITCHES = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("switches", SWITCHES.values(), ids=SWITCHES.keys())
+@pytest.mark.parametrize("switches", CORRECTION_VARIANTS.values(), ids=CORRECTION_VARIANTS.keys())
 @pytest.mark.parametrize("detector_id", [0, 94, 204], ids=["ITL", "E2V", "half-size wavefront"])
 def test_both_implementations_agree(detector_id, switches):
     rng = np.random.default_rng(detector_id)
     det = detector(detector_id=detector_id)
-    compare(troubled_stack(det, rng), dataclasses.replace(full_inputs(det, rng), **switches))
+    compare_kernel_with_steps(
+        make_faulty_counts(det, rng), dataclasses.replace(make_inputs_with_all_corrections(det, rng), **switches)
+    )
 
 
 def test_a_saturated_pixel_is_interpolated_at_every_column():
@@ -127,27 +129,29 @@ def test_a_saturated_pixel_is_interpolated_at_every_column():
     box = det.amps[0].data
     for row in range(box.height):
         stack[row % 2 :: 2, box.y0 + row, box.x0 + row * 7 % box.width] = 262143
-    planes = compare(stack, dataclasses.replace(full_inputs(det, rng), defects=None))
+    planes = compare_kernel_with_steps(
+        stack, dataclasses.replace(make_inputs_with_all_corrections(det, rng), defects=None)
+    )
     columns = np.flatnonzero((planes.mask & SAT).any(axis=0))
     assert {63, 64, 127, 128} <= set(columns.tolist())
 
 
 def test_an_amp_whose_level_is_unknown_does_not_spoil_the_others():
-    """Twenty rows whose overscan is none: by crosstalk they would take all amps along."""
+    """Twenty rows have an invalid overscan, which the crosstalk correction would spread to all amplifiers."""
     rng = np.random.default_rng(3)
     det = detector()
     stack = expose(det, rng.poisson(800, (det.height, det.width)).astype(float), rng=rng)
-    inputs = full_inputs(det, rng)
+    inputs = make_inputs_with_all_corrections(det, rng)
     expected = run_steps(stack, inputs)
     stack[6, 40:60, det.amps[0].serial_overscan.x0 :] += 3000
     stack[6, -6:, det.amps[0].serial_overscan.x0 :] += 3000  # in the parallel overscan, too
-    planes = compare(stack, inputs)
-    for place, amp in enumerate(det.amps):
+    planes = compare_kernel_with_steps(stack, inputs)
+    for pixel, amp in enumerate(det.amps):
         unknown = (planes.mask[amp.trimmed.slices] & UNMASKEDNAN) != 0
         was_unknown = (expected.mask[amp.trimmed.slices] & UNMASKEDNAN) != 0
         # Five rows at either end have levels from their neighbours'.
-        assert np.count_nonzero(unknown & ~was_unknown) == (10 * amp.data.width if place == 6 else 0)
-        assert np.abs(planes.parallel_levels[place] - expected.parallel_levels[place]).max() < 1.0 or place == 6
+        assert np.count_nonzero(unknown & ~was_unknown) == (10 * amp.data.width if pixel == 6 else 0)
+        assert np.abs(planes.parallel_levels[pixel] - expected.parallel_levels[pixel]).max() < 1.0 or pixel == 6
     assert np.isnan(planes.serial_levels[6, 45:55]).all()
 
 
@@ -156,7 +160,7 @@ def test_constant_raw(value):
     rng = np.random.default_rng(2)
     det = detector()
     stack = np.full((16, det.amps[0].raw_height, det.amps[0].raw_width), value, dtype=np.int32)
-    planes = compare(stack, full_inputs(det, rng))
+    planes = compare_kernel_with_steps(stack, make_inputs_with_all_corrections(det, rng))
     if value == 262143:
         assert (planes.mask & SAT).all()
 
@@ -164,8 +168,8 @@ def test_constant_raw(value):
 def test_amps_that_leave_a_gap():
     rng = np.random.default_rng(5)
     det = detector()
-    stack = troubled_stack(det, rng)
-    inputs = full_inputs(det, rng)
+    stack = make_faulty_counts(det, rng)
+    inputs = make_inputs_with_all_corrections(det, rng)
     layout = make_amp_layout(det.amps[:-2], height=det.height, width=det.width)
     parts = {
         name: getattr(inputs, name)[:-2]
@@ -175,18 +179,20 @@ def test_amps_that_leave_a_gap():
     parts["linearity"] = Linearity(
         *(getattr(inputs.linearity, name)[:-2] for name in ("knots", "pieces", "nearby", "bins_per_unit"))
     )
-    planes = compare(stack[:-2], dataclasses.replace(inputs, layout=layout, **parts))
+    planes = compare_kernel_with_steps(stack[:-2], dataclasses.replace(inputs, layout=layout, **parts))
     assert (planes.mask[det.amps[-1].trimmed.slices] & NO_DATA).all()
 
 
 def test_bad_calib_values_are_masked_and_interpolated():
     rng = np.random.default_rng(6)
     det = detector()
-    planes = compare(expose(det, np.full((det.height, det.width), 500.0), rng=rng), full_inputs(det, rng))
-    for place in ((5, 5), (6, 6), (7, 7), (9, 9)):
-        assert planes.mask[place] & UNMASKEDNAN
-        assert planes.mask[place] & INTRP
-        assert 300 < planes.image[place] < 700
+    planes = compare_kernel_with_steps(
+        expose(det, np.full((det.height, det.width), 500.0), rng=rng), make_inputs_with_all_corrections(det, rng)
+    )
+    for pixel in ((5, 5), (6, 6), (7, 7), (9, 9)):
+        assert planes.mask[pixel] & UNMASKEDNAN
+        assert planes.mask[pixel] & INTRP
+        assert 300 < planes.image[pixel] < 700
     assert (planes.mask[:, 33] & BAD).all()
     assert abs(planes.image[:, 33].mean() - planes.image[:, 36].mean()) < 30
 
@@ -196,7 +202,9 @@ def test_float_raw_with_nan_overscan_has_a_value_everywhere():
     det = detector()
     stack = expose(det, np.full((det.height, det.width), 500.0), rng=rng).astype(np.float32)
     stack[0, :, det.amps[0].serial_overscan.x0 :] = np.nan
-    planes = run_steps(stack, dataclasses.replace(full_inputs(det, rng), linearity=None, crosstalk=None))
+    planes = run_steps(
+        stack, dataclasses.replace(make_inputs_with_all_corrections(det, rng), linearity=None, crosstalk=None)
+    )
     box = det.amps[0].trimmed.slices
     assert (planes.mask[box] & UNMASKEDNAN).all()
     assert np.isnan(planes.overscan_noise[0])

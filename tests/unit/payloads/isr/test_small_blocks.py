@@ -18,7 +18,7 @@ from replay.simulated.plan import NightPlan
 from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
 
 
-def blemished_frame(det, *, dead=None, defects=None):
+def make_frame_with_defects(det, *, dead=None, defects=None):
     """Calibrate sky with saturated pixels, hits of cosmic rays, and perhaps an amp without signal."""
     rng = np.random.default_rng(5)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
@@ -43,7 +43,7 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
     det = detector(detector_id=detector_id)
     bad = np.zeros((det.height, det.width), np.float32)
     bad[:, 17] = bad[12:14, 60:90] = 1
-    frame = blemished_frame(det, dead=dead, defects=bad)
+    frame = make_frame_with_defects(det, dead=dead, defects=bad)
     assert ((frame.mask & CR) != 0).any()
     assert ((frame.mask & SAT) != 0).any()
     shape = det.height // BLOCK_SIDE_PX, det.width // BLOCK_SIDE_PX
@@ -59,7 +59,7 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
 
 
 def test_the_sky_is_the_same_with_known_blocks():
-    frame = blemished_frame(detector())
+    frame = make_frame_with_defects(detector())
     sky = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX)
     known = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX, blocks=frame.blocks)
     assert (known.n_bad_px, known.n_saturated_px) == (sky.n_bad_px, sky.n_saturated_px)
@@ -70,8 +70,8 @@ def test_the_sky_is_the_same_with_known_blocks():
     )
 
 
-class Spoiler:
-    """Changes the image in place; remembers whether it came with blocks."""
+class ImageModifyingPayload:
+    """A payload that changes the image in place, and records whether the frame had binned pixels."""
 
     name, version = "spoiler", "1"
 
@@ -88,7 +88,7 @@ def test_only_the_next_payload_gets_the_blocks():
     plan = {"camera": "TestCam205", "day_obs": 20261120, "detectors": [94], "blocks": [block]}
     with closing(NightSimulator(NightPlan.model_validate(plan), lambda _key, _data: None)) as simulator:
         uri, data = next(raw for raw in simulator.raws(simulator.exposures[0]) if not raw[0].endswith(".json"))
-    runner, pipeline, spoiler = PipelineRunner(), load_pipeline("quicklook"), Spoiler()
+    runner, pipeline, spoiler = PipelineRunner(), load_pipeline("quicklook"), ImageModifyingPayload()
     runner.get_payloads(pipeline)[1:] = [spoiler, spoiler]
     runner.run(RawInput(uri=uri, data=data), pipeline=pipeline)
     assert spoiler.had_blocks == [True, False]

@@ -8,14 +8,14 @@ from payloads.isr.stability import correlate_levels, find_bias_shifts
 from tests.unit.payloads.raw.amp_raws import detector, expose, frame_of, raw_bytes
 
 
-def noise(seed, n=2048, sigma=0.6):
+def make_noisy_levels(seed, n=2048, sigma=0.6):
     return np.random.default_rng(seed).normal(25_000, sigma, n).astype(np.float32)
 
 
 @pytest.mark.parametrize("size", [-5.0, -1.5, 1.5, 3.0, 500.0])
 @pytest.mark.parametrize("row", [40, 700, 2000])
 def test_a_step_is_found_with_its_row_and_size(size, row):
-    levels = noise(1)
+    levels = make_noisy_levels(1)
     levels[row:] += size
     ((shift,),) = find_bias_shifts(levels[None])
     assert abs(shift.row - row) <= (6 if abs(size) < 2 else 1)
@@ -23,7 +23,7 @@ def test_a_step_is_found_with_its_row_and_size(size, row):
 
 
 def test_two_steps_are_both_found():
-    levels = noise(2)
+    levels = make_noisy_levels(2)
     levels[500:900] += 4
     ((up, down),) = find_bias_shifts(levels[None])
     assert (abs(up.row - 500) <= 1, abs(down.row - 900) <= 1) == (True, True)
@@ -32,13 +32,19 @@ def test_two_steps_are_both_found():
 
 
 def test_noise_alone_gives_no_shift():
-    assert sum(len(found) for found in find_bias_shifts(np.stack([noise(seed) for seed in range(200)]))) <= 2
+    assert (
+        sum(
+            len(bias_shifts)
+            for bias_shifts in find_bias_shifts(np.stack([make_noisy_levels(seed) for seed in range(200)]))
+        )
+        <= 2
+    )
 
 
 @pytest.mark.parametrize("sigma", [0.3, 0.45, 0.65, 0.85])
 def test_half_count_quantisation_gives_no_shift(sigma):
-    levels = np.round(2 * np.stack([noise(seed, sigma=sigma) for seed in range(200)])) / 2
-    assert sum(len(found) for found in find_bias_shifts(levels.astype(np.float32))) <= 2
+    levels = np.round(2 * np.stack([make_noisy_levels(seed, sigma=sigma) for seed in range(200)])) / 2
+    assert sum(len(bias_shifts) for bias_shifts in find_bias_shifts(levels.astype(np.float32))) <= 2
 
 
 @pytest.mark.parametrize(
@@ -51,7 +57,7 @@ def test_half_count_quantisation_gives_no_shift(sigma):
     ],
 )
 def test_other_level_changes_are_not_steps(drift):
-    levels = noise(3) + drift(np.arange(2048)).astype(np.float32)
+    levels = make_noisy_levels(3) + drift(np.arange(2048)).astype(np.float32)
     assert find_bias_shifts(levels[None]) == [[]]
 
 
@@ -61,7 +67,7 @@ def test_insufficient_data_give_no_steps(levels):
 
 
 def test_rows_after_one_without_level_are_left_out():
-    levels = noise(4)
+    levels = make_noisy_levels(4)
     levels[300:] += 4
     levels[1000:] = np.nan
     ((shift,),) = find_bias_shifts(levels[None])
@@ -69,28 +75,28 @@ def test_rows_after_one_without_level_are_left_out():
 
 
 def test_steps_are_attributed_to_their_own_amp():
-    levels = np.stack([noise(seed, sigma=0.4 + 0.2 * seed) for seed in range(5)])
+    levels = np.stack([make_noisy_levels(seed, sigma=0.4 + 0.2 * seed) for seed in range(5)])
     levels[1, 600:] += 6
     levels[3, 600:] += 6
     levels[3, 1400:] = np.nan
     levels[4, 0] = np.nan
-    found = find_bias_shifts(levels)
-    assert [len(shifts) for shifts in found] == [0, 1, 0, 1, 0]
-    assert [found] == [[find_bias_shifts(one[None])[0] for one in levels]]
+    bias_shifts = find_bias_shifts(levels)
+    assert [len(shifts) for shifts in bias_shifts] == [0, 1, 0, 1, 0]
+    assert [bias_shifts] == [[find_bias_shifts(amp_levels[None])[0] for amp_levels in levels]]
 
 
 def test_amps_that_move_together_correlate():
     rng = np.random.default_rng(5)
     levels = rng.normal(0, 1, (4, 2000)) + np.linspace(0, 50, 2000)
     levels[:2] += rng.normal(0, 1, 2000)
-    found = correlate_levels(levels.astype(np.float32))
-    assert found[0, 1] == pytest.approx(0.5, abs=0.06)
-    assert np.abs([found[0, 2], found[1, 3], found[2, 3]]).max() < 0.1
-    np.testing.assert_allclose(np.diag(found), 1.0)
+    correlations = correlate_levels(levels.astype(np.float32))
+    assert correlations[0, 1] == pytest.approx(0.5, abs=0.06)
+    assert np.abs([correlations[0, 2], correlations[1, 3], correlations[2, 3]]).max() < 0.1
+    np.testing.assert_allclose(np.diag(correlations), 1.0)
     levels[2], levels[3, 5] = 7.0, np.nan
-    found = correlate_levels(levels.astype(np.float32))
-    assert np.isnan(found[2]).all()
-    assert np.isnan(found[3]).all()
+    correlations = correlate_levels(levels.astype(np.float32))
+    assert np.isnan(correlations[2]).all()
+    assert np.isnan(correlations[3]).all()
     assert np.isnan(correlate_levels(np.zeros((2, 5), np.float32))).all()
 
 

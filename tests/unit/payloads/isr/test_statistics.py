@@ -5,8 +5,8 @@ from payloads.isr.statistics import clipped_statistics, measure_levels
 from payloads.isr.steps import CLIPPED_SIGMA_BIAS, SIGMA_PER_IQR
 
 
-def by_numpy(values):
-    """The same in as many words."""
+def compute_with_numpy(values):
+    """Compute the same statistics directly with numpy, as a reference."""
     n = len(values)
     ranked = np.sort(values).astype(float)
     median = 0.5 * (ranked[(n - 1) // 2] + ranked[n // 2])
@@ -29,7 +29,7 @@ def test_statistics_match_numpy(n, dtype):
     rng = np.random.default_rng(n)
     values = rng.normal(900, 30, n).astype(dtype)
     values[:: max(n // 7, 2)] = 50_000
-    np.testing.assert_allclose(clipped_statistics(values), by_numpy(values), rtol=1e-6, atol=1e-3)
+    np.testing.assert_allclose(clipped_statistics(values), compute_with_numpy(values), rtol=1e-6, atol=1e-3)
 
 
 def test_hits_and_stars_do_not_bias_the_statistics():
@@ -43,7 +43,7 @@ def test_hits_and_stars_do_not_bias_the_statistics():
 
 @pytest.mark.parametrize("values", [np.full(10, 7.0), np.array([7.0] * 30 + [8.0])])
 def test_identical_pixels(values):
-    np.testing.assert_allclose(clipped_statistics(values), by_numpy(values), atol=1e-12)
+    np.testing.assert_allclose(clipped_statistics(values), compute_with_numpy(values), atol=1e-12)
 
 
 def test_empty_input_has_no_statistics():
@@ -65,7 +65,7 @@ def test_empty_input_has_no_statistics():
 def test_any_distribution_gives_exact_medians(values, dtype):
     values = values.astype(dtype)
     assert clipped_statistics(values)[0] == pytest.approx(float(np.median(values.astype(float))), rel=1e-7)
-    np.testing.assert_allclose(clipped_statistics(values), by_numpy(values), rtol=1e-5, atol=1e-3)
+    np.testing.assert_allclose(clipped_statistics(values), compute_with_numpy(values), rtol=1e-5, atol=1e-3)
 
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64])
@@ -73,13 +73,13 @@ def test_any_distribution_gives_exact_medians(values, dtype):
 def test_non_finite_and_extreme_values_do_not_crash(odd, dtype):
     values = np.random.default_rng(4).normal(900, 30, 20_000).astype(dtype)
     values[::3] = odd
-    found = clipped_statistics(values)
-    expected = by_numpy(values[np.isfinite(values)])
-    assert found[0] == pytest.approx(expected[0], rel=1e-6)
+    statistics = clipped_statistics(values)
+    expected = compute_with_numpy(values[np.isfinite(values)])
+    assert statistics[0] == pytest.approx(expected[0], rel=1e-6)
     values[1::3] = -values[1::3] if np.isfinite(odd) else odd
     values[2::3] = odd
-    found = clipped_statistics(values)
-    assert found is None if not np.isfinite(odd) else np.isfinite(found[0])
+    statistics = clipped_statistics(values)
+    assert statistics is None if not np.isfinite(odd) else np.isfinite(statistics[0])
 
 
 def test_levels_of_amps_are_measured_alone_or_together():
@@ -92,8 +92,8 @@ def test_levels_of_amps_are_measured_alone_or_together():
         )
     levels[1, 5:9] = np.nan
     levels[3] = np.nan
-    found = measure_levels(levels)
-    assert found[0] == pytest.approx(together[0], rel=1e-6)
-    assert found[1] == pytest.approx(together[1], rel=0.1, abs=0.2)
-    assert found[3] is None
+    statistics = measure_levels(levels)
+    assert statistics[0] == pytest.approx(together[0], rel=1e-6)
+    assert statistics[1] == pytest.approx(together[1], rel=0.1, abs=0.2)
+    assert statistics[3] is None
     assert measure_levels(levels[:, :0]) == [None] * 4

@@ -74,7 +74,7 @@ def test_small_ccds_use_all_rows():
     assert RowStrips.of(load_camera("TestCam205").by_id[94], 0.25) is None
 
 
-def test_steps_on_whole_planes_get_the_calibs_of_the_strips(monkeypatch):
+def test_steps_on_whole_planes_get_the_calibs_cut_to_the_strips(monkeypatch):
     fused = calibrate(make_raw(), 0.25)
     monkeypatch.setattr("payloads.isr.payload.read_segments", lambda *_, **__: False)  # as for a raw of floats
     by_steps = calibrate(make_raw(), 0.25)

@@ -37,7 +37,7 @@ def frame() -> Frame:
     return calibrated
 
 
-def keep(frame: Frame, **config: float) -> bytes:
+def write_calibrated_file(frame: Frame, **config: float) -> bytes:
     KeepCalibrated(KeepCalibrated.Config(**config)).run(frame)
     file = frame.files["calibrated"]
     assert (file.extension, file.content_type) == ("fits.fz", "application/fits")
@@ -45,7 +45,7 @@ def keep(frame: Frame, **config: float) -> bytes:
 
 
 def test_the_stored_image_round_trips_within_a_fraction_of_the_noise(frame):
-    restored = read_calibrated(keep(frame))
+    restored = read_calibrated(write_calibrated_file(frame))
     assert np.abs(restored.image - frame.image).max() < NOISE / 16
     assert restored.image[10, 20] == 0.0
     np.testing.assert_array_equal(restored.mask, frame.mask)
@@ -57,18 +57,18 @@ def test_the_stored_image_round_trips_within_a_fraction_of_the_noise(frame):
 
 
 def test_with_a_fraction_of_zero_every_bit_is_kept(frame):
-    data = keep(frame, noise_fraction=0.0)
+    data = write_calibrated_file(frame, noise_fraction=0.0)
     for plane in PLANES:
         np.testing.assert_array_equal(read_plane(data, plane), getattr(frame, plane))
 
 
 def test_the_same_image_gives_an_identical_file(frame):
-    assert keep(frame) == keep(frame)
+    assert write_calibrated_file(frame) == write_calibrated_file(frame)
 
 
 def test_the_fits_file_has_image_mask_and_variance_in_this_order(frame, tmp_path):
     path = tmp_path / "calibrated.fits.fz"
-    path.write_bytes(keep(frame))
+    path.write_bytes(write_calibrated_file(frame))
     with fits.open(path) as hdus:
         assert [hdu.name for hdu in hdus] == ["PRIMARY", "IMAGE", "MASK", "VARIANCE"]
         assert hdus["MASK"].header["MP_SAT"] == MASK_PLANES["SAT"]
@@ -77,7 +77,7 @@ def test_the_fits_file_has_image_mask_and_variance_in_this_order(frame, tmp_path
 def test_without_a_calibrated_image_the_error_explains_the_payload_order(frame):
     frame.variance = None
     with pytest.raises(PayloadError, match="after isr"):
-        keep(frame)
+        write_calibrated_file(frame)
 
 
 def test_planes_of_different_shapes_are_refused(frame):

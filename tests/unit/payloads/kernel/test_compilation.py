@@ -159,7 +159,7 @@ def test_a_called_kernel_is_compiled_as_a_part_of_its_caller(cache):
     assert store.count_kernels() == 1
 
 
-def test_a_typing_error_is_reported_in_the_words_of_numba(cache):
+def test_a_typing_error_is_reported_with_the_message_of_numba(cache):
     @kernel
     def wrong(values):
         return values.nothing

@@ -40,7 +40,7 @@ def make_field(profile, *, n=80, seed=2, shape=(1024, 1100), flux=(4.0, 5.5)):
     return add_stars(np.zeros(shape), x, y, flux_e, profile), x, y, flux_e
 
 
-def make_frame(image, *, camera="LSSTCam", detector=94, unit="electron", mask=None, **facts):
+def make_frame(image, *, camera="LSSTCam", detector=94, unit="electron", mask=None, **info_fields):
     """Return a frame around an image."""
     cam = load_camera(camera)
     ccd = cam.by_id[detector]
@@ -55,7 +55,7 @@ def make_frame(image, *, camera="LSSTCam", detector=94, unit="electron", mask=No
         "detector_name": ccd.name,
         "image_type": ImageType.SCIENCE,
         "exposure_time_s": 30.0,
-        **facts,
+        **info_fields,
     }
     return Frame(
         raw=None,

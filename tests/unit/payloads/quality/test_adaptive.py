@@ -16,45 +16,45 @@ PROFILES = [
 ]
 
 
-def stamp_of(profile, *, offset=(0.3, -0.2), noise=0.0, seed=1):
+def draw_stamp(profile, *, offset=(0.3, -0.2), noise=0.0, seed=1):
     stamp = galsim.Image(33, 33, dtype=np.float32)
     (1e4 * profile).drawImage(image=stamp, scale=1.0, offset=offset, method="no_pixel")
     stamp.array[:] += noise * np.random.default_rng(seed).normal(size=stamp.array.shape)
     return stamp.array
 
 
-def by_galsim(stamp, guess):
+def measure_with_galsim(stamp, guess):
     image = galsim.Image(stamp, xmin=0, ymin=0)
-    found = galsim.hsm.FindAdaptiveMom(
+    moments = galsim.hsm.FindAdaptiveMom(
         image, guess_sig=guess, guess_centroid=galsim.PositionD(16, 16), strict=False,
         hsmparams=galsim.hsm.HSMParams(max_mom2_iter=200),
     )  # fmt: skip
-    if found.error_message:
+    if moments.error_message:
         return None
-    e1, e2 = found.observed_shape.e1, found.observed_shape.e2
-    return found.moments_centroid.x, found.moments_centroid.y, found.moments_sigma, e1, e2
+    e1, e2 = moments.observed_shape.e1, moments.observed_shape.e2
+    return moments.moments_centroid.x, moments.moments_centroid.y, moments.moments_sigma, e1, e2
 
 
 @pytest.mark.parametrize("noise", [0.0, 3.0], ids=["without noise", "with noise"])
 @pytest.mark.parametrize("profile", PROFILES)
 def test_moments_are_those_of_galsim(profile, noise):
-    stamp = stamp_of(profile, noise=noise)
+    stamp = draw_stamp(profile, noise=noise)
     found, x, y, ixx, iyy, ixy = fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)
     assert found
     sigma = (ixx * iyy - ixy**2) ** 0.25
     shape = (ixx - iyy) / (ixx + iyy), 2 * ixy / (ixx + iyy)
-    np.testing.assert_allclose((x, y, sigma, *shape), by_galsim(stamp, 2.0), rtol=1e-5, atol=1e-5)
+    np.testing.assert_allclose((x, y, sigma, *shape), measure_with_galsim(stamp, 2.0), rtol=1e-5, atol=1e-5)
 
 
 def test_a_source_narrower_than_a_pixel_has_no_moments():
-    stamp = stamp_of(galsim.Gaussian(sigma=0.5))
-    assert by_galsim(stamp, 2.0) is None
+    stamp = draw_stamp(galsim.Gaussian(sigma=0.5))
+    assert measure_with_galsim(stamp, 2.0) is None
     assert not fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)[0]
 
 
 @pytest.mark.parametrize("guess", [0.8, 2.0, 5.0])
 def test_the_result_is_independent_of_the_initial_guess(guess):
-    stamp = stamp_of(galsim.Moffat(beta=3.0, fwhm=4.0))
+    stamp = draw_stamp(galsim.Moffat(beta=3.0, fwhm=4.0))
     _, *moments = fit_adaptive_moments(stamp, 16.0, 16.0, guess)
     np.testing.assert_allclose(moments, fit_adaptive_moments(stamp, 16.0, 16.0, 1.5)[1:], rtol=1e-5, atol=1e-5)
 
@@ -82,8 +82,8 @@ def test_galaxies_of_any_shape_converge_where_galsim_does():
         e, angle = rng.uniform(0, 0.7), rng.uniform(0, np.pi)
         profile = galsim.Sersic(n=1.0, half_light_radius=rng.uniform(1.5, 4.0))
         profile = profile.shear(e1=e * np.cos(2 * angle), e2=e * np.sin(2 * angle))
-        stamp = stamp_of(profile, offset=rng.uniform(-0.5, 0.5, 2), noise=rng.uniform(0, 10), seed=rng.integers(1000))
-        theirs = by_galsim(stamp, 2.0)
+        stamp = draw_stamp(profile, offset=rng.uniform(-0.5, 0.5, 2), noise=rng.uniform(0, 10), seed=rng.integers(1000))
+        theirs = measure_with_galsim(stamp, 2.0)
         found, x, y, ixx, iyy, ixy = fit_adaptive_moments(stamp, 16.0, 16.0, 2.0)
         assert found == (theirs is not None)
         if found:
@@ -122,7 +122,7 @@ def test_a_mostly_constant_ring_has_that_level():
     assert cut_stamp(image, np.zeros((0, 0), np.int32), 1, 0, 0, 5.0, 15.0, stamp) == (0, 50.0)
 
 
-def test_ring_whose_sample_misleads_is_sorted_whole():
+def test_a_ring_with_an_unrepresentative_sample_is_sorted_completely():
     # Every second pixel of the ring is bright: a sample at even steps may see one sort only.
     image = np.full((57, 57), 10.0, np.float32)
     image[:, ::2] = 20.0

@@ -1,4 +1,4 @@
-"""Detection by flooding, beside sep and beside the same in plain Python."""
+"""Source detection by flood fill, compared with sep and with a pure-Python reference."""
 
 import numpy as np
 import pytest
@@ -20,33 +20,35 @@ def make_field(*, n_stars: int, size: int, seed: int, sigma: float = 1.2) -> np.
     return image.astype(np.float32)
 
 
-def plain_sources(image: np.ndarray, threshold: float) -> list[frozenset[tuple[int, int]]]:
+def find_sources_pixel_by_pixel(image: np.ndarray, threshold: float) -> list[frozenset[tuple[int, int]]]:
     """Return the pixels of every source: the flood, pixel by pixel, with sets."""
     smooth = convolve(image.astype(np.float64), KERNEL, mode="constant")
     groups, _ = label(smooth > threshold, structure=np.ones((3, 3)))
     sources: dict[tuple[int, int], set[tuple[int, int]]] = {}
     for number in range(1, groups.max() + 1):
-        inside = [tuple(place) for place in np.argwhere(groups == number).tolist()]
-        need = max(MIN_PROMINENCE_SIGMA * KERNEL.max(), MIN_CONTRAST * sum(smooth[place] for place in inside))
+        inside = [tuple(pixel_index) for pixel_index in np.argwhere(groups == number).tolist()]
+        need = max(
+            MIN_PROMINENCE_SIGMA * KERNEL.max(), MIN_CONTRAST * sum(smooth[pixel_index] for pixel_index in inside)
+        )
         source_of: dict[tuple[int, int], tuple[int, int]] = {}
         lakes: list[set[tuple[int, int]]] = []
-        for place in sorted(inside, key=lambda place: -smooth[place]):
-            y, x = place
+        for pixel_index in sorted(inside, key=lambda pixel_index: -smooth[pixel_index]):
+            y, x = pixel_index
             near = [(y + dy, x + dx) for dy in (-1, 0, 1) for dx in (-1, 0, 1) if (y + dy, x + dx) in source_of]
-            source_of[place] = source_of[max(near, key=lambda other: smooth[other])] if near else place
+            source_of[pixel_index] = source_of[max(near, key=lambda other: smooth[other])] if near else pixel_index
             touched = [lake for lake in lakes if lake & set(near)]
             lakes = [lake for lake in lakes if lake not in touched]
-            standing = {id(lake): sum(smooth[other] - smooth[place] for other in lake) for lake in touched}
+            standing = {id(lake): sum(smooth[other] - smooth[pixel_index] for other in lake) for lake in touched}
             touched.sort(key=lambda lake: -standing[id(lake)])
             for lesser in touched[1:]:
                 if standing[id(lesser)] < need:
                     shore = next(other for other in near if other in touched[0])
                     for other in lesser:
                         source_of[other] = source_of[shore]
-                    source_of[place] = source_of[shore]
-            lakes.append({place}.union(*touched))
-        for place, source in source_of.items():
-            sources.setdefault(source, set()).add(place)
+                    source_of[pixel_index] = source_of[shore]
+            lakes.append({pixel_index}.union(*touched))
+        for pixel_index, source in source_of.items():
+            sources.setdefault(source, set()).add(pixel_index)
     return [frozenset(pixels) for pixels in sources.values()]
 
 
@@ -57,21 +59,21 @@ def test_isolated_stars_agree_with_sep(seed):
     seps = sep.extract(image, 5.0, err=1.0, minarea=1, clean=False)
     lonely = np.flatnonzero(~ours.is_blended)
     assert len(lonely) >= 40
-    for place in lonely:
-        other = seps[np.argmin(np.hypot(seps["x"] - ours.x[place], seps["y"] - ours.y[place]))]
-        assert (other["x"], other["y"]) == pytest.approx((ours.x[place], ours.y[place]), abs=1e-4)
-        assert other["flux"] == pytest.approx(ours.flux[place], rel=1e-4)
-        assert (other["a"], other["b"]) == pytest.approx((ours.major[place], ours.minor[place]), rel=1e-3)
-        assert other["npix"] == ours.n_pixels[place]
+    for pixel_index in lonely:
+        other = seps[np.argmin(np.hypot(seps["x"] - ours.x[pixel_index], seps["y"] - ours.y[pixel_index]))]
+        assert (other["x"], other["y"]) == pytest.approx((ours.x[pixel_index], ours.y[pixel_index]), abs=1e-4)
+        assert other["flux"] == pytest.approx(ours.flux[pixel_index], rel=1e-4)
+        assert (other["a"], other["b"]) == pytest.approx((ours.major[pixel_index], ours.minor[pixel_index]), rel=1e-3)
+        assert other["npix"] == ours.n_pixels[pixel_index]
 
 
 @pytest.mark.parametrize(("n_stars", "seed"), [(12, 1), (40, 2), (80, 3), (80, 4)])
 def test_deblending_agrees_with_plain_python(n_stars, seed):
     image = make_field(n_stars=n_stars, size=72, seed=seed)
     ours = detect(image, np.zeros(image.shape, bool), noise=1.0, threshold_sigma=5.0)
-    plain = plain_sources(image, 5.0)
+    plain = find_sources_pixel_by_pixel(image, 5.0)
     sizes = sorted(len(pixels) for pixels in plain)
-    fluxes = sorted(sum(float(image[place]) for place in pixels) for pixels in plain)
+    fluxes = sorted(sum(float(image[pixel_index]) for pixel_index in pixels) for pixels in plain)
     assert ours.is_blended.any()
     assert abs(len(ours.x) - len(plain)) <= 1, "levels are compared to one part in 128"
     if len(ours.x) == len(plain):

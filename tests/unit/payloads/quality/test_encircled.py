@@ -14,7 +14,7 @@ CENTRE = (35.2, 34.7)
 
 
 def gaussian(sigma: float, *, flux: float = 1e6, sky: float = 200.0, noise: float = 0.0) -> np.ndarray:
-    """Return a star, each pixel the mean over 5 x 5 places in it."""
+    """Return a Gaussian star, oversampled 5 x 5 times in each pixel."""
     fine = (np.arange(5 * SIZE) + 0.5) / 5 - 0.5
     x, y = fine[None, :] - CENTRE[0], fine[:, None] - CENTRE[1]
     light = np.exp(-0.5 * (x**2 + y**2) / sigma**2) / (2 * math.pi * sigma**2)

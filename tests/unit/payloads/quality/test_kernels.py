@@ -123,7 +123,7 @@ def test_the_background_of_a_stamp_is_that_of_sorting(size, n_stars):
     ring = image[is_ring].astype(float)
     stamp = np.empty_like(image)
     _, level = cut_stamp(image, np.zeros((0, 0), np.int32), BAD, 0, 0, 2.0, ring_px, stamp)
-    # Where to clip comes from a sample: what lies at the limits may be in or out.
+    # The clipping limits are estimated from a sample, so values near them may be kept or rejected.
     deviation = 1.4826 * np.median(np.abs(ring - np.median(ring)))
     wide, narrow = (ring[np.abs(ring - np.median(ring)) <= factor * deviation] for factor in (3.0 * 1.35, 3.0 / 1.35))
     spread = abs(np.median(wide) - np.median(narrow)) + 0.02 * deviation

@@ -8,26 +8,26 @@ from payloads.mask import CR, SAT
 from payloads.quality.payload import ImageQuality, QualityConfig
 from tests.unit.payloads.quality.quality_images import make_frame, make_sky
 
-SIDE, SCALE = 600, 0.2
-Y, X = np.mgrid[:SIDE, :SIDE].astype(np.float32)
+IMAGE_SIDE_PX, SCALE = 600, 0.2
+Y, X = np.mgrid[:IMAGE_SIDE_PX, :IMAGE_SIDE_PX].astype(np.float32)
 
 
-def run(image, mask=None):
+def run_quality(image, mask=None):
     frame = make_frame(image.astype(np.float32), mask=mask)
     ImageQuality(QualityConfig()).run(frame)
     return frame
 
 
 def measure(light, *, seed=1, level=300.0):
-    return run(make_sky(light.shape, level=level, stars=light, seed=seed)).metrics
+    return run_quality(make_sky(light.shape, level=level, stars=light, seed=seed)).metrics
 
 
-def offsets(half):
+def make_offset_grid(half):
     return np.mgrid[-half : half + 1, -half : half + 1][::-1].astype(float)
 
 
 def moffat(fwhm, beta=3.5, *, half=None, axis_ratio=1.0, angle=0.0):
-    x, y = offsets(half or int(4 * fwhm) + 2)
+    x, y = make_offset_grid(half or int(4 * fwhm) + 2)
     turned = (x + 1j * y) * np.exp(-1j * angle)
     r2 = turned.real**2 / axis_ratio + turned.imag**2 * axis_ratio
     stamp = (1 + 4 * (2 ** (1 / beta) - 1) * r2 / fwhm**2) ** -beta
@@ -40,18 +40,18 @@ def blurred(stamp, fwhm):
 
 
 def donut(diameter, *, hole=0.4, lopsided=0.0, seeing=2.0):
-    x, y = offsets(int(diameter / 2 + 4 * seeing))
+    x, y = make_offset_grid(int(diameter / 2 + 4 * seeing))
     r = np.hypot(x, y) / (diameter / 2)
     return blurred(((r <= 1) & (r >= hole)) * (1 + lopsided * x / (diameter / 2)), seeing)
 
 
 def trail(length, angle_deg, *, seeing=3.0):
-    x, y = offsets(int(length / 2 + 4 * seeing))
+    x, y = make_offset_grid(int(length / 2 + 4 * seeing))
     turned = (x + 1j * y) * np.exp(-1j * np.radians(angle_deg))
     return blurred(np.clip(1 - abs(turned.imag), 0, 1) * np.clip(length / 2 + 0.5 - abs(turned.real), 0, 1), seeing)
 
 
-def add(light, stamp, x, y):
+def add_stamp(light, stamp, x, y):
     half = len(stamp) // 2
     padded = np.pad(light, half)
     padded[int(y) : int(y) + len(stamp), int(x) : int(x) + len(stamp)] += stamp
@@ -59,37 +59,37 @@ def add(light, stamp, x, y):
     return light
 
 
-def field(stamp, peaks, *, seed=3):
+def make_star_field(stamp, peaks, *, seed=3):
     """Return copies of a stamp with the given peaks, on a jittered grid."""
-    rng, light = np.random.default_rng(seed), np.zeros((SIDE, SIDE))
+    rng, light = np.random.default_rng(seed), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
     n_side = int(np.ceil(np.sqrt(len(peaks))))
     for cell, peak in zip(rng.permutation(n_side**2), peaks, strict=False):
-        x, y = (np.array(divmod(cell, n_side)) + rng.uniform(0.35, 0.65, 2)) * (SIDE - 60) / n_side + 30
-        add(light, stamp * peak / stamp.max(), x, y)
+        x, y = (np.array(divmod(cell, n_side)) + rng.uniform(0.35, 0.65, 2)) * (IMAGE_SIDE_PX - 60) / n_side + 30
+        add_stamp(light, stamp * peak / stamp.max(), x, y)
     return light
 
 
-def crowd(n, *, spread, seed=4):
-    rng, points = np.random.default_rng(seed), np.zeros((SIDE, SIDE))
-    x, y = rng.normal(SIDE / 2, spread, (2, n)).astype(int) % SIDE
+def make_crowded_field(n, *, spread, seed=4):
+    rng, points = np.random.default_rng(seed), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    x, y = rng.normal(IMAGE_SIDE_PX / 2, spread, (2, n)).astype(int) % IMAGE_SIDE_PX
     np.add.at(points, (y, x), 2000 * (1 + rng.pareto(1.2, n)).clip(0, 300))
     return cv2.filter2D(points, -1, moffat(4.0))
 
 
 def hot_pixels(n, seed=5):
-    rng, light = np.random.default_rng(seed), np.zeros((SIDE, SIDE))
-    light[tuple(rng.integers(0, SIDE, (2, n)))] = 10 ** rng.uniform(2.5, 4.3, n)
+    rng, light = np.random.default_rng(seed), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    light[tuple(rng.integers(0, IMAGE_SIDE_PX, (2, n)))] = 10 ** rng.uniform(2.5, 4.3, n)
     return light
 
 
-def line(start, end, height, width=1.5):
+def draw_line(start, end, height, width=1.5):
     span = complex(*end) - complex(*start)
     turned = (X + 1j * Y - complex(*start)) * abs(span) / span
     return height * np.exp(-0.5 * (turned.imag / width) ** 2) * (turned.real > 0) * (turned.real < abs(span))
 
 
 PEAKS = np.geomspace(8000, 150, 16)
-STARS = field(moffat(4.0), PEAKS)
+STARS = make_star_field(moffat(4.0), PEAKS)
 MOMENTS_PER_FWHM = 1.1
 """FWHM from adaptive moments over that at half maximum, for a Moffat profile of index 3.5."""
 
@@ -102,7 +102,13 @@ def fwhm_px(metrics):
 def test_stars_of_any_width_among_hot_pixels_have_their_width_and_their_whole_flux(fwhm):
     stamp = moffat(fwhm)
     fluxes = np.array([3e6, 2e6, 1e6, *[110 / stamp.max()] * 6])
-    frame = run(make_sky((SIDE, SIDE), level=300.0, stars=field(stamp, fluxes * stamp.max()) + hot_pixels(400)))
+    frame = run_quality(
+        make_sky(
+            (IMAGE_SIDE_PX, IMAGE_SIDE_PX),
+            level=300.0,
+            stars=make_star_field(stamp, fluxes * stamp.max()) + hot_pixels(400),
+        )
+    )
     assert fwhm_px(frame.metrics) == pytest.approx(fwhm, rel=0.06)
     assert 3 <= frame.metrics["n_sources"] <= 12
     assert frame.areas["star_mag"][:3] == pytest.approx(-2.5 * np.log10(fluxes[:3] / 30), abs=0.04)
@@ -111,36 +117,46 @@ def test_stars_of_any_width_among_hot_pixels_have_their_width_and_their_whole_fl
 
 @pytest.mark.parametrize("beta", [2.5, 50.0], ids=["Moffat", "Gaussian"])
 def test_the_half_flux_radius_is_that_of_the_profile(beta):
-    metrics = measure(field(moffat(6.0, beta, half=60), PEAKS))
+    metrics = measure(make_star_field(moffat(6.0, beta, half=60), PEAKS))
     expected = 3.0 * np.sqrt((2 ** (1 / (beta - 1)) - 1) / (2 ** (1 / beta) - 1))
     assert metrics["psf_hfr_px"] == pytest.approx(expected, rel=0.03)
     assert metrics["psf_hfr_arcsec"] == pytest.approx(expected * SCALE, rel=0.03)
 
 
 def test_a_star_under_masked_hot_pixels_is_measured():
-    image = make_sky((SIDE, SIDE), stars=add(np.zeros((SIDE, SIDE)), 1e6 * moffat(10.0), 300, 300))
+    image = make_sky(
+        (IMAGE_SIDE_PX, IMAGE_SIDE_PX),
+        stars=add_stamp(np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX)), 1e6 * moffat(10.0), 300, 300),
+    )
     mask = np.zeros(image.shape, np.int32)
     image[303, 296], mask[303, 296] = 5e4, CR
-    assert fwhm_px(run(image, mask).metrics) == pytest.approx(10.0, rel=0.03)
+    assert fwhm_px(run_quality(image, mask).metrics) == pytest.approx(10.0, rel=0.03)
 
 
 def test_galaxies_that_outnumber_the_stars_do_not_set_the_fwhm():
-    rng, light = np.random.default_rng(6), np.zeros((SIDE, SIDE))
+    rng, light = np.random.default_rng(6), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
     for cell in range(100):
         size, ratio = (1.0, 1.0) if cell % 5 == 0 else (rng.uniform(1.15, 1.8), rng.uniform(1.0, 1.3))
         stamp = moffat(3.0 * size, axis_ratio=ratio, angle=rng.uniform(0, np.pi))
-        add(light, 10 ** rng.uniform(4.3, 5.3) * stamp, 50 + 55 * (cell % 10), 50 + 55 * (cell // 10))
+        add_stamp(light, 10 ** rng.uniform(4.3, 5.3) * stamp, 50 + 55 * (cell % 10), 50 + 55 * (cell // 10))
     assert fwhm_px(measure(light)) == pytest.approx(3.0, rel=0.05)
 
 
 def test_a_galaxy_has_no_magnitude_in_the_list_of_stars():
-    areas = run(make_sky((SIDE, SIDE), stars=add(STARS.copy(), 1e6 * moffat(7.0), 300, 300))).areas
+    areas = run_quality(
+        make_sky((IMAGE_SIDE_PX, IMAGE_SIDE_PX), stars=add_stamp(STARS.copy(), 1e6 * moffat(7.0), 300, 300))
+    ).areas
     assert (areas["star_x"][0], areas["star_mag"][0]) == (pytest.approx(300, abs=1), None)
     assert None not in areas["star_mag"][1:10]
 
 
 def test_one_star_beside_a_ring_nebula_gives_the_width_and_no_defocus():
-    light = add(add(np.zeros((SIDE, SIDE)), 3e6 * donut(30, seeing=4.0), 300, 300), 4e4 * moffat(4.0), 100, 450)
+    light = add_stamp(
+        add_stamp(np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX)), 3e6 * donut(30, seeing=4.0), 300, 300),
+        4e4 * moffat(4.0),
+        100,
+        450,
+    )
     metrics = measure(light)
     assert (metrics["n_psf_stars"], metrics["n_rings"]) == (1, 0)
     assert fwhm_px(metrics) == pytest.approx(4.0, rel=0.05)
@@ -148,16 +164,17 @@ def test_one_star_beside_a_ring_nebula_gives_the_width_and_no_defocus():
 
 @pytest.mark.parametrize("fwhm", [1.2, 3.0])
 def test_stars_on_a_clipped_sky_without_noise_are_measured(fwhm):
-    light = field(moffat(fwhm), np.geomspace(200, 20, 25))
-    metrics = run(
-        np.rint(make_sky((SIDE, SIDE), level=0.0, read_noise=0.25, stars=0 * light) + light).clip(0) + 10
+    light = make_star_field(moffat(fwhm), np.geomspace(200, 20, 25))
+    metrics = run_quality(
+        np.rint(make_sky((IMAGE_SIDE_PX, IMAGE_SIDE_PX), level=0.0, read_noise=0.25, stars=0 * light) + light).clip(0)
+        + 10
     ).metrics
     assert metrics["n_sources"] == 25
     assert fwhm_px(metrics) == pytest.approx(fwhm, abs=0.25)
 
 
 def dusty_flat():
-    light = 2e4 * (1 - 0.2 * ((X - 300) ** 2 + (Y - 280) ** 2) / 300**2) * (1 - field(donut(40), [0.06] * 9))
+    light = 2e4 * (1 - 0.2 * ((X - 300) ** 2 + (Y - 280) ** 2) / 300**2) * (1 - make_star_field(donut(40), [0.06] * 9))
     light[100:400, 200:202] *= 1.5
     light[:, -1] *= 2
     return light + hot_pixels(100)
@@ -182,7 +199,7 @@ def test_an_image_without_stars_has_no_psf_rings_trails_or_streaks(make):
     ],
 )
 def test_defocused_stars_are_rings_of_their_diameter(diameter, shape, peaks):
-    metrics = measure(field(donut(diameter, **shape), peaks))
+    metrics = measure(make_star_field(donut(diameter, **shape), peaks))
     assert metrics["ring_fraction"] > 0.7
     assert metrics["ring_diameter_px"] == pytest.approx(diameter, rel=0.12)
     assert not metrics["double_part"]
@@ -191,15 +208,17 @@ def test_defocused_stars_are_rings_of_their_diameter(diameter, shape, peaks):
 
 @pytest.mark.parametrize("is_masked", [True, False], ids=["masked", "below the stated limit"])
 def test_saturated_stars_are_not_rings(is_masked):
-    image = make_sky((SIDE, SIDE), stars=field(moffat(5.0, 6.0), np.geomspace(3e6, 500, 16)))
-    metrics = run(image.clip(0, 6e4), np.where(is_masked & (image > 6e4), SAT, 0).astype(np.int32)).metrics
+    image = make_sky(
+        (IMAGE_SIDE_PX, IMAGE_SIDE_PX), stars=make_star_field(moffat(5.0, 6.0), np.geomspace(3e6, 500, 16))
+    )
+    metrics = run_quality(image.clip(0, 6e4), np.where(is_masked & (image > 6e4), SAT, 0).astype(np.int32)).metrics
     assert metrics["ring_fraction"] == 0
     assert fwhm_px(metrics) == pytest.approx(5.0, rel=0.1)
 
 
 @pytest.mark.parametrize(("length", "angle_deg"), [(14, 0), (20, 77), (60, 90), (115, 150)])
 def test_trails_have_their_length_and_direction(length, angle_deg):
-    metrics = measure(field(trail(length, angle_deg), PEAKS[::2]))
+    metrics = measure(make_star_field(trail(length, angle_deg), PEAKS[::2]))
     assert metrics["trail_fraction"] > 0.7
     assert metrics["trail_length_arcsec"] == pytest.approx(length * SCALE, rel=0.08)
     assert (metrics["trail_angle_deg"] - angle_deg + 90) % 180 == pytest.approx(90, abs=2)
@@ -208,13 +227,15 @@ def test_trails_have_their_length_and_direction(length, angle_deg):
 
 
 def test_short_trails_are_elongated_stars():
-    metrics = measure(field(trail(7, 30), PEAKS))
+    metrics = measure(make_star_field(trail(7, 30), PEAKS))
     assert metrics["trail_fraction"] == 0
     assert metrics["psf_e"] > 0.4
 
 
 def test_a_tracked_target_among_trails_is_a_point_source():
-    assert measure(add(field(trail(30, 20), PEAKS), 1e4 * moffat(3.0), 300, 300))["n_point_sources"] == 1
+    assert (
+        measure(add_stamp(make_star_field(trail(30, 20), PEAKS), 1e4 * moffat(3.0), 300, 300))["n_point_sources"] == 1
+    )
 
 
 @pytest.mark.parametrize("distance", [9, 25])
@@ -226,7 +247,7 @@ def test_doubled_stars_are_neither_trails_nor_rings(distance):
 
 @pytest.mark.parametrize("spread", [70, 1000], ids=["cluster", "Milky Way"])
 def test_a_crowded_field_has_no_doubles_trails_rings_or_streaks(spread):
-    metrics = measure(crowd(3000, spread=spread))
+    metrics = measure(make_crowded_field(3000, spread=spread))
     assert [metrics[name] for name in ("double_part", "n_trails", "n_rings", "n_streaks")] == [0, 0, 0, 0]
     assert fwhm_px(metrics) == pytest.approx(4.0, rel=0.06)
     assert (metrics["extended_fraction"] > 0.05) == (spread < 100)
@@ -242,33 +263,37 @@ def test_a_crowded_field_has_no_doubles_trails_rings_or_streaks(spread):
     ],
 )
 def test_streaks_are_counted_and_mapped(lines, n):
-    frame = run(make_sky((SIDE, SIDE), level=300.0, stars=STARS + sum(line(*ends) for ends in lines)))
+    frame = run_quality(
+        make_sky((IMAGE_SIDE_PX, IMAGE_SIDE_PX), level=300.0, stars=STARS + sum(draw_line(*ends) for ends in lines))
+    )
     assert frame.metrics["n_streaks"] == n
     assert 0.001 < np.mean(frame.areas["streaked"]) < 0.15
     assert fwhm_px(frame.metrics) == pytest.approx(4.0, rel=0.05)
 
 
 def test_a_streak_is_found_where_it_crosses_a_cluster():
-    assert measure(crowd(1500, spread=45) + line((0, 130), (600, 520), 800))["n_streaks"] == 1
+    assert measure(make_crowded_field(1500, spread=45) + draw_line((0, 130), (600, 520), 800))["n_streaks"] == 1
 
 
 def test_overlapping_rings_do_not_lower_the_fraction():
-    rings = field(donut(20), PEAKS)
+    rings = make_star_field(donut(20), PEAKS)
     pairs = rings * (X < 350)
     assert measure(rings + np.roll(pairs, 16, axis=0))["ring_fraction"] > 0.8
 
 
 def spiked_star():
-    spikes = line((0, 0), (600, 600), 1.0) + line((0, 600), (600, 0), 1.0)
-    return add(spikes * 3e4 / (1 + np.hypot(X - 300, Y - 300) / 15) ** 1.5, 3e7 * moffat(4.0, half=80), 300, 300)
+    spikes = draw_line((0, 0), (600, 600), 1.0) + draw_line((0, 600), (600, 0), 1.0)
+    return add_stamp(spikes * 3e4 / (1 + np.hypot(X - 300, Y - 300) / 15) ** 1.5, 3e7 * moffat(4.0, half=80), 300, 300)
 
 
 @pytest.mark.parametrize(
     "make",
     [
         spiked_star,
-        lambda: add(np.zeros((SIDE, SIDE)), 2e7 * moffat(40, 2.0, half=280, axis_ratio=9, angle=0.6), 300, 300),
-        lambda: line((250, 0), (250, 600), 5000),
+        lambda: add_stamp(
+            np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX)), 2e7 * moffat(40, 2.0, half=280, axis_ratio=9, angle=0.6), 300, 300
+        ),
+        lambda: draw_line((250, 0), (250, 600), 5000),
     ],
     ids=["diffraction spikes", "edge-on galaxy", "bad column"],
 )

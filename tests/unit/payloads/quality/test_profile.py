@@ -1,4 +1,4 @@
-"""The solver of the stacked profile finds what scipy's general one finds."""
+"""The fit of the stacked star profile agrees with a general solver of scipy."""
 
 import math
 
@@ -23,10 +23,10 @@ def test_the_fwhm_agrees_with_a_general_solver(beta, noise):
     rng = np.random.default_rng(3)
     r2 = rng.uniform(0.0, 9.0, 4000)
     values = 1.2 * (1.0 + r2 / (2.0 * beta)) ** -beta + rng.normal(0.0, noise, r2.size)
-    found = _fit_moffat(r2, values)
+    fitted = _fit_moffat(r2, values)
     start = [1.0, math.log(8.0), math.log(3.5)]
     expected = least_squares(lambda p: moffat(p, r2) - values, start, method="lm").x
-    assert found is not None
-    assert half_radius(found) == pytest.approx(half_radius(expected), rel=1e-4)
+    assert fitted is not None
+    assert half_radius(fitted) == pytest.approx(half_radius(expected), rel=1e-4)
     if noise == 0.0:
-        assert half_radius(found) == pytest.approx(math.sqrt(2.0 * beta * math.expm1(math.log(2.0) / beta)), rel=1e-4)
+        assert half_radius(fitted) == pytest.approx(math.sqrt(2.0 * beta * math.expm1(math.log(2.0) / beta)), rel=1e-4)

@@ -1,4 +1,4 @@
-"""What was put into the image comes out of it."""
+"""The image quality measurement recovers the true values of simulated images."""
 
 import galsim
 import numpy as np
@@ -8,7 +8,7 @@ from payloads.quality.measure import measure_quality
 from payloads.quality.payload import ImageQuality, QualityConfig
 from tests.unit.payloads.quality.quality_images import add_stars, make_field, make_frame, make_sky
 
-SCALE = 0.2
+PIXEL_SCALE_ARCSEC = 0.2
 PROFILES = [
     pytest.param(galsim.Gaussian(fwhm=3.0), id="round, 0.6 arcsec"),
     pytest.param(galsim.Gaussian(fwhm=4.0).shear(e1=0.1, e2=-0.05), id="elliptical, 0.8 arcsec"),
@@ -16,9 +16,9 @@ PROFILES = [
 ]
 
 
-def run(image, **facts):
-    config = facts.pop("config", QualityConfig())
-    frame = make_frame(image, **facts)
+def run_quality(image, **info_fields):
+    config = info_fields.pop("config", QualityConfig())
+    frame = make_frame(image, **info_fields)
     ImageQuality(config).run(frame)
     return frame
 
@@ -26,9 +26,9 @@ def run(image, **facts):
 @pytest.mark.parametrize("profile", PROFILES)
 def test_fwhm_and_ellipticity_of_gaussian_stars(profile):
     light, *_ = make_field(profile)
-    frame = run(make_sky(stars=light))
+    frame = run_quality(make_sky(stars=light))
     moments = galsim.hsm.FindAdaptiveMom(profile.drawImage(nx=81, ny=81, scale=1.0, method="no_pixel"))
-    truth_fwhm = 2.3548 * moments.moments_sigma * SCALE
+    truth_fwhm = 2.3548 * moments.moments_sigma * PIXEL_SCALE_ARCSEC
     assert frame.metrics["psf_fwhm_arcsec"] == pytest.approx(truth_fwhm, rel=0.01)
     assert frame.metrics["psf_fwhm_direct_arcsec"] == pytest.approx(truth_fwhm, rel=0.01)
     assert frame.metrics["psf_e1"] == pytest.approx(moments.observed_shape.e1, abs=0.005)
@@ -41,16 +41,18 @@ def test_fwhm_and_ellipticity_of_gaussian_stars(profile):
 def test_the_direct_width_is_the_half_maximum_of_a_moffat_where_moments_are_wider(beta):
     profile = galsim.Moffat(beta=beta, fwhm=4.0)
     light, *_ = make_field(profile)
-    frame = run(make_sky(stars=light))
+    frame = run_quality(make_sky(stars=light))
     moments = galsim.hsm.FindAdaptiveMom(profile.drawImage(nx=81, ny=81, scale=1.0, method="no_pixel"))
     assert frame.metrics["psf_fwhm_direct_arcsec"] == pytest.approx(0.8, rel=0.01)
-    assert frame.metrics["psf_fwhm_arcsec"] == pytest.approx(2.3548 * moments.moments_sigma * SCALE, rel=0.01)
+    assert frame.metrics["psf_fwhm_arcsec"] == pytest.approx(
+        2.3548 * moments.moments_sigma * PIXEL_SCALE_ARCSEC, rel=0.01
+    )
     assert frame.metrics["psf_fwhm_arcsec"] > 1.05 * frame.metrics["psf_fwhm_direct_arcsec"]
 
 
 def test_each_star_has_its_position_flux_and_signal_to_noise():
     light, x, y, flux = make_field(galsim.Gaussian(fwhm=4.0))
-    frame = run(make_sky(stars=light))
+    frame = run_quality(make_sky(stars=light))
     table = frame.tables["stars"]
     assert {len(column) for column in table.values()} == {len(table["x"])}
     for k in range(len(table["x"])):
@@ -67,7 +69,7 @@ def test_each_star_has_its_position_flux_and_signal_to_noise():
 
 def test_sky_level_and_noise_match_the_truth():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
-    metrics = run(make_sky(level=1000.0, read_noise=6.0, stars=light)).metrics
+    metrics = run_quality(make_sky(level=1000.0, read_noise=6.0, stars=light)).metrics
     assert metrics["sky_level_e"] == pytest.approx(1000.0, abs=1.0)
     assert metrics["sky_noise_e"] == pytest.approx(np.sqrt(1036.0), rel=0.01)
     assert metrics["sky_gradient_e"] < 10.0
@@ -77,7 +79,7 @@ def test_an_image_in_adu_gives_electrons_by_the_nominal_gain():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     image = make_sky(stars=light)
     gain = float(np.median([amp.gain for amp in make_frame(image).detector.amps]))
-    electrons, counts = run(image).metrics, run(image / np.float32(gain), unit="ADU").metrics
+    electrons, counts = run_quality(image).metrics, run_quality(image / np.float32(gain), unit="ADU").metrics
     for key in ("sky_level_e", "sky_noise_e", "psf_fwhm_arcsec"):
         assert counts[key] == pytest.approx(electrons[key], rel=1e-3), key
 
@@ -92,7 +94,7 @@ def test_cosmic_rays_and_galaxies_do_not_bias_the_fwhm():
         x, y, angle = rng.integers(30, 1000), rng.integers(30, 980), rng.uniform(0, 2 * np.pi)
         for t in np.arange(0, rng.integers(1, 15), 0.7):
             image[int(y + t * np.sin(angle)), int(x + t * np.cos(angle))] += rng.uniform(500, 4000)
-    metrics = run(image).metrics
+    metrics = run_quality(image).metrics
     assert metrics["psf_fwhm_arcsec"] == pytest.approx(0.8, rel=0.01)
     assert metrics["psf_e"] < 0.01
 
@@ -100,7 +102,7 @@ def test_cosmic_rays_and_galaxies_do_not_bias_the_fwhm():
 def test_a_trailed_image_keeps_its_stars_and_reports_their_elongation():
     profile = galsim.Gaussian(fwhm=4.0).shear(e1=0.75)
     light, *_ = make_field(profile)
-    metrics = run(make_sky(stars=light)).metrics
+    metrics = run_quality(make_sky(stars=light)).metrics
     assert metrics["n_psf_stars"] > 40
     assert metrics["psf_e1"] == pytest.approx(0.75, abs=0.01)
 
@@ -108,16 +110,16 @@ def test_a_trailed_image_keeps_its_stars_and_reports_their_elongation():
 def test_the_zenith_fwhm_corrects_for_airmass_and_filter():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     image = make_sky(stars=light)
-    metrics = run(image, airmass=1.5, physical_filter="i_39").metrics
+    metrics = run_quality(image, airmass=1.5, physical_filter="i_39").metrics
     expected = metrics["psf_fwhm_arcsec"] * 1.5**-0.6 * (753.5 / 500.0) ** 0.2
     assert metrics["psf_fwhm_zenith_arcsec"] == pytest.approx(expected, rel=1e-6)
-    assert run(image, physical_filter="i_39").metrics["psf_fwhm_zenith_arcsec"] is None
+    assert run_quality(image, physical_filter="i_39").metrics["psf_fwhm_zenith_arcsec"] is None
 
 
 def test_a_full_detector_with_few_stars_works_on_blocks_of_four_pixels():
     profile = galsim.Gaussian(fwhm=3.5)
     light, *_ = make_field(profile, shape=(2048, 2048), n=60)
-    metrics = run(make_sky((2048, 2048), stars=light)).metrics
+    metrics = run_quality(make_sky((2048, 2048), stars=light)).metrics
     assert metrics["psf_fwhm_arcsec"] == pytest.approx(0.7, rel=0.01)
     assert metrics["n_stars"] == pytest.approx(60, abs=3)
 
@@ -126,16 +128,16 @@ def test_a_full_detector_with_few_stars_works_on_blocks_of_four_pixels():
 def test_the_wings_of_stars_are_not_taken_for_sky(fwhm_px):
     profile = galsim.Moffat(beta=3.0, fwhm=fwhm_px)
     light, *_ = make_field(profile, n=30, flux=(5.0, 5.6))
-    metrics = run(make_sky(stars=light)).metrics
+    metrics = run_quality(make_sky(stars=light)).metrics
     moments = galsim.hsm.FindAdaptiveMom(profile.drawImage(nx=161, ny=161, scale=1.0, method="no_pixel"))
-    assert metrics["psf_fwhm_arcsec"] == pytest.approx(2.3548 * moments.moments_sigma * SCALE, rel=0.01)
+    assert metrics["psf_fwhm_arcsec"] == pytest.approx(2.3548 * moments.moments_sigma * PIXEL_SCALE_ARCSEC, rel=0.01)
 
 
 def test_stars_on_amps_of_different_level_have_the_sky_around_them():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     image = make_sky(stars=light)
     image += np.float32(400) * (np.arange(image.shape[1]) // 275 % 2).astype(np.float32)[None, :]
-    metrics = run(image).metrics
+    metrics = run_quality(image).metrics
     assert metrics["n_psf_stars"] > 30
     assert metrics["psf_fwhm_arcsec"] == pytest.approx(0.8, rel=0.01)
 
@@ -145,9 +147,9 @@ def test_an_image_as_a_file_gives_it_is_measured_as_any_other():
     light, *_ = make_field(galsim.Gaussian(fwhm=4.0))
     image = make_sky(stars=light)
     mask = np.zeros((image.shape[0] + 10, image.shape[1] + 10), np.int32)[5:-5, 5:-5]
-    expected = measure_quality(image, np.ascontiguousarray(mask), pixel_scale_arcsec=SCALE)
+    expected = measure_quality(image, np.ascontiguousarray(mask), pixel_scale_arcsec=PIXEL_SCALE_ARCSEC)
     as_read = image.astype(">f4")
     as_read.flags.writeable = False
-    found = measure_quality(as_read, mask, pixel_scale_arcsec=SCALE)
+    measured_quality = measure_quality(as_read, mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC)
     assert expected.has_psf
-    np.testing.assert_array_equal(found.stars.sigma_px, expected.stars.sigma_px)
+    np.testing.assert_array_equal(measured_quality.stars.sigma_px, expected.stars.sigma_px)

@@ -32,7 +32,9 @@ def field():
     return light, x, y, 28.0 - 2.5 * np.log10(flux / EXPTIME_S)
 
 
-def write(folder, field, *, offset_arcsec=(0.0, 0.0), system="AB", scatter=0.0, seed=5, mags=None, **facts):
+def write_field_catalogue(
+    folder, field, *, offset_arcsec=(0.0, 0.0), system="AB", scatter=0.0, seed=5, mags=None, **extra_fields
+):
     _, x, y, mag = field
     frame = make_frame(None)
     angles = pixels_to_field_angle(frame.camera, frame.detector, x, y)
@@ -40,13 +42,13 @@ def write(folder, field, *, offset_arcsec=(0.0, 0.0), system="AB", scatter=0.0, 
     ra, dec = unproject(points, centre_ra_deg=60.0, centre_dec_deg=-30.0)
     rng = np.random.default_rng(seed)
     mag = (mag if mags is None else mags) + rng.normal(0, 1, len(mag)) * scatter
-    write_catalogue(folder, ra, dec, {"r": mag}, name="truth", system=system, made_on=date(2026, 1, 1), **facts)
+    write_catalogue(folder, ra, dec, {"r": mag}, name="truth", system=system, made_on=date(2026, 1, 1), **extra_fields)
     return folder
 
 
-def run(image, **facts):
-    config = facts.pop("config")
-    frame = make_frame(image, **{"physical_filter": "r_57", "airmass": 1.0, **POINTING, **facts})
+def run_quality(image, **extra_fields):
+    config = extra_fields.pop("config")
+    frame = make_frame(image, **{"physical_filter": "r_57", "airmass": 1.0, **POINTING, **extra_fields})
     ImageQuality(QualityConfig(**config)).run(frame)
     json.dumps({"m": frame.metrics, "t": frame.tables}, allow_nan=False)
     assert set(CALIBRATION_METRICS) <= set(frame.metrics)
@@ -55,8 +57,8 @@ def run(image, **facts):
 
 def test_zero_point_and_pointing_error_are_recovered(tmp_path, field):
     light, *_ = field
-    write(tmp_path / "c", field, offset_arcsec=(21.0, -13.0))
-    frame = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"})
+    write_field_catalogue(tmp_path / "c", field, offset_arcsec=(21.0, -13.0))
+    frame = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"})
     metrics = frame.metrics
     assert metrics["calibration_note"] is None
     # Whole light, not the aperture's: the wings of this profile beyond it are 2.3 %.
@@ -80,8 +82,8 @@ def test_transparency_is_measured_with_an_instrumental_catalogue(tmp_path, field
     # Airmass 1.5 takes its extinction; the rest is cloud.
     extinction = load_reference_values().lookup("LSSTCam", "r", 20251115).extinction_mag
     arrived = transparency * 10 ** (-0.4 * extinction * 0.5)
-    write(tmp_path / "c", field, system="instrument", mags=mag - 28.0)
-    frame = run(make_sky(stars=light * arrived), config={"reference_catalogue": tmp_path / "c"}, airmass=1.5)
+    write_field_catalogue(tmp_path / "c", field, system="instrument", mags=mag - 28.0)
+    frame = run_quality(make_sky(stars=light * arrived), config={"reference_catalogue": tmp_path / "c"}, airmass=1.5)
     assert frame.metrics["transparency"] == pytest.approx(transparency, rel=0.015)
     assert frame.metrics["zero_point_system"] == "instrument"
     clear = load_reference_values().lookup("LSSTCam", "r", 20251115).zero_point_mag
@@ -91,19 +93,19 @@ def test_transparency_is_measured_with_an_instrumental_catalogue(tmp_path, field
 def test_a_catalogue_learnt_with_the_wrong_parity_is_refused(tmp_path, field):
     light, _, _, mag = field
     learnt = {"system": "instrument", "mags": mag - 28.0, "source": "3 raws, first MC_O_20261120_000012_R22_S11.fits"}
-    write(tmp_path / "old", field, **learnt)
-    metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "old"}).metrics
+    write_field_catalogue(tmp_path / "old", field, **learnt)
+    metrics = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "old"}).metrics
     assert metrics["calibration_note"] == "catalogue truth has a mirrored sky: learn it again"
     assert metrics["transparency"] is None
-    write(tmp_path / "new", field, **learnt, parity=-1)
-    metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "new"}).metrics
+    write_field_catalogue(tmp_path / "new", field, **learnt, parity=-1)
+    metrics = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "new"}).metrics
     assert metrics["transparency"] == pytest.approx(1.0, rel=0.02)
 
 
 def test_the_magnitude_limit_is_where_a_star_has_signal_to_noise_five(tmp_path, field):
     light, *_ = field
-    write(tmp_path / "c", field)
-    frame = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"})
+    write_field_catalogue(tmp_path / "c", field)
+    frame = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"})
     table = frame.tables["stars"]
     snr, mag = np.array(table["snr"]), np.array(table["instrument_mag"]) + frame.metrics["zero_point_mag"]
     noise, sigma = frame.metrics["sky_noise_e"], frame.metrics["psf_sigma_px"]
@@ -120,14 +122,14 @@ def test_wrong_stars_and_variable_ones_do_not_move_the_zero_point(tmp_path, fiel
     light, _, _, mag = field
     changed = mag.copy()
     changed[::6] += 1.5
-    write(tmp_path / "c", field, mags=changed, scatter=0.02)
-    metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}).metrics
+    write_field_catalogue(tmp_path / "c", field, mags=changed, scatter=0.02)
+    metrics = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}).metrics
     assert metrics["zero_point_mag"] == pytest.approx(28.0, abs=0.02)
     assert 0.001 < metrics["zero_point_error_mag"] < 0.01
 
 
 @pytest.mark.parametrize(
-    ("facts", "note"),
+    ("extra_fields", "note"),
     [
         pytest.param({"physical_filter": "g_6"}, "no band g", id="another band"),
         pytest.param({"physical_filter": "empty"}, "has no band empty", id="no filter"),
@@ -136,10 +138,10 @@ def test_wrong_stars_and_variable_ones_do_not_move_the_zero_point(tmp_path, fiel
         pytest.param({"ra_deg": 60.1}, "could not be matched", id="six arcminutes off"),
     ],
 )
-def test_without_a_zero_point_the_note_gives_the_reason_and_the_fwhm_is_measured(tmp_path, field, facts, note):
+def test_without_a_zero_point_the_note_gives_the_reason_and_the_fwhm_is_measured(tmp_path, field, extra_fields, note):
     light, *_ = field
-    write(tmp_path / "c", field)
-    metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}, **facts).metrics
+    write_field_catalogue(tmp_path / "c", field)
+    metrics = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}, **extra_fields).metrics
     assert note in metrics["calibration_note"]
     assert metrics["zero_point_mag"] is None
     assert metrics["transparency"] is None
@@ -148,32 +150,32 @@ def test_without_a_zero_point_the_note_gives_the_reason_and_the_fwhm_is_measured
 
 def test_a_damaged_tile_costs_the_zero_point_only(tmp_path, field):
     light, *_ = field
-    write(tmp_path / "c", field)
+    write_field_catalogue(tmp_path / "c", field)
     for tile in (tmp_path / "c/tiles").iterdir():
         tile.write_bytes(b"nonsense")
-    metrics = run(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}).metrics
+    metrics = run_quality(make_sky(stars=light), config={"reference_catalogue": tmp_path / "c"}).metrics
     assert "cannot be read" in metrics["calibration_note"]
     assert metrics["psf_fwhm_arcsec"] > 0.8
 
 
 def test_without_a_catalogue_star_positions_come_from_the_header(field):
     light, *_ = field
-    frame = run(make_sky(stars=light), config={})
+    frame = run_quality(make_sky(stars=light), config={})
     assert frame.metrics["zero_point_mag"] is None
     assert frame.metrics["calibration_note"] is None
     assert frame.tables["stars"]["ra_deg"][0] == pytest.approx(60.0, abs=0.2)
-    frame = run(make_sky(stars=light), config={}, dec_deg=None)
+    frame = run_quality(make_sky(stars=light), config={}, dec_deg=None)
     assert frame.tables["stars"]["ra_deg"][0] is None
 
 
 def test_metrics_that_need_airmass_or_exposure_time_are_absent_without_them(tmp_path, field):
     light, *_ = field
-    write(tmp_path / "c", field)
+    write_field_catalogue(tmp_path / "c", field)
     config = {"reference_catalogue": tmp_path / "c"}
-    metrics = run(make_sky(stars=light), config=config, airmass=None).metrics
+    metrics = run_quality(make_sky(stars=light), config=config, airmass=None).metrics
     assert metrics["zero_point_mag"] == pytest.approx(28.0, abs=0.01)
     assert metrics["transparency"] is None
-    metrics = run(make_sky(stars=light), config=config, exposure_time_s=None).metrics
+    metrics = run_quality(make_sky(stars=light), config=config, exposure_time_s=None).metrics
     assert metrics["zero_point_mag"] is None
     assert metrics["n_astrometry_stars"] > 60
 
@@ -216,7 +218,7 @@ def test_a_missing_catalogue_is_used_once_it_appears(tmp_path, field):
     assert "reference_catalogue" in metrics["calibration_note"]
     assert metrics["zero_point_mag"] is None
     assert metrics["psf_fwhm_arcsec"] > 0.8
-    write(tmp_path / "c", field)
+    write_field_catalogue(tmp_path / "c", field)
     assert look()["zero_point_mag"] == pytest.approx(28.0, abs=0.01)
 
 
@@ -226,8 +228,8 @@ def test_the_error_of_a_zero_point_is_its_scatter_over_many_fields():
     for _ in range(400):
         error = rng.uniform(0.01, 0.1, 30)
         difference = 27.0 + rng.normal(0, 1, 30) * np.hypot(error, 0.01)
-        found = fit_zero_point(difference, np.zeros(30), error)
-        pulls.append((found.zero_point_mag - 27.0) / found.error_mag)
+        zero_point_fit = fit_zero_point(difference, np.zeros(30), error)
+        pulls.append((zero_point_fit.zero_point_mag - 27.0) / zero_point_fit.error_mag)
     assert np.std(pulls) == pytest.approx(1.0, abs=0.15)
     assert abs(np.mean(pulls)) < 0.2
 

@@ -17,7 +17,7 @@ from rapid.errors import CorruptRawError
 IMAGE = np.random.default_rng(1).poisson(300, (24, 60)).astype(np.int32)
 
 
-def compressed(kind, **options):
+def make_compressed_fits(kind, **options):
     buffer = io.BytesIO()
     image = fits.CompImageHDU(IMAGE, name="Segment10", compression_type=kind, **options)
     fits.HDUList([fits.PrimaryHDU(), image]).writeto(buffer)
@@ -32,7 +32,7 @@ def decode(data):
     return out if other is None else other
 
 
-def with_card(data, key, value):
+def replace_card(data, key, value):
     at = data.index(f"{key:8}=".encode())
     return data[:at] + f"{key:8}= {value:>20}".ljust(80).encode() + data[at + 80 :]
 
@@ -40,7 +40,7 @@ def with_card(data, key, value):
 def test_damaged_streams_that_kill_c_code_are_errors_and_the_next_image_is_decoded():
     """Random bytes in HCOMPRESS streams make cfitsio write outside its buffers in some cases."""
     rng = np.random.default_rng(5)
-    intact = compressed("HCOMPRESS_1", tile_shape=(24, 60))
+    intact = make_compressed_fits("HCOMPRESS_1", tile_shape=(24, 60))
     hdu = scan(intact).hdus[-1]
     n_errors = 0
     for _ in range(15):
@@ -65,19 +65,19 @@ def test_damaged_streams_that_kill_c_code_are_errors_and_the_next_image_is_decod
 )  # fmt: skip
 def test_a_header_with_false_compression_keys_is_an_error(key, value):
     with pytest.raises(CorruptRawError):
-        decode(with_card(compressed("RICE_1"), key, value))
+        decode(replace_card(make_compressed_fits("RICE_1"), key, value))
 
 
 def test_false_keys_in_another_extension_do_not_matter():
     """Astropy would read every header up to the one that is asked for."""
-    lying = with_card(compressed("GZIP_2"), "TFIELDS", "1000000")
-    good = compressed("GZIP_2")
+    lying = replace_card(make_compressed_fits("GZIP_2"), "TFIELDS", "1000000")
+    good = make_compressed_fits("GZIP_2")
     np.testing.assert_array_equal(decode(lying + good[2880:]), IMAGE)
 
 
 def test_a_crashed_decoder_is_restarted_and_a_slow_one_is_killed():
     decoder = DecoderProcess()
-    intact = compressed("GZIP_1")
+    intact = make_compressed_fits("GZIP_1")
     try:
         np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
         assert decoder._process is not None

@@ -12,13 +12,13 @@ from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
 
 
-def compressed(image, **options):
+def make_compressed_fits(image, **options):
     buffer = io.BytesIO()
     fits.HDUList([fits.PrimaryHDU(), fits.CompImageHDU(image, compression_type="RICE_1", **options)]).writeto(buffer)
     return buffer.getvalue()
 
 
-def decoded(data):
+def decode_image(data):
     structure = scan(data)
     hdu = structure.hdus[1]
     out = np.full((hdu.header["ZNAXIS2"], hdu.header["ZNAXIS1"]), -1, dtype=np.int32)
@@ -35,24 +35,24 @@ def test_decodes_what_cfitsio_encoded(dtype, sigma, width):
     rng = np.random.default_rng(int(sigma) + width)
     limits = np.iinfo(dtype)
     image = np.clip(rng.normal(100, sigma, (7, width)), limits.min, limits.max).astype(dtype)
-    np.testing.assert_array_equal(decoded(compressed(image)), image)
+    np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
 def test_extreme_steps_wrap_as_in_cfitsio():
     low, high = np.iinfo(np.int32).min, np.iinfo(np.int32).max
     image = np.array([[low, high, low, 0, high, -1, low, high] * 8] * 3, dtype=np.int32)
-    np.testing.assert_array_equal(decoded(compressed(image)), image)
+    np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
 @pytest.mark.parametrize("rows", [2, 3, 7, 20], ids=lambda n: f"{n} rows")
 def test_tiles_of_several_rows(rows):
     image = np.random.default_rng(rows).normal(1000, 30, (20, 33)).astype(np.int32)
-    np.testing.assert_array_equal(decoded(compressed(image, tile_shape=(rows, 33))), image)
+    np.testing.assert_array_equal(decode_image(make_compressed_fits(image, tile_shape=(rows, 33))), image)
 
 
 def test_unsigned_16_bit_images_have_their_offset_added():
     image = np.random.default_rng(8).integers(0, 65536, (9, 40)).astype(np.uint16)
-    np.testing.assert_array_equal(decoded(compressed(image)), image)
+    np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_unsigned_16_bit_images_have_their_offset_added():
 )
 def test_unsupported_tiles_are_left_to_astropy(dtype, options):
     image = np.random.default_rng(9).normal(1000, 30, (16, 32)).astype(dtype)
-    structure = scan(compressed(image, **options))
+    structure = scan(make_compressed_fits(image, **options))
     assert find_rice_tiles(structure, structure.hdus[1]) is None
 
 
@@ -70,7 +70,7 @@ def test_one_large_step_among_zeros_needs_a_long_unary_code():
     image = np.zeros((2, 128), dtype=np.int32)
     image[:, 77] = 5000
     image[1, 90] = -100_000
-    np.testing.assert_array_equal(decoded(compressed(image)), image)
+    np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
 @given(st.binary(max_size=200), st.sampled_from([1, 2, 4]), st.integers(1, 64), st.integers(1, 100))
@@ -125,8 +125,8 @@ def test_rows_of_any_noise_decode_as_one_code_at_a_time(data):
     # Quiet stretches, noise and steps next to each other: every kind of block, in step and out of it.
     scale = 10.0 ** rng.uniform(-1, 5, (n_rows, 1 + width // 16)).repeat(16, axis=1)[:, :width]
     image = np.rint(rng.normal(0, 1, (n_rows, width)) * scale).astype(np.int32)
-    raw = compressed(image)
-    np.testing.assert_array_equal(decoded(raw), image)
+    raw = make_compressed_fits(image)
+    np.testing.assert_array_equal(decode_image(raw), image)
     hdu = scan(raw).hdus[1]
     table = np.frombuffer(raw, ">i4", 2 * n_rows, hdu.data_offset).astype(np.int64).reshape(n_rows, 2)
     heap = hdu.data_offset + hdu.header.get("THEAP", 8 * n_rows)
@@ -141,13 +141,13 @@ def test_rows_of_any_noise_decode_as_one_code_at_a_time(data):
 def test_damaged_file_decodes_or_names_the_row(data):
     rng = np.random.default_rng(3)
     image = rng.normal(1000, 20, (20, 64)).astype(np.int32)
-    raw = bytearray(compressed(image))
+    raw = bytearray(make_compressed_fits(image))
     hdu = scan(bytes(raw)).hdus[1]
     for _ in range(data.draw(st.integers(1, 20))):
         index = data.draw(st.integers(hdu.data_offset, hdu.data_offset + hdu.data_length - 1))
         raw[index] = data.draw(st.integers(0, 255))
     try:
-        out = decoded(bytes(raw))
+        out = decode_image(bytes(raw))
     except CorruptRawError as error:
         assert "row" in error.message  # noqa: PT017 - either outcome is right
     else:
@@ -157,7 +157,7 @@ def test_damaged_file_decodes_or_names_the_row(data):
 def test_stream_that_ends_early_is_an_error():
     rng = np.random.default_rng(4)
     image = rng.normal(1000, 20, (1, 576)).astype(np.int32)
-    data = compressed(image)
+    data = make_compressed_fits(image)
     hdu = scan(data).hdus[1]
     table = np.frombuffer(data, ">i4", 2, hdu.data_offset).astype(np.int64).reshape(1, 2)
     out = np.empty((1, 576), dtype=np.int32)

@@ -12,17 +12,17 @@ from rapid.errors import CorruptRawError, RawError
 from tests.support import paths
 from tests.unit.payloads.raw.amp_raws import detector, expose, raw_bytes
 
-SHARED = paths.SHARED / "data"
-DET = detector()
+SHARED_DATA = paths.SHARED / "data"
+DETECTOR = detector()
 
 
 @pytest.fixture(scope="module")
 def stack():
     rng = np.random.default_rng(1)
-    return expose(DET, rng.poisson(500, (DET.height, DET.width)).astype(float), rng=rng)
+    return expose(DETECTOR, rng.poisson(500, (DETECTOR.height, DETECTOR.width)).astype(float), rng=rng)
 
 
-def edited(raw, edit):
+def edit_raw(raw, edit):
     hdus = fits.open(io.BytesIO(raw), disable_image_compression=False)
     edit(hdus)
     buffer = io.BytesIO()
@@ -33,7 +33,7 @@ def edited(raw, edit):
 
 @pytest.mark.parametrize("compressed", [False, True], ids=["plain", "rice"])
 def test_reads_every_count(stack, compressed):
-    segments = SegmentReader().read(scan(raw_bytes(DET, stack, compressed=compressed)), DET)
+    segments = SegmentReader().read(scan(raw_bytes(DETECTOR, stack, compressed=compressed)), DETECTOR)
     assert segments.pixels.dtype == np.int32
     np.testing.assert_array_equal(segments.pixels, stack)
 
@@ -41,7 +41,7 @@ def test_reads_every_count(stack, compressed):
 @pytest.mark.parametrize("dtype", [np.int16, np.uint16, np.uint32, np.int32, np.float32, np.int64])
 def test_reads_every_type(stack, dtype):
     pixels = (stack // (2 if dtype == np.int16 else 1)).astype(dtype)
-    segments = SegmentReader().read(scan(raw_bytes(DET, pixels)), DET)
+    segments = SegmentReader().read(scan(raw_bytes(DETECTOR, pixels)), DETECTOR)
     np.testing.assert_array_equal(segments.pixels, pixels)
 
 
@@ -52,7 +52,7 @@ def test_other_compressions(stack, kind):
             image = fits.CompImageHDU(stack[index - 1], name=hdus[index].name, compression_type=kind)
             hdus[index] = image
 
-    segments = SegmentReader().read(scan(edited(raw_bytes(DET, stack), recompress)), DET)
+    segments = SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), recompress)), DETECTOR)
     np.testing.assert_array_equal(segments.pixels, stack)
 
 
@@ -66,7 +66,7 @@ def test_rice_tiles_of_any_shape(stack, tile):
                 stack[index - 1], name=hdus[index].name, compression_type="RICE_1", tile_shape=shape
             )
 
-    segments = SegmentReader().read(scan(edited(raw_bytes(DET, stack), recompress)), DET)
+    segments = SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), recompress)), DETECTOR)
     np.testing.assert_array_equal(segments.pixels, stack)
 
 
@@ -74,7 +74,7 @@ def test_segments_are_found_by_name_in_any_order(stack):
     def reorder(hdus):
         hdus[1], hdus[16] = hdus[16].copy(), hdus[1].copy()
 
-    segments = SegmentReader().read(scan(edited(raw_bytes(DET, stack), reorder)), DET)
+    segments = SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), reorder)), DETECTOR)
     np.testing.assert_array_equal(segments.pixels, stack)
 
 
@@ -83,7 +83,7 @@ def test_segments_without_names_are_taken_in_order(stack):
         for hdu in hdus[1:17]:
             del hdu.header["EXTNAME"]
 
-    segments = SegmentReader().read(scan(edited(raw_bytes(DET, stack), unname)), DET)
+    segments = SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), unname)), DETECTOR)
     np.testing.assert_array_equal(segments.pixels, stack)
 
 
@@ -92,7 +92,7 @@ def test_missing_segment_is_named(stack):
         del hdus["Segment13"]
 
     with pytest.raises(CorruptRawError, match="Segment13"):
-        SegmentReader().read(scan(edited(raw_bytes(DET, stack), drop)), DET)
+        SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), drop)), DETECTOR)
 
 
 def test_misshapen_segment_is_an_error(stack):
@@ -100,11 +100,11 @@ def test_misshapen_segment_is_an_error(stack):
         hdus["Segment13"].data = hdus["Segment13"].data[:-1]
 
     with pytest.raises(CorruptRawError, match="different sizes"):
-        SegmentReader().read(scan(edited(raw_bytes(DET, stack), crop)), DET)
+        SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, stack), crop)), DETECTOR)
 
 
 def test_other_overscan_is_taken_from_the_header(stack):
-    amp = DET.amps[0]
+    amp = DETECTOR.amps[0]
     wider = np.pad(stack, ((0, 0), (0, 5), (0, 7)), constant_values=7)
     section = f"[{amp.data.x0 + 1}:{amp.data.x1},{amp.data.y0 + 1}:{amp.data.y1}]"
 
@@ -112,7 +112,7 @@ def test_other_overscan_is_taken_from_the_header(stack):
         for hdu in hdus[1:17]:
             hdu.header["DATASEC"] = section
 
-    segments = SegmentReader().read(scan(edited(raw_bytes(DET, wider), write)), DET)
+    segments = SegmentReader().read(scan(edit_raw(raw_bytes(DETECTOR, wider), write)), DETECTOR)
     assert segments.amps[0].raw_width == amp.raw_width + 7
     assert segments.amps[0].serial_overscan.width == amp.serial_overscan.width + 7
     assert segments.amps[0].data == amp.data
@@ -120,7 +120,7 @@ def test_other_overscan_is_taken_from_the_header(stack):
 
 def test_other_size_without_datasec_is_an_error(stack):
     with pytest.raises(CorruptRawError, match="DATASEC"):
-        SegmentReader().read(scan(raw_bytes(DET, np.pad(stack, ((0, 0), (0, 5), (0, 7))))), DET)
+        SegmentReader().read(scan(raw_bytes(DETECTOR, np.pad(stack, ((0, 0), (0, 5), (0, 7))))), DETECTOR)
 
 
 @pytest.mark.parametrize("text", ["", "[:]", "[1:2]", None, 17, "[a:b,c:d]"])
@@ -133,7 +133,7 @@ def test_section_of_a_flipped_amp():
 
 
 @pytest.mark.shared_data
-@pytest.mark.skipif(not SHARED.is_dir(), reason="the real raws are not here")
+@pytest.mark.skipif(not SHARED_DATA.is_dir(), reason="the real raws are not here")
 @pytest.mark.parametrize(
     "name",
     [
@@ -142,20 +142,20 @@ def test_section_of_a_flipped_amp():
     ],
 )  # fmt: skip
 def test_real_raws_decode_as_by_astropy(name):
-    data = (SHARED / name).read_bytes()
+    data = (SHARED_DATA / name).read_bytes()
     info, structure = read_info(data, uri=name)
     det = load_camera(info.camera).by_id[info.detector]
     segments = SegmentReader().read(structure, det)
-    with fits.open(SHARED / name) as hdus:
+    with fits.open(SHARED_DATA / name) as hdus:
         for pixels, amp in zip(segments.pixels, segments.amps, strict=True):
             np.testing.assert_array_equal(pixels, hdus[f"SEGMENT{amp.name[1:]}"].data)
 
 
 @pytest.mark.shared_data
-@pytest.mark.skipif(not SHARED.is_dir(), reason="the real raws are not here")
+@pytest.mark.skipif(not SHARED_DATA.is_dir(), reason="the real raws are not here")
 def test_truncated_real_raw_is_a_raw_error():
     name = "7024032100720-R22-S11-det094.fits.fz"
-    data = (SHARED / name).read_bytes()
+    data = (SHARED_DATA / name).read_bytes()
     det = load_camera("LSSTCam").by_id[94]
     for end in range(1, len(data), 37_777):
         with pytest.raises(RawError):

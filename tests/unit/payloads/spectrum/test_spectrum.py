@@ -15,7 +15,7 @@ from rapid.errors import PayloadError
 NY, NX, SIGMA = 800, 300, 2.5
 
 
-def light(y):
+def true_spectrum(y):
     """A continuum with an absorption line at row 500."""
     return 3000.0 * np.exp(-(((y - 400) / 300) ** 2)) * (1 - 0.6 * np.exp(-(((y - 500) / 6) ** 2)))
 
@@ -25,7 +25,7 @@ def make_image(*, tilt: float = 0.01, flux: float = 1.0, zeroth: float = 0.0, se
     ys, xs = np.indices((NY, NX), dtype=np.float64)
     centre = 150.3 + tilt * ys
     image = 100 + rng.normal(0, 5, (NY, NX))
-    image += flux * light(ys) / np.sqrt(2 * np.pi) / SIGMA * np.exp(-((xs - centre) ** 2) / 2 / SIGMA**2)
+    image += flux * true_spectrum(ys) / np.sqrt(2 * np.pi) / SIGMA * np.exp(-((xs - centre) ** 2) / 2 / SIGMA**2)
     image += zeroth * np.exp(-((xs - 60) ** 2 + (ys - 90) ** 2) / 2 / 9.0)
     return image.astype(np.float32)
 
@@ -41,8 +41,8 @@ def test_the_extracted_flux_matches_the_star_including_its_line():
     image = make_image()
     spectrum = extract(image, find_trace(image))
     rows = np.arange(NY)
-    assert np.abs(spectrum.flux - light(rows)).mean() < 3 * 5 * np.sqrt(21)
-    np.testing.assert_allclose(spectrum.flux.sum(), light(rows).sum(), rtol=0.01)
+    assert np.abs(spectrum.flux - true_spectrum(rows)).mean() < 3 * 5 * np.sqrt(21)
+    np.testing.assert_allclose(spectrum.flux.sum(), true_spectrum(rows).sum(), rtol=0.01)
     assert spectrum.flux[495:506].mean() < 0.75 * spectrum.flux[470:480].mean()
     assert np.median(spectrum.background) == pytest.approx(100, abs=0.5)
 

@@ -9,16 +9,16 @@ from payloads.verdict.judge import judge_records
 from payloads.verdict.requirements import load_requirements
 from tests.support.features import judge_last, make_features, reported
 
-RINGS = {"ring_fraction": 0.9, "ring_diameter_arcsec": 12.0}
-TRAILS = {"trail_fraction": 0.9, "trail_length_arcsec": 23.0, "n_stars": 0}
+RING_FEATURES = {"ring_fraction": 0.9, "ring_diameter_arcsec": 12.0}
+TRAIL_FEATURES = {"trail_fraction": 0.9, "trail_length_arcsec": 23.0, "n_stars": 0}
 CALIBRATED = {"dark_level_e": 900.0, "moon_ratio": 1.0, "sun_altitude_deg": -40.0}
 
 
-def steady(n=12, **fields):
+def make_steady_series(n=12, **fields):
     return [make_features(index, **fields) for index in range(n)]
 
 
-def wandering(n, step, seed):
+def make_random_walk_series(n, step, seed):
     rng, level, records = np.random.default_rng(seed), 0.0, []
     for index in range(n):
         level = 0.8 * level + rng.normal(0, step)
@@ -27,7 +27,7 @@ def wandering(n, step, seed):
     return records
 
 
-def site(tmp_path, text):
+def load_site_requirements(tmp_path, text):
     (path := tmp_path / "requirements.yaml").write_text(text, encoding="utf-8")
     return load_requirements(path)
 
@@ -44,8 +44,8 @@ def test_the_first_exposure_of_a_telescope_may_be_normal_there(fields):
         ({"ellipticity": 0.42}, "usable", "motion"),
         ({"ellipticity": 0.7}, "bad", "motion"),
         ({"fwhm": 14.0}, "usable", "blur"),
-        ({"sources": RINGS}, "bad", "focus"),
-        ({"sources": TRAILS, "fwhm": None}, "bad", "tracking"),
+        ({"sources": RING_FEATURES}, "bad", "focus"),
+        ({"sources": TRAIL_FEATURES, "fwhm": None}, "bad", "tracking"),
     ],
 )
 def test_an_obvious_fault_is_reported_in_the_first_exposure(fields, judgement, kind):
@@ -55,7 +55,7 @@ def test_an_obvious_fault_is_reported_in_the_first_exposure(fields, judgement, k
 
 @pytest.mark.parametrize("step", [0.05, 0.1])
 def test_wandering_seeing_is_hardly_ever_reported(step):
-    verdicts = [verdict for seed in range(3) for verdict in judge_records(wandering(70, step, seed))]
+    verdicts = [verdict for seed in range(3) for verdict in judge_records(make_random_walk_series(70, step, seed))]
     assert sum(bool(verdict.reason) for verdict in verdicts) < 0.02 * len(verdicts)
 
 
@@ -85,64 +85,75 @@ def test_wandering_seeing_is_hardly_ever_reported(step):
     ],
 )
 def test_a_change_after_a_steady_series(fields, judgement, kinds):
-    verdict = judge_last([*steady(), make_features(12, **fields)])
+    verdict = judge_last([*make_steady_series(), make_features(12, **fields)])
     assert (verdict.judgement, reported(verdict)) == (judgement, kinds), verdict.text
 
 
 def test_a_learned_limit_says_what_is_usual():
-    verdict = judge_last([*steady(), make_features(12, fwhm=5.2)])
+    verdict = judge_last([*make_steady_series(), make_features(12, fwhm=5.2)])
     assert "(usually 2.50″ on this telescope)" in verdict.reason
     assert [(check.is_learned, check.baseline) for check in verdict.checks[:1]] == [(True, 2.5)]
 
 
 def test_baselines_are_kept_across_nights_and_apart_by_filter():
     blue = {"physical_filter": "U"}
-    earlier = [*steady(), *(make_features(20 + index, fwhm=5.0, system=2, setup=blue) for index in range(6))]
+    earlier = [
+        *make_steady_series(),
+        *(make_features(20 + index, fwhm=5.0, system=2, setup=blue) for index in range(6)),
+    ]
     assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0)]).judgement == "bad"
     assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0, system=2, setup=blue)]).is_plain
 
 
 def test_bad_exposures_still_give_the_clear_level():
-    windy = steady(ellipticity=0.7)
+    windy = make_steady_series(ellipticity=0.7)
     assert reported(judge_last([*windy, make_features(12, ellipticity=0.7, dimming=1.8)])) == ["clouds", "motion"]
 
 
 def test_long_cloud_does_not_become_the_clear_level():
     cloudy = [make_features(3 + index, dimming=0.6) for index in range(40)]
-    assert judge_last([*steady(3), *cloudy]).main_cause == "clouds"
+    assert judge_last([*make_steady_series(3), *cloudy]).main_cause == "clouds"
 
 
 def test_a_sites_limit_wins_over_the_baseline(tmp_path):
     entry = "requirements: [{{require: image_quality, limit: {}, reason: r, source: s}}]"
-    assert judge_last(steady(), site(tmp_path, entry.format(2.0))).judgement == "bad"
-    assert judge_last([*steady(), make_features(12, fwhm=5.2)], site(tmp_path, entry.format(6.0))).judgement == "good"
+    assert judge_last(make_steady_series(), load_site_requirements(tmp_path, entry.format(2.0))).judgement == "bad"
+    assert (
+        judge_last(
+            [*make_steady_series(), make_features(12, fwhm=5.2)], load_site_requirements(tmp_path, entry.format(6.0))
+        ).judgement
+        == "good"
+    )
 
 
 def test_a_site_can_raise_the_threshold_for_notes(tmp_path):
-    records = [*steady(), make_features(12, dimming=0.1)]
+    records = [*make_steady_series(), make_features(12, dimming=0.1)]
     assert reported(judge_last(records)) == ["clouds"]
-    assert judge_last(records, site(tmp_path, "thresholds: {min_loss: 0.3}")).is_plain
+    assert judge_last(records, load_site_requirements(tmp_path, "thresholds: {min_loss: 0.3}")).is_plain
 
 
 def test_elongation_gets_an_unconditional_action_only_if_it_persists():
-    verdicts = list(judge_records([*steady(), *(make_features(12 + index, ellipticity=0.45) for index in range(3))]))
+    verdicts = list(
+        judge_records([*make_steady_series(), *(make_features(12 + index, ellipticity=0.45) for index in range(3))])
+    )
     assert [verdict.causes[0].variant for verdict in verdicts[-3:]] == ["once", "once", "persistent"]
 
 
 def test_a_steadily_defocused_series_becomes_deliberate_but_a_lost_focus_does_not():
     defocused = [
-        make_features(12 + index, fwhm=9.0, sources=RINGS, setup={"ra_deg": 90.0}, system=2) for index in range(5)
+        make_features(12 + index, fwhm=9.0, sources=RING_FEATURES, setup={"ra_deg": 90.0}, system=2)
+        for index in range(5)
     ]
-    verdict = judge_last([*steady(), *defocused])
+    verdict = judge_last([*make_steady_series(), *defocused])
     assert (verdict.judgement, reported(verdict), verdict.advice) == ("good", ["deliberate_defocus"], "")
-    lost = [make_features(12 + index, fwhm=9.0, sources=RINGS) for index in range(5)]
-    assert judge_last([*steady(), *lost]).main_cause == "focus"
+    lost = [make_features(12 + index, fwhm=9.0, sources=RING_FEATURES) for index in range(5)]
+    assert judge_last([*make_steady_series(), *lost]).main_cause == "focus"
 
 
 def test_trails_are_expected_for_a_moving_target(tmp_path):
-    by_header = make_features(0, fwhm=None, sources=TRAILS, setup={"is_moving_target": True})
+    by_header = make_features(0, fwhm=None, sources=TRAIL_FEATURES, setup={"is_moving_target": True})
     by_program = make_features(0, ellipticity=0.8, setup={"program": "neo"})
-    limits = site(
+    limits = load_site_requirements(
         tmp_path, "requirements: [{require: ellipticity, limit: null, programs: [neo], reason: r, source: s}]"
     )
     for verdict in (judge_last([by_header]), judge_last([by_program], limits)):
@@ -151,7 +162,7 @@ def test_trails_are_expected_for_a_moving_target(tmp_path):
 
 def test_a_starless_exposure_is_a_fault_only_if_stars_are_expected():
     empty = {"fwhm": None, "dimming": None, "sources": {"n_stars": 0, "n_sources": 1}}
-    narrow_band = judge_last([*steady(), make_features(12, setup={"physical_filter": "Ha"}, **empty)])
+    narrow_band = judge_last([*make_steady_series(), make_features(12, setup={"physical_filter": "Ha"}, **empty)])
     assert (narrow_band.judgement, narrow_band.causes) == ("cannot_tell", ())
     flat = judge_last([make_features(0, sky=20_000.0, **empty)])
     assert (flat.judgement, reported(flat)) == ("cannot_tell", ["looks_like_flat"])
@@ -166,10 +177,10 @@ def test_a_slow_widening_is_reported_as_a_drift():
 
 
 def test_a_throughput_below_the_prediction_is_no_cloud_but_cloud_on_top_of_it_is():
-    records = steady(20, system=0, dimming=0.11)
+    records = make_steady_series(20, system=0, dimming=0.11)
     assert not any(verdict.reason for verdict in judge_records(records))
     assert reported(judge_last([*records, make_features(20, system=0, dimming=0.3)])) == ["clouds"]
-    assert judge_last(steady(20, system=0, dimming=0.6)).main_cause == "clouds"
+    assert judge_last(make_steady_series(20, system=0, dimming=0.6)).main_cause == "clouds"
 
 
 def test_a_throughput_that_declines_over_months_is_reported_once_a_night_as_a_drift():
@@ -218,7 +229,10 @@ def test_a_pointing_offset_counts_as_a_fraction_of_the_field(offset, expected):
 def test_a_new_dead_amplifier_is_reported_by_name_for_the_rest_of_the_night():
     mosaic = {"n_expected": 189, "n_results": 189, "n_amplifiers": 3024}
     dead = mosaic | {"dead": ("R22_S11 C03",)}
-    first_night = [*steady(electronics=mosaic), *(make_features(12 + index, electronics=dead) for index in range(20))]
+    first_night = [
+        *make_steady_series(electronics=mosaic),
+        *(make_features(12 + index, electronics=dead) for index in range(20)),
+    ]
     verdict = judge_last(first_night)
     assert (verdict.judgement, verdict.reason) == ("good", "Dead amplifier: R22_S11 C03.")
     assert judge_last([*first_night, make_features(0, night=1, electronics=dead)]).is_plain
@@ -234,20 +248,26 @@ def test_a_header_conflict_is_reported_once():
 
 
 def test_flat_topped_stars_of_the_usual_size_are_no_fault():
-    records = [make_features(index, fwhm=5.0, sources=RINGS if index % 2 else {}) for index in range(12)]
+    records = [make_features(index, fwhm=5.0, sources=RING_FEATURES if index % 2 else {}) for index in range(12)]
     assert not any(verdict.reason for verdict in judge_records(records))
 
 
 def test_trailing_is_found_in_a_deliberately_defocused_series():
-    records = [*steady(fwhm=9.0, sources=RINGS), make_features(12, fwhm=10.5, ellipticity=0.55, sources=RINGS)]
+    records = [
+        *make_steady_series(fwhm=9.0, sources=RING_FEATURES),
+        make_features(12, fwhm=10.5, ellipticity=0.55, sources=RING_FEATURES),
+    ]
     assert judge_last(records).main_cause == "motion"
 
 
 def test_with_guessed_electronics_an_amplifier_is_noisy_only_if_it_was_quiet_before():
     quiet = {"n_amplifiers": 2, "is_nominal_guessed": True}
     noisy = quiet | {"noisy": ("CCD A",)}
-    assert judge_last(steady(electronics=noisy)).is_plain
-    assert judge_last([*steady(electronics=quiet), make_features(12, electronics=noisy)]).main_cause == "noisy_amps"
+    assert judge_last(make_steady_series(electronics=noisy)).is_plain
+    assert (
+        judge_last([*make_steady_series(electronics=quiet), make_features(12, electronics=noisy)]).main_cause
+        == "noisy_amps"
+    )
 
 
 def make_series_with_changing_seeing(kurtosis_by_fwhm):

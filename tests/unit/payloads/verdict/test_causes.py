@@ -8,7 +8,7 @@ import pytest
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.signatures import SIGNATURE_TESTS
 
-DANGEROUS = re.compile(
+DANGEROUS_ADVICE_PATTERN = re.compile(
     r"\b(power|reset|restart|reboot|switch|unplug|disable|override|force|delete|remove|open the|by hand)\b",
     re.IGNORECASE,
 )
@@ -32,6 +32,6 @@ def test_a_message_is_a_sentence_and_its_action_is_safe(name):
     assert text[0].isupper() or text[0] == "{"
     assert not text.endswith(".")
     assert not action or action.endswith(".")
-    assert not DANGEROUS.search(action)
+    assert not DANGEROUS_ADVICE_PATTERN.search(action)
     # Only the fitted focus offset moves anything by a number.
     assert ("move" in {field for _, field, _, _ in Formatter().parse(action)}) == (name == "focus.move")

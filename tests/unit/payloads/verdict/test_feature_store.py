@@ -26,7 +26,7 @@ def results(tmp_path):
     store.close()
 
 
-def put_all(store, records):
+def store_features(store, records):
     """Store records in order; return the summary of the last one."""
     for features in records:
         summary = make_summary(features.exposure_id % 100_000, day_obs=features.day_obs)
@@ -34,7 +34,7 @@ def put_all(store, records):
     return summary
 
 
-def add(results, summary, result):
+def add_result_and_judge(results, summary, result):
     results.put_result(result)
     summary.verdict = judge_summary(summary, results)
     results.put_summary(summary)
@@ -44,7 +44,7 @@ def test_the_store_gives_the_same_verdict_as_the_records_themselves(results):
     store = stored.FeatureStore(results.engine)
     records = [make_features(index, night=night, fwhm=2.5 + 0.1 * index) for night in range(3) for index in range(6)]
     last = make_features(6, night=2, fwhm=6.0, dimming=0.5)
-    summary = put_all(store, [*records, last])
+    summary = store_features(store, [*records, last])
     history = store.history(summary, last, store.tonight(summary))
     assert [night.day_obs for night in history.nights] == [20261120, 20261121]
     assert judge_features(last, history) == judge_features(last, History.from_records(records, last))
@@ -54,14 +54,14 @@ def test_a_long_night_is_sampled_from_its_beginning_to_its_end(results, monkeypa
     monkeypatch.setattr(stored, "N_NEWEST", 4)
     monkeypatch.setattr(stored, "N_SAMPLED", 4)
     store = stored.FeatureStore(results.engine)
-    summary = put_all(store, map(make_features, range(37)))
+    summary = store_features(store, map(make_features, range(37)))
     numbers = [record.exposure_id % 100_000 for record in store.tonight(summary)]
     assert numbers == [1, 2, 3, 4, 5, 9, 17, 25, 33, 34, 35, 36]
 
 
 def test_a_damaged_record_is_left_out(results):
     store = stored.FeatureStore(results.engine)
-    summary = put_all(store, map(make_features, range(3)))
+    summary = store_features(store, map(make_features, range(3)))
     with results.engine.begin() as connection:
         table = stored.exposure_features
         connection.execute(table.update().where(table.c.exposure % 100_000 == 1).values(document={"setup": 1}))
@@ -72,7 +72,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
     announced = asyncio.Queue()
     later = LaterVerdictUpdater(results, open_products(str(tmp_path / "products")), announced.put)
     for summary, result in (take(3, loss_mag=1.0), take(2, loss_mag=1.0), take(1)):
-        add(results, summary, result)
+        add_result_and_judge(results, summary, result)
         later.record_summary(summary)
     task = asyncio.create_task(later.run())
     changed = [await asyncio.wait_for(announced.get(), 60) for _ in range(2)]
@@ -82,7 +82,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
 
 def test_a_night_is_judged_again_with_other_limits_and_nothing_is_stored(results, tmp_path):
     for exposure in (take(1), take(2, loss_mag=0.2)):
-        add(results, *exposure)
+        add_result_and_judge(results, *exposure)
     limits = tmp_path / "limits.yaml"
     limits.write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]", encoding="utf-8")
     command = [

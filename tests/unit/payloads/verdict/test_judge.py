@@ -71,7 +71,7 @@ def test_an_old_summary_is_judged_when_it_is_read(results):
 
 def test_wavefronts_that_come_later_name_the_side_of_focus(results, tmp_path):
     summary, rows = exposure(results, fwhm=1.5, psf_kurtosis=1.95)
-    # Round stars all over the field: no band whose design would draw them out.
+    # The stars are round across the field, so no band is given: its optical design would predict elongated stars.
     summary = summary.model_copy(update={"info": {}})
     for row in rows:
         results.put_result(row)
@@ -87,7 +87,7 @@ def test_wavefronts_that_come_later_name_the_side_of_focus(results, tmp_path):
     results.put_summary(beside)
     (judged,) = update_verdicts_of_exposure(beside, results, open_products(str(tmp_path / "products")))
     assert judged.verdict.advice.startswith("Move the camera hexapod by −")
-    assert all(one.error != 0.0 for cause in judged.verdict.causes for one in cause.evidence)
+    assert all(evidence_item.error != 0.0 for cause in judged.verdict.causes for evidence_item in cause.evidence)
     assert results.latest_summary(summary.camera, summary.exposure, pipeline="quicklook").verdict == judged.verdict
     assert judge_again(judged, results) is None
 
@@ -128,8 +128,8 @@ def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, j
     queued = dict.fromkeys(SCIENCE[n_ready:], DetectorStatus(state=DetectorState.QUEUED))
     summary = summary.model_copy(update={"metrics": {}, "detectors": summary.detectors | queued})
     blurred = {"n_psf_stars": 0, "n_sources": 90, "sky_level_e": 600.0}
-    found = [row.model_copy(update={"metrics": blurred}) for row in rows[:n_ready]]
-    assert judge(summary, load_camera("LSSTCam"), found).judgement.value == judgement
+    ready_rows = [row.model_copy(update={"metrics": blurred}) for row in rows[:n_ready]]
+    assert judge(summary, load_camera("LSSTCam"), ready_rows).judgement.value == judgement
 
 
 @pytest.mark.parametrize(
@@ -190,7 +190,7 @@ def test_a_number_that_is_none_does_no_harm(results, hole):
     assert judge(summary, load_camera("LSSTCam"), rows).judgement is Judgement.GOOD
 
 
-def judge_small(results, camera, **metrics):
+def judge_camera_without_requirements(results, camera, **metrics):
     """Judge an exposure of a camera that no requirement names."""
     summary, _ = exposure(results, **metrics)
     numbers = sorted(camera.science_ids)
@@ -203,7 +203,7 @@ def judge_small(results, camera, **metrics):
 
 def test_large_pixels_are_no_bad_seeing(results):
     camera = load_camera("TestCam205")
-    rows = judge_small(results, camera, fwhm=5.4, psf_fwhm_arcsec=5.4)
+    rows = judge_camera_without_requirements(results, camera, fwhm=5.4, psf_fwhm_arcsec=5.4)
     assert rows.judgement is Judgement.GOOD
     assert "baseline" in {gap.code for gap in rows.not_measured}
 
@@ -225,8 +225,8 @@ def test_few_stars_on_small_ccds_are_still_stars(results):
         for index, number in enumerate(numbers)
         for known in ({"n_psf_stars": 4, "psf_fwhm_arcsec": 5.4} if index < 8 else {},)
     ]
-    found = judge(summary, camera, rows)
-    assert found.judgement is Judgement.GOOD, found.text
+    computed_verdict = judge(summary, camera, rows)
+    assert computed_verdict.judgement is Judgement.GOOD, computed_verdict.text
 
 
 @pytest.mark.parametrize(
@@ -245,7 +245,7 @@ def test_few_stars_on_small_ccds_are_still_stars(results):
         ),
     ],
 )
-def test_without_shapes_the_sources_and_the_sky_tell_why(results, n_sources, sky_e, reason):
+def test_without_psf_shapes_the_cause_is_found_from_sources_and_sky(results, n_sources, sky_e, reason):
     summary, rows = exposure(
         results, fwhm=None, psf_fwhm_arcsec=None, n_psf_stars=0, n_sources=n_sources, sky_level_e=sky_e
     )
@@ -260,7 +260,7 @@ def test_without_shapes_the_sources_and_the_sky_tell_why(results, n_sources, sky
         pytest.param(0.0, 0.06, "atmosphere", id="the air alone"),
     ],
 )
-def test_guide_stars_tell_a_drift_from_wind(results, drift, jitter, cause):
+def test_guide_stars_distinguish_a_drift_from_wind(results, drift, jitter, cause):
     summary, rows = exposure(results, fwhm=1.5)
     star = {
         "guider_jitter_x_arcsec_median": jitter,

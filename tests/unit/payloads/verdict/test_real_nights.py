@@ -21,7 +21,7 @@ def judge_night(name):
     return list(zip(records, judge_records(records), strict=True))
 
 
-def during(name, first, last):
+def select_verdicts_between(name, first, last):
     """Return the verdicts between two times, given as day of the month, hour and minute in UTC."""
     verdicts = [
         verdict for features, verdict in judge_night(name) if first <= f"{features.setup.begin:%d %H:%M}" <= last
@@ -56,7 +56,7 @@ def test_an_unguided_photometric_night_has_only_trailed_exposures():
     ],
 )
 def test_a_period_of_a_night(night, first, last, grades, kinds):
-    for verdict in during(night, first, last):
+    for verdict in select_verdicts_between(night, first, last):
         assert verdict.judgement in grades, verdict.text
         assert reported(verdict) == kinds, verdict.text
         assert kinds or not verdict.advice

@@ -67,14 +67,14 @@ def results(tmp_path):
     store.close()
 
 
-def judge_after_a_clear_one(results, first=None, **facts):
+def judge_after_clear_exposure(results, first=None, **exposure_fields):
     """Return the verdict on an exposure after a clear one of the same field, both through the store."""
     assert judge_series(results, take(1, **(first or {}))).unchecked == ("clouds",)
-    return judge_series(results, take(2, **facts))
+    return judge_series(results, take(2, **exposure_fields))
 
 
 @pytest.mark.parametrize(
-    "facts",
+    "exposure_fields",
     [
         pytest.param({}, id="the same"),
         pytest.param({"shift_px": 300.0}, id="dithered"),
@@ -84,13 +84,13 @@ def judge_after_a_clear_one(results, first=None, **facts):
         pytest.param({"airmass": 2.0, "loss_mag": 0.13}, id="lower in the sky"),
     ],
 )
-def test_an_exposure_like_the_one_before_is_plainly_good(results, facts):
-    verdict = judge_after_a_clear_one(results, **facts)
+def test_an_exposure_like_the_previous_one_is_good_without_notes(results, exposure_fields):
+    verdict = judge_after_clear_exposure(results, **exposure_fields)
     assert verdict.is_plain, verdict.text
 
 
 @pytest.mark.parametrize(
-    "facts",
+    "exposure_fields",
     [
         pytest.param({"loss_mag": -1.0}, id="the first one was cloudy"),
         pytest.param({"field": 2, "object_name": "another"}, id="another target"),
@@ -98,32 +98,32 @@ def test_an_exposure_like_the_one_before_is_plainly_good(results, facts):
         pytest.param({"physical_filter": "SDSSg_65mm", "band": "g", "loss_mag": 0.4}, id="another filter"),
     ],
 )
-def test_an_earlier_exposure_that_is_no_standard_leaves_clouds_unchecked(results, facts):
-    assert judge_after_a_clear_one(results, **facts).text == "Good (cloud not checked)."
+def test_an_earlier_exposure_that_is_no_standard_leaves_clouds_unchecked(results, exposure_fields):
+    assert judge_after_clear_exposure(results, **exposure_fields).text == "Good (cloud not checked)."
 
 
 def test_clouds_are_found_without_a_pointing_in_the_headers(results):
     nowhere = {"ra_deg": None, "dec_deg": None}
-    assert judge_after_a_clear_one(results, first=nowhere, loss_mag=1.0, **nowhere).main_cause == "clouds"
+    assert judge_after_clear_exposure(results, first=nowhere, loss_mag=1.0, **nowhere).main_cause == "clouds"
 
 
 def test_other_stars_at_the_same_coordinates_are_reported_but_not_rejected(results):
-    verdict = judge_after_a_clear_one(results, field=2)
+    verdict = judge_after_clear_exposure(results, field=2)
     assert (verdict.judgement, verdict.main_cause) == (Judgement.USABLE, "wrong_field")
 
 
 def test_a_sparse_field_is_no_fault(results):
-    assert judge_after_a_clear_one(results, field=2, ra_deg=80.0, n_seen=8).text == "Good (cloud not checked)."
+    assert judge_after_clear_exposure(results, field=2, ra_deg=80.0, n_seen=8).text == "Good (cloud not checked)."
 
 
 @pytest.mark.parametrize(("n_before", "n_now"), [(4, 4), (6, 2), (5, 1), (1, 1)])
 def test_cloud_is_measured_in_a_sparse_field(results, n_before, n_now):
-    verdict = judge_after_a_clear_one(results, first={"n_seen": n_before}, n_seen=n_now, loss_mag=0.6, shift_px=5.0)
+    verdict = judge_after_clear_exposure(results, first={"n_seen": n_before}, n_seen=n_now, loss_mag=0.6, shift_px=5.0)
     assert verdict.main_cause == "clouds"
 
 
 @pytest.mark.parametrize(
-    ("facts", "cause"),
+    ("exposure_fields", "cause"),
     [
         pytest.param({"loss_mag": 1.5, "n_seen": 30}, "clouds", id="a cloud"),
         pytest.param({"loss_mag": 3.2, "n_seen": 9}, "clouds", id="a cloud that takes 95 percent"),
@@ -132,8 +132,8 @@ def test_cloud_is_measured_in_a_sparse_field(results, n_before, n_now):
         pytest.param({"physical_filter": "SDSSg_65mm", "band": "g"}, "wrong_filter", id="the filter did not change"),
     ],
 )
-def test_troubles_are_found_with_one_ccd_from_the_second_exposure_on(results, facts, cause):
-    verdict = judge_after_a_clear_one(results, **facts)
+def test_faults_are_found_with_one_ccd_from_the_second_exposure_on(results, exposure_fields, cause):
+    verdict = judge_after_clear_exposure(results, **exposure_fields)
     assert verdict.judgement is Judgement.BAD
     assert verdict.main_cause == cause, verdict.text
 
@@ -147,7 +147,7 @@ def test_wider_stars_are_blamed_on_the_focuser_only_if_it_has_moved(results, foc
     assert judge_summary(second, results, found=[result], camera=camera).main_cause == kind
 
 
-def newest_first(exposures, results, products):
+def summarise_newest_first(exposures, results, products):
     """Summarise exposures as after a start with raws waiting; return their final summaries."""
     for summary, result in reversed(exposures):
         results.put_result(result)
@@ -161,16 +161,16 @@ def newest_first(exposures, results, products):
 
 def test_clouds_are_found_though_the_clear_exposure_ends_last(results, tmp_path):
     night = [take(1), take(2, loss_mag=1.5, n_seen=30), take(3, loss_mag=1.5, n_seen=30)]
-    found = newest_first(night, results, open_products(str(tmp_path / "products")))
-    assert [one.verdict.main_cause for one in found] == [None, "clouds", "clouds"]
+    final_summaries = summarise_newest_first(night, results, open_products(str(tmp_path / "products")))
+    assert [final_summary.verdict.main_cause for final_summary in final_summaries] == [None, "clouds", "clouds"]
 
 
-def test_the_end_of_a_sweep_gets_its_answer_though_it_ends_first(results, tmp_path):
+def test_the_last_exposure_of_a_sweep_gets_the_result_even_if_it_finishes_first(results, tmp_path):
     night = [take(n, focus_z_mm=0.1 * n) for n in range(1, 6)]
     for summary, _ in night:
         summary.image_type = "focus"
         summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, summary.seq_num - 3))
-    last = newest_first(night, results, open_products(str(tmp_path / "products")))[-1].metrics
+    last = summarise_newest_first(night, results, open_products(str(tmp_path / "products")))[-1].metrics
     assert (last["n_sweep_points"], last["best_focus_mm"], last["focus_note"]) == (5, pytest.approx(0.3), None)
 
 
@@ -183,7 +183,7 @@ def test_areas_are_kept_outside_the_document(results):
 
 
 def test_a_field_that_has_lost_its_stars_is_bad_even_if_the_rest_cannot_be_matched(results):
-    verdict = judge_after_a_clear_one(results, field=2, n_seen=7)
+    verdict = judge_after_clear_exposure(results, field=2, n_seen=7)
     assert (verdict.judgement, verdict.main_cause) == (Judgement.BAD, "stars_missing"), verdict.text
 
 
@@ -199,7 +199,7 @@ def test_an_image_that_the_camera_sends_twice_is_noticed(results, noise_e, word)
 
 
 def test_a_field_is_recognised_if_only_the_angle_in_the_header_has_changed(results):
-    assert judge_after_a_clear_one(results, rotator_angle_deg=37.0, loss_mag=1.0).main_cause == "clouds"
+    assert judge_after_clear_exposure(results, rotator_angle_deg=37.0, loss_mag=1.0).main_cause == "clouds"
 
 
 def judge_series(results, *exposures):

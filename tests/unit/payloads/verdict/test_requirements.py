@@ -1,50 +1,52 @@
-"""Requirements: which entry counts, and what is refused."""
+"""Which entry of the requirements applies to an exposure, and which entries are refused."""
 
 import pytest
 
 from payloads.verdict.requirements import Purpose, Require, load_requirements
 from rapid.errors import ConfigurationError
 
-ENTRY = "{{require: image_quality, limit: {limit}, reason: r, source: s{more}}}"
+ENTRY_TEMPLATE = "{{require: image_quality, limit: {limit}, reason: r, source: s{more}}}"
 
 
-def site(tmp_path, *entries):
+def load_site_requirements(tmp_path, *entries):
     path = tmp_path / "requirements.yaml"
     path.write_text("requirements:\n" + "".join(f"  - {entry}\n" for entry in entries), encoding="utf-8")
     return path
 
 
-def limit(requirements, **facts):
-    own = facts.pop("own", None)
-    purpose = Purpose(**{"camera": "LSSTCam", "image_type": "science", "band": "r", **facts})
+def find_limit(requirements, **purpose_fields):
+    own = purpose_fields.pop("own", None)
+    purpose = Purpose(**{"camera": "LSSTCam", "image_type": "science", "band": "r", **purpose_fields})
     entry = requirements.select_with_limits(purpose, exposure_limits=own).get(Require.IMAGE_QUALITY)
     return entry.limit if entry else None
 
 
-def test_the_most_particular_entry_counts(tmp_path):
-    found = load_requirements(
-        site(
+def test_the_most_specific_entry_applies(tmp_path):
+    requirements = load_requirements(
+        load_site_requirements(
             tmp_path,
-            ENTRY.format(limit=0.6, more=", programs: ['lens*']"),
-            ENTRY.format(limit=0.9, more=", cameras: [LSSTCam]"),
-            ENTRY.format(limit=1.4, more=", bands: [u]"),
-            ENTRY.format(limit=2.0, more=""),
+            ENTRY_TEMPLATE.format(limit=0.6, more=", programs: ['lens*']"),
+            ENTRY_TEMPLATE.format(limit=0.9, more=", cameras: [LSSTCam]"),
+            ENTRY_TEMPLATE.format(limit=1.4, more=", bands: [u]"),
+            ENTRY_TEMPLATE.format(limit=2.0, more=""),
         )
     )
-    assert limit(found) == 0.9
-    assert limit(found, camera="LATISS") == 2.0
-    assert limit(found, band="u") == 1.4
-    assert limit(found, band="u", program="lens-7") == 0.6
+    assert find_limit(requirements) == 0.9
+    assert find_limit(requirements, camera="LATISS") == 2.0
+    assert find_limit(requirements, band="u") == 1.4
+    assert find_limit(requirements, band="u", program="lens-7") == 0.6
 
 
 def test_a_site_names_only_what_differs_from_the_package(tmp_path):
     packaged = load_requirements()
-    found = load_requirements(site(tmp_path, ENTRY.format(limit=6.1, more="")))
-    assert limit(found) == limit(found, camera="LATISS") == 6.1, "it comes before the package's limits of a camera"
-    assert limit(found, image_type="focus") is None, "images out of focus on purpose stay without a limit"
+    requirements = load_requirements(load_site_requirements(tmp_path, ENTRY_TEMPLATE.format(limit=6.1, more="")))
+    assert find_limit(requirements) == find_limit(requirements, camera="LATISS") == 6.1, (
+        "it comes before the package's limits of a camera"
+    )
+    assert find_limit(requirements, image_type="focus") is None, "images out of focus on purpose stay without a limit"
     purpose = Purpose(camera="LSSTCam", image_type="science", band="r")
-    assert found.select_with_limits(purpose).keys() == packaged.select_with_limits(purpose).keys()
-    assert found.dark_sky_e_s == packaged.dark_sky_e_s
+    assert requirements.select_with_limits(purpose).keys() == packaged.select_with_limits(purpose).keys()
+    assert requirements.dark_sky_e_s == packaged.dark_sky_e_s
 
     own = tmp_path / "sky.yaml"
     own.write_text("dark_sky_e_s: {LSSTCam: {r: 25.0}, Mine: {g: 3.0}}\n", encoding="utf-8")
@@ -55,21 +57,25 @@ def test_a_site_names_only_what_differs_from_the_package(tmp_path):
 
 @pytest.mark.parametrize("key", ["min_px", "least_px"])
 def test_a_limit_can_have_a_minimum_in_pixels(tmp_path, key):
-    requirements = load_requirements(site(tmp_path, ENTRY.format(limit=2.0, more=f", {key}: 3")))
-    assert (limit(requirements, pixel_arcsec=0.2), limit(requirements, pixel_arcsec=5.0)) == (2.0, 15.0)
+    requirements = load_requirements(
+        load_site_requirements(tmp_path, ENTRY_TEMPLATE.format(limit=2.0, more=f", {key}: 3"))
+    )
+    assert (find_limit(requirements, pixel_arcsec=0.2), find_limit(requirements, pixel_arcsec=5.0)) == (2.0, 15.0)
 
 
-def test_an_exposure_brings_its_own():
-    found = load_requirements()
-    assert limit(found, own={"image_quality": 0.7, "nonsense": 1, "sky": "dark"}) == 0.7
-    assert limit(found, own={"image_quality": -1}) == limit(found)
+def test_an_exposure_can_have_its_own_requirements():
+    requirements = load_requirements()
+    assert find_limit(requirements, own={"image_quality": 0.7, "nonsense": 1, "sky": "dark"}) == 0.7
+    assert find_limit(requirements, own={"image_quality": -1}) == find_limit(requirements)
 
 
 def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
-    found = load_requirements()
-    limits = [limit(found, camera=name) for name in ("LSSTCam", "LSSTComCam", "LATISS", "TestCam205", "Else")]
+    requirements = load_requirements()
+    limits = [
+        find_limit(requirements, camera=name) for name in ("LSSTCam", "LSSTComCam", "LATISS", "TestCam205", "Else")
+    ]
     assert limits == [1.1, 1.3, 1.8, None, None]
-    assert limit(found, image_type="cwfs") is None
+    assert find_limit(requirements, image_type="cwfs") is None
 
 
 @pytest.mark.parametrize(
@@ -97,14 +103,14 @@ def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
     ],
 )
 def test_a_mistake_names_the_entry(tmp_path, entry, named):
-    path = site(tmp_path, entry)
+    path = load_site_requirements(tmp_path, entry)
     with pytest.raises(ConfigurationError) as caught:
         load_requirements(path)
     assert named.replace("{file}", str(path)) in caught.value.message
 
 
 def test_a_file_that_is_changed_is_read_again(tmp_path):
-    path = site(tmp_path, ENTRY.format(limit=0.9, more=""))
-    assert limit(load_requirements(path)) == 0.9
-    site(tmp_path, ENTRY.format(limit=0.85, more=""))
-    assert limit(load_requirements(path)) == 0.85
+    path = load_site_requirements(tmp_path, ENTRY_TEMPLATE.format(limit=0.9, more=""))
+    assert find_limit(load_requirements(path)) == 0.9
+    load_site_requirements(tmp_path, ENTRY_TEMPLATE.format(limit=0.85, more=""))
+    assert find_limit(load_requirements(path)) == 0.85

@@ -5,7 +5,7 @@ import pytest
 from payloads.verdict.verdict import Verdict
 from tests.support.features import judge_last, make_features
 
-EARLIER = {
+VERDICT_OF_EARLIER_RELEASE = {
     "judgement": "good",
     "reason": "a third of the field is dark, on the left: probably the dome.",
     "causes": [
@@ -28,7 +28,7 @@ EARLIER = {
 
 
 def test_the_phrases_of_an_earlier_release_become_fields():
-    verdict = Verdict.model_validate(EARLIER)
+    verdict = Verdict.model_validate(VERDICT_OF_EARLIER_RELEASE)
     (shadow,) = verdict.causes_to_correct
     assert (shadow.kind, shadow.cost, shadow.cost_error, shadow.place) == ("dark_part", 0.3, 0.02, "on the left")
     assert (verdict.is_provisional, verdict.unchecked) == (True, ("clouds",))

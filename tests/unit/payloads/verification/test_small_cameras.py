@@ -16,7 +16,7 @@ GAIN, NOISE_E, OFFSET_ADU, SCAN = 0.35, 8.0, 500, 32
 NY, NX = 200, 260
 
 
-class Taken:
+class CertifiedCalibs:
     """The calibs that were certified so far."""
 
     def __init__(self) -> None:
@@ -26,7 +26,9 @@ class Taken:
         return self.planes.get(kind)
 
 
-def write_raws(folder, kind: str, light_e: float, *, scan: tuple[int, int], told: dict[str, float]) -> list[RawInput]:
+def write_raws(
+    folder, kind: str, light_e: float, *, scan: tuple[int, int], header_values: dict[str, float]
+) -> list[RawInput]:
     rng = np.random.default_rng(5)
     shape = NY + scan[0], NX + scan[1]
     pattern, response = rng.normal(0, 2, shape), 1 + rng.normal(0, 0.01, (NY, NX))
@@ -36,7 +38,7 @@ def write_raws(folder, kind: str, light_e: float, *, scan: tuple[int, int], told
         pixels[:NY, :NX] += rng.poisson(light_e * response) / GAIN
         keys = {
             "INSTRUME": "Small", "IMAGETYP": kind, "EXPTIME": 0.0 if kind == "bias" else 10.0, "FILTER": "Ha/OIII 7nm",
-            "DATE-OBS": f"2026-11-20T17:{len(kind)}{number}:00", "DATASEC": f"[1:{NX},1:{NY}]", **told,
+            "DATE-OBS": f"2026-11-20T17:{len(kind)}{number}:00", "DATASEC": f"[1:{NX},1:{NY}]", **header_values,
         }  # fmt: skip
         path = folder / f"{kind}{number}.fits"
         fits.PrimaryHDU(np.round(pixels).astype(np.uint16), fits.Header(keys)).writeto(path)
@@ -49,14 +51,14 @@ def write_raws(folder, kind: str, light_e: float, *, scan: tuple[int, int], told
     [(0, 0), (0, SCAN), (SCAN, 0), (6, 0), (0, 3), (0, 5)],
     ids=["no overscan", "columns", "rows", "few rows", "an edge", "few columns"],
 )
-@pytest.mark.parametrize("told", [{}, {"EGAIN": GAIN, "RDNOISE": NOISE_E}], ids=["guessed gain", "known gain"])
-def test_good_calibs_are_certified_and_recover_the_sky_level(tmp_path, monkeypatch, scan, told):
+@pytest.mark.parametrize("header_values", [{}, {"EGAIN": GAIN, "RDNOISE": NOISE_E}], ids=["guessed gain", "known gain"])
+def test_good_calibs_are_certified_and_recover_the_sky_level(tmp_path, monkeypatch, scan, header_values):
     monkeypatch.chdir(tmp_path)
     raws = {
-        kind: write_raws(tmp_path, kind, light, scan=scan, told=told)
+        kind: write_raws(tmp_path, kind, light, scan=scan, header_values=header_values)
         for kind, light in {"bias": 0.0, "dark": 4.0, "flat": 9000.0, "light": 200.0}.items()
     }
-    truth = (200.0 - 4.0) / (1.0 if told else GAIN)
+    truth = (200.0 - 4.0) / (1.0 if header_values else GAIN)
     assert calibrated_sky(tmp_path, raws) == pytest.approx(truth, rel=0.03)
 
 
@@ -67,53 +69,56 @@ def test_a_glowing_colour_sensor_behind_a_narrow_filter_gets_its_calibs(tmp_path
     monkeypatch.chdir(tmp_path)
     response = np.tile(colours, (NY // 2, NX // 2))
     glow_e = 300.0 * np.exp(-np.sum(np.indices((NY, NX)) ** 2, axis=0) / 3000.0)
-    told = {"EGAIN": GAIN, "BAYERPAT": "RGGB"}
+    header_values = {"EGAIN": GAIN, "BAYERPAT": "RGGB"}
     light = {"bias": 0.0, "dark": glow_e, "flat": 3000.0 * response + glow_e, "light": 200.0 * response + glow_e}
-    raws = {kind: write_raws(tmp_path, kind, light_e, scan=(0, 0), told=told) for kind, light_e in light.items()}
+    raws = {
+        kind: write_raws(tmp_path, kind, light_e, scan=(0, 0), header_values=header_values)
+        for kind, light_e in light.items()
+    }
     assert calibrated_sky(tmp_path, raws) == pytest.approx(200.0 * np.mean(colours), rel=0.05)
 
 
 @pytest.mark.parametrize(("time_s", "is_applied"), [(50.0, True), (600.0, False)])
 def test_darks_of_ten_seconds_are_not_scaled_to_ten_minutes(tmp_path, monkeypatch, time_s, is_applied):
     monkeypatch.chdir(tmp_path)
-    told = {"EGAIN": GAIN, "RDNOISE": NOISE_E, "EXPTIME": time_s}
-    raw = write_raws(tmp_path, "light", 200.0, scan=(0, SCAN), told=told)[0]
+    header_values = {"EGAIN": GAIN, "RDNOISE": NOISE_E, "EXPTIME": time_s}
+    raw = write_raws(tmp_path, "light", 200.0, scan=(0, SCAN), header_values=header_values)[0]
     camera = load_camera(str(write_new_camera([tmp_path / "light0.fits"])[0].resolve()))
-    calibs, nothing = Taken(), np.zeros((NY, NX), np.float32)
+    calibs, nothing = CertifiedCalibs(), np.zeros((NY, NX), np.float32)
     calibs.planes["dark"] = CalibPlane("dark", nothing, nothing + (NOISE_E / 10.0) ** 2 / 5, {})
     result = PipelineRunner().run(raw, pipeline=load_pipeline("quicklook"), camera=camera, calibs=calibs).result
     assert ("dark" in result.provenance.calibs) is ("dark" in result.provenance.applied) is is_applied
 
 
-def outcome_of(test: str, raw: RawInput, kind: str, camera, calibs: Taken) -> str:
+def run_verification_test(test: str, raw: RawInput, kind: str, camera, calibs: CertifiedCalibs) -> str:
     runner = PipelineRunner()
     run = runner.run(raw, pipeline=load_pipeline(kind), camera=camera, calibs=calibs)
-    found = Verifier(runner, lambda _: calibs).verify_exposure(run, load_pipeline(kind))
-    return next(one.outcome.value for one in found.results() if one.test == test)
+    verification = Verifier(runner, lambda _: calibs).verify_exposure(run, load_pipeline(kind))
+    return next(test_result.outcome.value for test_result in verification.results() if test_result.test == test)
 
 
 def test_uniform_dark_current_is_not_reported_as_corner_glow_without_a_dark(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    raw = write_raws(tmp_path, "dark", 8.0, scan=(0, SCAN), told={"EGAIN": GAIN, "RDNOISE": NOISE_E})[0]
+    raw = write_raws(tmp_path, "dark", 8.0, scan=(0, SCAN), header_values={"EGAIN": GAIN, "RDNOISE": NOISE_E})[0]
     camera = load_camera(str(write_new_camera([tmp_path / "dark0.fits"])[0].resolve()))
-    assert outcome_of("AMP_CORNER", raw, "dark", camera, Taken()) == "pass"
+    assert run_verification_test("AMP_CORNER", raw, "dark", camera, CertifiedCalibs()) == "pass"
 
 
 def test_a_later_bias_without_overscan_has_the_noise_of_the_first_ones(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    raws = write_raws(tmp_path, "bias", 0.0, scan=(0, 0), told={"EGAIN": GAIN, "RDNOISE": NOISE_E})
-    camera, calibs = load_camera(str(write_new_camera([tmp_path / "bias0.fits"])[0].resolve())), Taken()
+    raws = write_raws(tmp_path, "bias", 0.0, scan=(0, 0), header_values={"EGAIN": GAIN, "RDNOISE": NOISE_E})
+    camera, calibs = load_camera(str(write_new_camera([tmp_path / "bias0.fits"])[0].resolve())), CertifiedCalibs()
     inputs = [(number, lambda raw=raw: raw) for number, raw in enumerate(raws[:3])]
     run = PipelineRunner().run(
         raws[2], pipeline=load_pipeline("build_bias"), camera=camera, calibs=calibs, inputs=inputs
     )
     calibs.planes["bias"] = CalibPlane("bias", run.frame.image, run.frame.variance, run.result.amps)
-    assert outcome_of("NOISE", raws[4], "bias", camera, calibs) == "pass"
+    assert run_verification_test("NOISE", raws[4], "bias", camera, calibs) == "pass"
 
 
 def calibrated_sky(tmp_path, raws: dict[str, list[RawInput]]) -> float:
     """Build and verify bias, dark and flat, and return the sky of an image with them."""
-    calibs, runner = Taken(), PipelineRunner()
+    calibs, runner = CertifiedCalibs(), PipelineRunner()
     verifier = Verifier(runner, lambda _: calibs)
     path, _ = write_new_camera([tmp_path / "bias0.fits", tmp_path / "light0.fits"])
     camera = load_camera(str(path.resolve()))
@@ -123,10 +128,10 @@ def calibrated_sky(tmp_path, raws: dict[str, list[RawInput]]) -> float:
             raws[kind][-1], pipeline=load_pipeline(f"build_{kind}"), camera=camera, calibs=calibs, inputs=inputs
         )
         master = pack_calib(kind, run.frame.image, run.frame.variance)
-        found = verifier.verify_master(run, kind, master, raws[kind][-1], tuple(range(5)), {})
-        assert found.is_success, (kind, found.reason)
+        verification = verifier.verify_master(run, kind, master, raws[kind][-1], tuple(range(5)), {})
+        assert verification.is_success, (kind, verification.reason)
         table = {
-            amp: {key: one for key, one in row.items() if isinstance(one, float)}
+            amp: {key: metric_value for key, metric_value in row.items() if isinstance(metric_value, float)}
             for amp, row in run.result.amps.items()
         }
         calibs.planes[kind] = CalibPlane(kind, run.frame.image, run.frame.variance, table)

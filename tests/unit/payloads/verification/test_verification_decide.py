@@ -29,8 +29,8 @@ THRESHOLDS = load_thresholds()
 N_PX = 1_000_000
 
 
-def perfect(kind: str, *, light: float = 0.0) -> dict[str, dict[str, object]]:
-    """Return the numbers of an exposure that has noise and nothing else."""
+def make_perfect_amp_metrics(kind: str, *, light: float = 0.0) -> dict[str, dict[str, object]]:
+    """Return the amplifier metrics of an exposure that has noise but no faults."""
     rows = {}
     for amp in DETECTOR.amps:
         noise = math.sqrt(amp.read_noise**2 * overscan_variance_factor(amp) + light)
@@ -51,25 +51,27 @@ def perfect(kind: str, *, light: float = 0.0) -> dict[str, dict[str, object]]:
     return rows
 
 
-def verify(kind: str = "bias", subject: Subject = Subject.EXPOSURE, *, light: float = 0.0, **of_c10) -> Verification:
-    rows = perfect(kind, light=light)
-    rows["C10"].update(of_c10)
+def verify(
+    kind: str = "bias", subject: Subject = Subject.EXPOSURE, *, light: float = 0.0, **c10_metrics
+) -> Verification:
+    rows = make_perfect_amp_metrics(kind, light=light)
+    rows["C10"].update(c10_metrics)
     job = VerificationTarget("LSSTCam", kind, subject, 2026112000012, 20261120, DETECTOR)
     return verify_detector(job, {}, rows, THRESHOLDS)
 
 
 @pytest.mark.parametrize(("kind", "light"), [("bias", 0.0), ("dark", 3.0), ("flat", 3000.0), ("flat", 60_000.0)])
 def test_pure_noise_passes(kind, light):
-    found = verify(kind, light=light)
-    assert found.outcome is Outcome.PASS, list(map(str, found.results()))
+    verification = verify(kind, light=light)
+    assert verification.outcome is Outcome.PASS, list(map(str, verification.results()))
 
 
 def test_an_ideal_flat_of_a_thousand_electrons_passes_though_it_has_read_noise():
     """cp_verify compares with the square root of the mean alone, and every such amp fails."""
-    found = verify("flat", light=1000.0)
+    verification = verify("flat", light=1000.0)
     amp = DETECTOR.amp_by_name["C10"]
     assert math.sqrt(1000 + amp.read_noise**2) > math.sqrt(1000)
-    assert found.amps["C10"]["NOISE"].value == pytest.approx(0.0, abs=1e-4)
+    assert verification.amps["C10"]["NOISE"].value == pytest.approx(0.0, abs=1e-4)
 
 
 @pytest.mark.parametrize(
@@ -91,18 +93,18 @@ def test_an_ideal_flat_of_a_thousand_electrons_passes_though_it_has_read_noise()
     ],
 )
 def test_each_test_detects_its_fault(kind, change, test, outcome):
-    found = verify(kind, **change)
-    assert found.amps["C10"][test].outcome is outcome
-    assert found.amps["C11"][test].outcome is Outcome.PASS
+    verification = verify(kind, **change)
+    assert verification.amps["C10"][test].outcome is outcome
+    assert verification.amps["C11"][test].outcome is Outcome.PASS
     expected = (f"C10 {test}",) if outcome is Outcome.FAIL else ()
-    assert set(expected) <= set(found.failures)
-    assert found.failing_amps == (("C10",) if outcome is Outcome.FAIL else ())
+    assert set(expected) <= set(verification.failures)
+    assert verification.failing_amps == (("C10",) if outcome is Outcome.FAIL else ())
 
 
 def test_an_amp_brighter_than_its_detector_is_named():
-    found = verify("flat", light=20_000.0, residual_mean_e=23_000.0, residual_stdev_e=math.sqrt(23_000))
-    assert "C10 RATIO" in found.failures
-    assert found.tests["SCATTER"].outcome is Outcome.WARN
+    verification = verify("flat", light=20_000.0, residual_mean_e=23_000.0, residual_stdev_e=math.sqrt(23_000))
+    assert "C10 RATIO" in verification.failures
+    assert verification.tests["SCATTER"].outcome is Outcome.WARN
 
 
 def test_the_error_of_a_mean_is_that_of_its_overscan_levels():
@@ -129,28 +131,35 @@ def test_the_scatter_of_means_matches_their_stated_error():
 
 
 def test_a_missing_value_is_not_measured_and_blocks_certification():
-    rows = perfect("bias")
+    rows = make_perfect_amp_metrics("bias")
     del rows["C10"]["residual_mean_e"]
     rows["C11"]["residual_stdev_e"] = math.nan
     for subject, outcome in ((Subject.EXPOSURE, Outcome.PASS), (Subject.MASTER, Outcome.NOT_MEASURED)):
         job = VerificationTarget("LSSTCam", "bias", subject, 1, 20261120, DETECTOR)
         metrics = {"input_level_scatter_electron": 0.1, "n_clipped_fraction": 0.002}
         extra = {"calib_mean_electron": 0.0, "n_pixels_without_input": 0}
-        found = verify_detector(job, metrics, {name: {**row, **extra} for name, row in rows.items()}, THRESHOLDS)
-        assert found.amps["C10"]["MEAN"].value is None
-        assert found.outcome is outcome
-        assert "C10 MEAN" in found.not_measured
+        verification = verify_detector(job, metrics, {name: {**row, **extra} for name, row in rows.items()}, THRESHOLDS)
+        assert verification.amps["C10"]["MEAN"].value is None
+        assert verification.outcome is outcome
+        assert "C10 MEAN" in verification.not_measured
     assert verify_detector(
         VerificationTarget("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, {}, THRESHOLDS
     ).outcome is (Outcome.NOT_MEASURED)
 
 
 def test_a_value_that_passes_outside_its_band_reports_the_allowed_error():
-    found = verify("flat", light=20_000.0)
-    one = next(one for one in found.results() if (one.amp, one.test) == ("C10", "READ_NOISE"))
-    assert (one.outcome, one.within_uncertainty_note) == (Outcome.PASS, "")
-    assert str(one) == f"R22_S11 C10 READ_NOISE: pass, {one.value:.4g} ± {one.uncertainty:.2g} (0.8 to 1.25)"
-    outside = one.model_copy(update={"value": 1.26, "uncertainty": 0.005})
+    verification = verify("flat", light=20_000.0)
+    test_result = next(
+        test_result
+        for test_result in verification.results()
+        if (test_result.amp, test_result.test) == ("C10", "READ_NOISE")
+    )
+    assert (test_result.outcome, test_result.within_uncertainty_note) == (Outcome.PASS, "")
+    assert (
+        str(test_result)
+        == f"R22_S11 C10 READ_NOISE: pass, {test_result.value:.4g} ± {test_result.uncertainty:.2g} (0.8 to 1.25)"
+    )
+    outside = test_result.model_copy(update={"value": 1.26, "uncertainty": 0.005})
     assert str(outside).endswith("pass, 1.26 ± 0.005 (0.8 to 1.25; outside by 2 of its standard errors, 3 are allowed)")
     warned = outside.model_copy(update={"value": 2.01, "outcome": Outcome.WARN})
     assert "outside of 0.5 to 2 by 2 of its" in str(warned)
@@ -186,16 +195,16 @@ def test_a00_is_judged_by_the_vendor_of_the_sensor(name, a00, outcome):
         for amp in detector.amps
     }
     job = VerificationTarget("LSSTCam", "ptc", Subject.MASTER, 1, 20261120, detector)
-    found = verify_detector(job, {"n_pairs": 20}, rows, THRESHOLDS)
-    assert found.amps["C00"]["A00"].outcome is outcome
-    assert found.amps["C00"]["TURNOFF"].outcome is Outcome.NOT_MEASURED
-    assert found.outcome is outcome
+    verification = verify_detector(job, {"n_pairs": 20}, rows, THRESHOLDS)
+    assert verification.amps["C00"]["A00"].outcome is outcome
+    assert verification.amps["C00"]["TURNOFF"].outcome is Outcome.NOT_MEASURED
+    assert verification.outcome is outcome
 
 
 def test_the_stored_document_is_small_and_round_trips():
-    found = verify(residual_mean_e=9.0)
-    assert Verification.from_stored(json.loads(json.dumps(found.to_stored()))) == found
-    assert len(json.dumps(found.to_stored())) < 12_000
+    verification = verify(residual_mean_e=9.0)
+    assert Verification.from_stored(json.loads(json.dumps(verification.to_stored()))) == verification
+    assert len(json.dumps(verification.to_stored())) < 12_000
 
 
 def test_the_worst_outcome_counts():
@@ -205,9 +214,9 @@ def test_the_worst_outcome_counts():
 
 
 def test_the_layout_follows_cp_verify():
-    found = verify(residual_mean_e=9.0)
-    document = detector_layout(found, calib_id="x")
-    assert document["AMP"]["C10"]["MEAN"] == pytest.approx(found.amps["C10"]["MEAN"].value)
+    verification = verify(residual_mean_e=9.0)
+    document = detector_layout(verification, calib_id="x")
+    assert document["AMP"]["C10"]["MEAN"] == pytest.approx(verification.amps["C10"]["MEAN"].value)
     assert document["VERIFY"]["AMP"]["C10"] | {"MEAN": False, "SUCCESS": False} == document["VERIFY"]["AMP"]["C10"]
     assert document["VERIFY"]["AMP"]["C11"]["SUCCESS"] is True
     assert document["SUCCESS"] is False
@@ -248,10 +257,13 @@ def test_verdicts_roll_up_to_the_exposure():
 
 
 def test_a_result_lists_twenty_failures_and_counts_the_rest():
-    rows = {name: {**row, "residual_mean_e": 9.0, "amp_corner_e": 99.0} for name, row in perfect("bias").items()}
-    found = verify_detector(
+    rows = {
+        name: {**row, "residual_mean_e": 9.0, "amp_corner_e": 99.0}
+        for name, row in make_perfect_amp_metrics("bias").items()
+    }
+    verification = verify_detector(
         VerificationTarget("LSSTCam", "bias", Subject.EXPOSURE, 1, 20261120, DETECTOR), {}, rows, THRESHOLDS
     )
-    metrics = verification_metrics(found)
+    metrics = verification_metrics(verification)
     assert metrics["verify_n_failed_amps"] == 16
     assert metrics["verify_failures"].endswith("and 12 more")

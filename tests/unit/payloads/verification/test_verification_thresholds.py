@@ -15,41 +15,61 @@ E2V, ITL = CAMERA.by_name["R22_S11"], CAMERA.by_name["R01_S00"]
 AMP = E2V.amp_by_name["C07"]
 
 
-def entry(high: float, **changes) -> Threshold:
-    facts = {"test": "NOISE", "kinds": ["bias"], "error": {"high": high}, "reason": "x", "valid_from": "2026-01-01"}
-    return Threshold.model_validate(facts | changes)
+def make_threshold(high: float, **changes) -> Threshold:
+    threshold_fields = {
+        "test": "NOISE",
+        "kinds": ["bias"],
+        "error": {"high": high},
+        "reason": "x",
+        "valid_from": "2026-01-01",
+    }
+    return Threshold.model_validate(threshold_fields | changes)
 
 
-def chosen(*entries: Threshold, at: date = date(2026, 6, 1), detector=E2V, amp=AMP) -> float | None:
-    found = Thresholds(entries).applicable(
+def find_applicable_limit(*entries: Threshold, at: date = date(2026, 6, 1), detector=E2V, amp=AMP) -> float | None:
+    applicable_thresholds = Thresholds(entries).applicable(
         kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=at, detector=detector, amp=amp
     )
-    return found["NOISE"].error.high if found else None
+    return applicable_thresholds["NOISE"].error.high if applicable_thresholds else None
 
 
 @pytest.mark.parametrize(
     ("entries", "high"),
     [
-        pytest.param([entry(1), entry(2, valid_from="2026-05-01")], 2, id="the newer one"),
-        pytest.param([entry(1), entry(2, valid_from="2026-07-01")], 1, id="not yet in force"),
-        pytest.param([entry(1), entry(2, valid_from="2026-05-01", valid_to="2026-05-20")], 1, id="in force no longer"),
-        pytest.param([entry(1, valid_from="2027-01-01")], None, id="none in force"),
-        pytest.param([entry(1, amps=["C07"]), entry(2, valid_from="2026-05-01")], 1, id="the amp's own, though older"),
-        pytest.param([entry(1, detectors=["R22_S11"]), entry(2, cameras=["LSSTCam"])], 1, id="detector before camera"),
-        pytest.param([entry(1), entry(2, detectors=["R22_S12"])], 1, id="another detector's is passed over"),
-        pytest.param([entry(1), entry(2, physical_types=["E2V"])], 2, id="the kind of CCD"),
-        pytest.param([entry(1), entry(2)], 2, id="of equals the later file"),
-        pytest.param([entry(1), entry(2, subjects=["master"])], 1, id="for masters only"),
+        pytest.param([make_threshold(1), make_threshold(2, valid_from="2026-05-01")], 2, id="the newer one"),
+        pytest.param([make_threshold(1), make_threshold(2, valid_from="2026-07-01")], 1, id="not yet in force"),
+        pytest.param(
+            [make_threshold(1), make_threshold(2, valid_from="2026-05-01", valid_to="2026-05-20")],
+            1,
+            id="in force no longer",
+        ),
+        pytest.param([make_threshold(1, valid_from="2027-01-01")], None, id="none in force"),
+        pytest.param(
+            [make_threshold(1, amps=["C07"]), make_threshold(2, valid_from="2026-05-01")],
+            1,
+            id="the amp's own, though older",
+        ),
+        pytest.param(
+            [make_threshold(1, detectors=["R22_S11"]), make_threshold(2, cameras=["LSSTCam"])],
+            1,
+            id="detector before camera",
+        ),
+        pytest.param(
+            [make_threshold(1), make_threshold(2, detectors=["R22_S12"])], 1, id="another detector's is passed over"
+        ),
+        pytest.param([make_threshold(1), make_threshold(2, physical_types=["E2V"])], 2, id="the kind of CCD"),
+        pytest.param([make_threshold(1), make_threshold(2)], 2, id="of equals the later file"),
+        pytest.param([make_threshold(1), make_threshold(2, subjects=["master"])], 1, id="for masters only"),
     ],
 )
 def test_the_most_specific_valid_entry_takes_precedence(entries, high):
-    assert chosen(*entries) == high
+    assert find_applicable_limit(*entries) == high
 
 
 def test_all_itl_variants_match_itl():
-    assert chosen(entry(1), entry(2, physical_types=["ITL"]), detector=ITL) == 2
+    assert find_applicable_limit(make_threshold(1), make_threshold(2, physical_types=["ITL"]), detector=ITL) == 2
     corner = CAMERA.by_name["R00_SW0"]
-    assert chosen(entry(1), entry(2, physical_types=["ITL"]), detector=corner) == 2
+    assert find_applicable_limit(make_threshold(1), make_threshold(2, physical_types=["ITL"]), detector=corner) == 2
 
 
 @pytest.mark.parametrize(
@@ -68,7 +88,7 @@ def test_all_itl_variants_match_itl():
 )
 def test_an_inconsistent_entry_is_refused(change, message):
     with pytest.raises(ValueError, match=message):
-        entry(1, **change)
+        make_threshold(1, **change)
 
 
 @pytest.mark.parametrize(
@@ -106,9 +126,9 @@ def test_a_site_file_is_reloaded_when_it_changes(tmp_path):
 
 
 def test_packaged_entries_have_reasons_and_cover_all_kinds():
-    found = load_thresholds()
-    assert all(len(one.reason) > 20 for one in found.entries)
-    assert {kind for one in found.entries for kind in one.kinds} == {
+    packaged_thresholds = load_thresholds()
+    assert all(len(threshold.reason) > 20 for threshold in packaged_thresholds.entries)
+    assert {kind for threshold in packaged_thresholds.entries for kind in threshold.kinds} == {
         "bias", "dark", "flat", "ptc", "linearity", "crosstalk", "defects"
     }  # fmt: skip
 
@@ -136,11 +156,11 @@ def test_an_entry_names_its_detector_in_any_spelling(tmp_path, spelling):
     path = write_entry(tmp_path, detectors=[spelling], amps=["c07"])
     thresholds = load_thresholds(path)
     check_detector_names(thresholds, camera, file=path)
-    found = thresholds.applicable(
+    applicable_thresholds = thresholds.applicable(
         kind="bias", subject=Subject.EXPOSURE, scope=Scope.AMP, camera="LSSTCam", at=date(2026, 11, 20),
         detector=camera.by_name["R01_S00"], amp=camera.by_name["R01_S00"].amp_by_name["C07"],
     )  # fmt: skip
-    assert found["NOISE"].reason == "mine"
+    assert applicable_thresholds["NOISE"].reason == "mine"
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ RUNNER = CliRunner()
 
 
 @pytest.fixture(autouse=True)
-def _clean(monkeypatch, tmp_path):
+def _isolate_environment(monkeypatch, tmp_path):
     monkeypatch.delenv("RAPID_CAMERA", raising=False)
     monkeypatch.chdir(tmp_path)
 

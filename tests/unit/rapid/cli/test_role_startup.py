@@ -6,7 +6,7 @@ import sys
 
 from rapid.worker.child import work
 
-ROLE = """
+ROLE_SCRIPT = """
 import asyncio, gc, sys
 from rapid.cli import roles
 from rapid.base.runtime.process_start import begin_startup
@@ -21,7 +21,7 @@ async def role(settings):
 roles.STARTUP_DURATION_S, run.run_head = 0.05, role
 roles.head()
 """
-ERROR = """
+ERROR_SCRIPT = """
 from rapid.base.runtime.process_start import begin_startup
 begin_startup()
 import structlog
@@ -35,7 +35,7 @@ except ZeroDivisionError:
 
 
 def test_a_role_collects_garbage_once_it_has_started() -> None:
-    process = subprocess.run([sys.executable, "-c", ROLE], capture_output=True, text=True, check=True)
+    process = subprocess.run([sys.executable, "-c", ROLE_SCRIPT], capture_output=True, text=True, check=True)
     assert process.stdout.splitlines() == ["False False", "True False"]
 
 
@@ -47,5 +47,5 @@ def test_a_payload_process_collects_garbage_from_its_first_job_on() -> None:
 
 
 def test_logs_as_text_still_frame_the_traceback_of_an_error() -> None:
-    process = subprocess.run([sys.executable, "-c", ERROR], capture_output=True, text=True, check=True)
+    process = subprocess.run([sys.executable, "-c", ERROR_SCRIPT], capture_output=True, text=True, check=True)
     assert "─ Traceback (most recent call last) ─" in process.stderr

@@ -11,7 +11,7 @@ from rapid.errors import ConfigurationError
 from rapid.system.running_system import RUNNING_FILE, write_running_settings
 from rapid.system.settings import make_settings
 
-RUNNING = {"camera": "LATISS", "raws": "/raws", "redis_url": "redis://127.0.0.1:1/0"}
+RUNNING_SETTINGS = {"camera": "LATISS", "raws": "/raws", "redis_url": "redis://127.0.0.1:1/0"}
 
 
 @pytest.fixture
@@ -34,9 +34,9 @@ def test_a_mistake_names_field_file_and_line(config, line):
 
 
 def test_commands_find_only_a_running_system_of_their_camera(tmp_path):
-    with write_running_settings(tmp_path, RUNNING):
-        assert make_settings(data=tmp_path).model_dump(include=set(RUNNING)) == RUNNING
-        assert make_settings(data=tmp_path, camera="LSSTCam").redis_url != RUNNING["redis_url"]
+    with write_running_settings(tmp_path, RUNNING_SETTINGS):
+        assert make_settings(data=tmp_path).model_dump(include=set(RUNNING_SETTINGS)) == RUNNING_SETTINGS
+        assert make_settings(data=tmp_path, camera="LSSTCam").redis_url != RUNNING_SETTINGS["redis_url"]
         assert make_settings(data=tmp_path, redis_url="redis://127.0.0.1:2").camera == "LSSTCam"
         left_by_a_kill = (tmp_path / RUNNING_FILE).read_text().replace(f'"pid": {os.getpid()}', '"pid": 1')
     (tmp_path / RUNNING_FILE).write_text(left_by_a_kill)

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.timeout(900)
 RUNNER = CliRunner()
 TRANSIENT = (400.3, 620.8, 19.6)
 """x, y [px] and magnitude of a transient that is only in the last exposure."""
-SITE = """
+SITE_PIPELINES_YAML = """
 pipelines:
   - name: kept
     version: "1"
@@ -49,7 +49,7 @@ class TemplateNight:
     def __init__(self, folder, monkeypatch) -> None:
         monkeypatch.setenv("RAPID_TEMPLATES", "")
         (folder / "pipelines").mkdir()
-        (folder / "pipelines/site.yaml").write_text(SITE)
+        (folder / "pipelines/site.yaml").write_text(SITE_PIPELINES_YAML)
         monkeypatch.setenv("RAPID_PIPELINE_PATH", str(folder / "pipelines"))
         self.folder, self.templates = folder, folder / "templates"
         self.observatory = make_observatory(folder, monkeypatch)

@@ -16,7 +16,7 @@ from replay.simulated.trends import METRICS, list_channels, load_arrays, simulat
 from tests.support.records import make_result
 
 RUNNER = CliRunner()
-PNG = b"\x89PNG"
+PNG_SIGNATURE = b"\x89PNG"
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +71,7 @@ def test_a_drift_is_reported_plotted_and_acknowledged(data, tmp_path):
                   "--plot", picture)  # fmt: skip
     assert "81 exposures, 20260810 to 20261029" in shown
     assert "drifting" in shown
-    assert picture.read_bytes().startswith(PNG)
+    assert picture.read_bytes().startswith(PNG_SIGNATURE)
     document = json.loads(rapid(data, "gain_electron_per_adu", "-d", alarm["detector"], "--json"))
     assert [entry["id"] for entry in document["alarms"] if entry["kind"] == "drift"] == [alarm["id"]]
     assert len(document["series"][0]["amps"]) == 16

@@ -6,7 +6,7 @@ from payloads.verification.models import Limits, Measurement, Outcome, Subject, 
 from rapid.display.api.calibrations.verification_views import compute_amp_outcomes
 
 
-def verification(outcome: Outcome, *, required: bool) -> Verification:
+def make_verification(outcome: Outcome, *, required: bool) -> Verification:
     fields = {"camera": "LSSTCam", "kind": "bias", "subject": Subject.MASTER, "exposure": 1, "detector": 94}
     return Verification.model_validate(
         fields
@@ -30,4 +30,4 @@ def verification(outcome: Outcome, *, required: bool) -> Verification:
     ],
 )
 def test_an_amplifier_gets_the_worst_outcome_of_its_tests(outcome, required, shown):
-    assert compute_amp_outcomes(verification(outcome, required=required)) == {"C00": shown, "C01": "excluded"}
+    assert compute_amp_outcomes(make_verification(outcome, required=required)) == {"C00": shown, "C01": "excluded"}

@@ -23,7 +23,7 @@ from rapid.display.live.available_roles import STARTUP_GRACE_S, StartupGracePeri
 from rapid.display.settings import DisplaySettings
 from rapid.stores.results.models import DetectorState
 
-HERE = AvailableRoles(n_workers=2)
+AVAILABLE_ROLES = AvailableRoles(n_workers=2)
 
 
 def blurred() -> Verdict:
@@ -107,7 +107,7 @@ def test_a_summary_without_a_verdict_is_neither_good_nor_bad():
 @pytest.mark.parametrize(
     ("available_roles", "mark", "words"),
     [
-        (HERE, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
+        (AVAILABLE_ROLES, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
         (None, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
         (AvailableRoles(n_workers=0), HeadlineStatus.NOT_PROCESSED, "No worker is running"),
         (AvailableRoles(n_workers=0, n_starting=2), HeadlineStatus.NOT_PROCESSED, "2 are starting"),
@@ -122,8 +122,11 @@ def test_a_waiting_exposure_names_the_missing_role(available_roles, mark, words)
 
 
 def test_an_exposure_without_any_result_is_not_shown_as_processing():
-    assert make_progress_headline(0, 9, has_ended=True, available_roles=HERE).mark is HeadlineStatus.NOT_PROCESSED
-    assert make_empty_headline(HERE).reason == "No exposures have been taken tonight."
+    assert (
+        make_progress_headline(0, 9, has_ended=True, available_roles=AVAILABLE_ROLES).mark
+        is HeadlineStatus.NOT_PROCESSED
+    )
+    assert make_empty_headline(AVAILABLE_ROLES).reason == "No exposures have been taken tonight."
 
 
 def test_missing_ccds_are_grouped_by_reason():

@@ -8,7 +8,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.display.live.image_age import describe_last_image
 
 SEEN = datetime(2026, 12, 1, 9, 0, tzinfo=UTC)
-MINUTES = [
+AGE_CASES = [
     # Cerro Pachon on 2026-11-20: the sun is below -12 degrees from 00:20 to 08:37 UTC.
     ("2026-11-21T03:00:37", 40.0, 30.0, 3, 63),
     ("2026-11-21T03:00:37", 150.0, 30.0, 5, 65),
@@ -20,7 +20,7 @@ MINUTES = [
 ]
 
 
-@pytest.mark.parametrize(("end", "cadence_s", "exposure_time_s", "late", "quiet"), MINUTES)
+@pytest.mark.parametrize(("end", "cadence_s", "exposure_time_s", "late", "quiet"), AGE_CASES)
 def test_a_missing_image_raises_a_warning_only_while_images_are_expected(end, cadence_s, exposure_time_s, late, quiet):
     camera = load_camera("LSSTCam") if end else None  # Without a site, the end of the night is unknown.
     info = {"end": end, "exposure_time_s": exposure_time_s}

@@ -12,7 +12,7 @@ from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
 
 TOKEN = "a-token-of-some-length"
-CHANGES_NOTHING = {("post", "/api/exclusion-rules/preview")}
+READ_ONLY_POST_ROUTES = {("post", "/api/exclusion-rules/preview")}
 """Routes that take a body but change nothing."""
 
 
@@ -36,8 +36,8 @@ def operations(app: Any) -> Iterator[tuple[str, str, dict[str, Any]]]:
             yield method, path, operation
 
 
-def changes(app: Any) -> list[tuple[str, str, dict[str, Any]]]:
-    return [item for item in operations(app) if item[0] != "get" and item[:2] not in CHANGES_NOTHING]
+def list_changing_operations(app: Any) -> list[tuple[str, str, dict[str, Any]]]:
+    return [item for item in operations(app) if item[0] != "get" and item[:2] not in READ_ONLY_POST_ROUTES]
 
 
 def test_every_integer_parameter_has_lower_and_upper_bounds(app: Any) -> None:
@@ -53,7 +53,7 @@ def test_every_integer_parameter_has_lower_and_upper_bounds(app: Any) -> None:
 
 
 def test_every_change_documents_its_token_and_limits_its_body(app: Any) -> None:
-    actual = changes(app)
+    actual = list_changing_operations(app)
     assert len(actual) > 15
     assert [f"{method} {path}" for method, path, operation in actual if "security" not in operation] == []
     assert [f"{m} {p}" for m, p, item in actual if not {"401", "403", "413", "422"} <= item["responses"].keys()] == []
@@ -61,7 +61,7 @@ def test_every_change_documents_its_token_and_limits_its_body(app: Any) -> None:
 
 async def test_every_change_is_refused_without_a_token(app: Any) -> None:
     async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=60) as api:
-        for method, path, operation in changes(app):
+        for method, path, operation in list_changing_operations(app):
             position = path
             for parameter in operation.get("parameters", []):
                 position = position.replace("{" + parameter["name"] + "}", "1")

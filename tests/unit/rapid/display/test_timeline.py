@@ -9,7 +9,7 @@ from rapid.display.live.processing_timeline import BarKind, make_timeline, tai_t
 from rapid.stores.results.models import Provenance
 from tests.support.records import make_result, make_summary
 
-CLOSED = datetime(2026, 11, 21, 3, 0, 30, tzinfo=UTC)
+SHUTTER_CLOSED_AT = datetime(2026, 11, 21, 3, 0, 30, tzinfo=UTC)
 INFO = {"begin": "2026-11-21T03:00:37", "end": "2026-11-21T03:01:07"}  # TAI
 
 
@@ -23,10 +23,12 @@ def result(seconds: float, **timings):
         raw="r",
         raw_sha256="0",
     )
-    return make_result(1, 94, finished_at=CLOSED + timedelta(seconds=seconds), timings=timings, provenance=provenance)
+    return make_result(
+        1, 94, finished_at=SHUTTER_CLOSED_AT + timedelta(seconds=seconds), timings=timings, provenance=provenance
+    )
 
 
-def spans(lane, zero=CLOSED):
+def list_bar_spans(lane, zero=SHUTTER_CLOSED_AT):
     return [
         (bar.kind, bar.name, round((bar.begin - zero).total_seconds(), 3), round((bar.end - zero).total_seconds(), 3))
         for bar in lane.bars
@@ -34,17 +36,17 @@ def spans(lane, zero=CLOSED):
 
 
 def test_bars_follow_an_exposure_from_the_shutter_to_the_summary():
-    posted = CLOSED + timedelta(seconds=2)
+    posted = SHUTTER_CLOSED_AT + timedelta(seconds=2)
     job = result(6.0, read_header_s=0.1, isr_s=1.0, quality_s=0.5, checksum_s=0.2, total_s=2.0, cpu_s=1.9)
-    summary = make_summary(1, timings={"total_s": 0.5}, gathered_at=CLOSED + timedelta(seconds=7))
+    summary = make_summary(1, timings={"total_s": 0.5}, gathered_at=SHUTTER_CLOSED_AT + timedelta(seconds=7))
     actual = make_timeline(1, [job], [summary], info=INFO, enqueued_at=posted)
-    assert (actual.zero, actual.zero_is) == (CLOSED, "shutter closed")
+    assert (actual.zero, actual.zero_is) == (SHUTTER_CLOSED_AT, "shutter closed")
     exposure, detector, gather = actual.lanes
-    assert spans(exposure) == [
+    assert list_bar_spans(exposure) == [
         (BarKind.EXPOSING, "shutter open", -30.0, 0.0),
         (BarKind.ARRIVAL, "readout, transfer, dispatch", 0.0, 2.0),
     ]
-    assert spans(detector) == [
+    assert list_bar_spans(detector) == [
         (BarKind.QUEUE, "in the queue", 2.0, 4.0),
         (BarKind.OTHER, "read header", 4.0, 4.1),
         (BarKind.PAYLOAD, "isr", 4.1, 5.1),
@@ -52,11 +54,11 @@ def test_bars_follow_an_exposure_from_the_shutter_to_the_summary():
         (BarKind.OTHER, "checksum", 5.6, 5.8),
         (BarKind.OTHER, "other", 5.8, 6.0),
     ]
-    assert spans(gather) == [(BarKind.GATHER, "complete, 1 of 1", 6.5, 7.0)]
+    assert list_bar_spans(gather) == [(BarKind.GATHER, "complete, 1 of 1", 6.5, 7.0)]
 
 
 def test_a_replayed_night_counts_from_the_time_of_enqueuing():
-    posted = CLOSED + timedelta(days=300)
+    posted = SHUTTER_CLOSED_AT + timedelta(days=300)
     actual = make_timeline(1, [], [], info=INFO, enqueued_at=posted)
     assert (actual.zero, actual.zero_is, actual.lanes) == (posted, "posted", [])
 
@@ -82,7 +84,7 @@ def test_an_invalid_time_becomes_none(value):
 
 
 def test_plots_and_publishing_follow_the_summary():
-    gathered = CLOSED + timedelta(seconds=7)
+    gathered = SHUTTER_CLOSED_AT + timedelta(seconds=7)
     timings = {"total_s": 0.5, "plots_after_s": 0.25, "plots_s": 2.0}
     item = make_summary(1, timings=timings, gathered_at=gathered)
     two = make_summary(1, version=2, timings={"total_s": 0.5}, gathered_at=gathered + timedelta(seconds=30))
@@ -93,9 +95,11 @@ def test_plots_and_publishing_follow_the_summary():
         return SentRow(**(fields | {"begin_ms": ms + 100, "end_ms": ms + 600} | changes))
 
     others = [sent(exposure=item.exposure + 1), sent(pipeline="other"), sent(version=2, begin_ms=9, end_ms=8)]
-    actual = make_timeline(item.exposure, [], [item, two], info=INFO, enqueued_at=CLOSED, deliveries=[sent(), *others])
+    actual = make_timeline(
+        item.exposure, [], [item, two], info=INFO, enqueued_at=SHUTTER_CLOSED_AT, deliveries=[sent(), *others]
+    )
     first, second = [lane for lane in actual.lanes if lane.name.startswith("gather")]
-    assert spans(first) == [
+    assert list_bar_spans(first) == [
         (BarKind.GATHER, "complete, 1 of 1", 6.5, 7.0),
         (BarKind.PLOTS, "plots", 7.25, 9.25),
         (BarKind.PUBLISH, "to rubintv", 7.1, 7.6),

@@ -20,7 +20,7 @@ from rapid.worker.run import PipelineRunner, RawInput
 from tests.support.guider import make_guider_raw, make_stamps
 from tests.support.records import make_summary
 
-N = 12
+N_STAMPS = 12
 EXPECTED_COLUMNS = {
     "Exposure time", "Image type", "Target", "Number of tracked stars", "Number of tracked stars measurements",
     "Possible measurement fraction", "Guider exposure time", "Az drift (arcsec total)", "Alt drift (arcsec total)",
@@ -36,13 +36,13 @@ INFO = {
 
 
 @pytest.fixture
-def guided(tmp_path):
+def guided_exposure(tmp_path):
     """An exposure with the files of three guiders, processed and summarized."""
     results, products = open_results(str(tmp_path / "r.sqlite")), open_products(str(tmp_path / "products"))
     camera, pipeline = load_camera("LSSTCam"), load_pipeline("guider")
     states = {}
     for name in ("R00_SG0", "R04_SG1", "R40_SG0"):
-        x = 25 + 0.05 * np.arange(N)
+        x = 25 + 0.05 * np.arange(N_STAMPS)
         data = make_guider_raw(make_stamps(x, 50 + 0 * x), detector=name)
         raw = RawInput(uri=f"/raws/MC_O_20261120_000001_{name}_guider.fits", data=data)
         run = PipelineRunner().run(raw, pipeline=pipeline, camera=camera)
@@ -61,8 +61,8 @@ def guided(tmp_path):
     results.close()
 
 
-def test_the_guiders_of_an_exposure_fill_rubintvs_guider_page(guided):
-    summary, results, products = guided
+def test_the_guiders_of_an_exposure_fill_rubintvs_guider_page(guided_exposure):
+    summary, results, products = guided_exposure
     task = PlotTask(camera="LSSTCam", exposure=summary.exposure, run=summary.run, pipeline="guider", version=1)
     made = PlotMaker(results, products).run(task)
     summary = results.latest_summary("LSSTCam", summary.exposure, pipeline="guider", run=summary.run)
@@ -75,12 +75,12 @@ def test_the_guiders_of_an_exposure_fill_rubintvs_guider_page(guided):
     assert products.get(shown["full_movie"][1])[4:8] == b"ftyp"
     row = make_row(catalogue, camera, summary)
     assert row.keys() >= EXPECTED_COLUMNS
-    assert (row["Number of tracked stars"], row["Number of tracked stars measurements"]) == (3, 3 * N)
-    assert row["Guider exposure time"] == pytest.approx(0.5 * (N - 1), rel=1e-3)
+    assert (row["Number of tracked stars"], row["Number of tracked stars measurements"]) == (3, 3 * N_STAMPS)
+    assert row["Guider exposure time"] == pytest.approx(0.5 * (N_STAMPS - 1), rel=1e-3)
 
 
-def test_a_summary_without_guiders_is_unchanged(guided):
-    _, results, products = guided
+def test_a_summary_without_guiders_is_unchanged(guided_exposure):
+    _, results, products = guided_exposure
     summary = make_summary(1, metrics={"a": 1.0})
     add_guider_metrics(summary, results, products)
     assert summary.metrics == {"a": 1.0}

@@ -27,18 +27,18 @@ class RecordingPlotQueue:
     """A plot queue without a child process, which records its tasks as (sequence number, version)."""
 
     def __init__(self) -> None:
-        self.found: list[tuple[int, int]] = []
+        self.drawn_tasks: list[tuple[int, int]] = []
         self.errors: list[dict[str, object]] = []
-        self._more = asyncio.Event()
+        self._task_drawn = asyncio.Event()
         self.plot_queue = PlotQueue(
             None, results_url="sqlite://", products_url="file:///nowhere", metrics=PlotQueueMetrics(CollectorRegistry())
         )
-        self.plot_queue._process.request = self._ask
+        self.plot_queue._process.request = self._handle_request
 
-    async def _ask(self, line: str) -> str:
+    async def _handle_request(self, line: str) -> str:
         task = PlotProcessTask.model_validate_json(line).task
-        self.found.append((task.exposure % 100_000, task.version))
-        self._more.set()
+        self.drawn_tasks.append((task.exposure % 100_000, task.version))
+        self._task_drawn.set()
         return PlotProcessResponse(error=self.errors.pop(0) if self.errors else None).model_dump_json()
 
     async def enqueue(self, *summaries: ExposureSummary, n: int) -> None:
@@ -48,9 +48,9 @@ class RecordingPlotQueue:
         stop = asyncio.Event()
         running = asyncio.create_task(self.plot_queue.run(stop))
         async with asyncio.timeout(10):
-            while len(self.found) < n:
-                self._more.clear()
-                await self._more.wait()
+            while len(self.drawn_tasks) < n:
+                self._task_drawn.clear()
+                await self._task_drawn.wait()
         stop.set()
         await running
 
@@ -61,11 +61,11 @@ def test_an_exposure_in_progress_waits_for_its_next_version():
     async def scenario() -> RecordingPlotQueue:
         drawn = RecordingPlotQueue()
         await drawn.enqueue(make_summary(1, 1, finished, running), make_summary(2, 1, finished), n=1)
-        assert drawn.found == [(2, 1)]
+        assert drawn.drawn_tasks == [(2, 1)]
         await drawn.enqueue(make_summary(1, 2, finished, finished), n=2)
         return drawn
 
-    assert asyncio.run(scenario()).found == [(2, 1), (1, 2)]
+    assert asyncio.run(scenario()).drawn_tasks == [(2, 1), (1, 2)]
 
 
 def test_an_exposure_that_never_completes_is_drawn_after_the_maximum_delay(monkeypatch):
@@ -75,7 +75,7 @@ def test_an_exposure_that_never_completes_is_drawn_after_the_maximum_delay(monke
     async def scenario() -> list[tuple[int, int]]:
         drawn = RecordingPlotQueue()
         await drawn.enqueue(unfinished, n=1)
-        return drawn.found
+        return drawn.drawn_tasks
 
     assert asyncio.run(scenario()) == [(1, 1)]
 
@@ -86,7 +86,7 @@ def test_the_newest_is_drawn_first():
     async def scenario() -> list[tuple[int, int]]:
         drawn = RecordingPlotQueue()
         await drawn.enqueue(*summaries, n=3)
-        return drawn.found
+        return drawn.drawn_tasks
 
     assert asyncio.run(scenario()) == [(3, 1), (2, 1), (1, 1)]
 
@@ -100,7 +100,7 @@ def test_a_plot_is_retried_after_a_transient_error_but_not_after_a_permanent_one
         drawn.errors = [StoreError("away").to_dict(), StoreError("away").to_dict(), PayloadError("no stars").to_dict()]
         await drawn.enqueue(summary, n=3)
         await drawn.enqueue(make_summary(2, 1, DetectorState.FINISHED), n=4)
-        return drawn.found
+        return drawn.drawn_tasks
 
     assert asyncio.run(scenario()) == [(1, 1), (1, 1), (1, 1), (2, 1)]
 
@@ -115,7 +115,7 @@ def test_at_startup_the_newest_summaries_without_plots_are_enqueued(tmp_path):
         drawn = RecordingPlotQueue()
         await drawn.plot_queue.enqueue_missing(results, "LSSTCam")
         await drawn.enqueue(n=2)
-        return drawn.found
+        return drawn.drawn_tasks
 
     assert asyncio.run(scenario()) == [(3, 1), (1, 1)]
     results.close()
@@ -132,14 +132,14 @@ def test_a_plot_that_times_out_during_a_store_outage_is_retried(monkeypatch):
         drawn = RecordingPlotQueue()
 
         async def too_slow(line: str) -> str:
-            response = await drawn._ask(line)
-            if len(drawn.found) < n_attempts:
+            response = await drawn._handle_request(line)
+            if len(drawn.drawn_tasks) < n_attempts:
                 raise ChildProcessFailedError("it took longer than 300 s")
             return response
 
         drawn.plot_queue._process.request = too_slow
         drawn.plot_queue._probes = [StoreProbe("products store", refuse)]
         await drawn.enqueue(make_summary(1, 1, DetectorState.FINISHED), n=n_attempts)
-        return drawn.found
+        return drawn.drawn_tasks
 
     assert asyncio.run(scenario()) == [(1, 1)] * n_attempts

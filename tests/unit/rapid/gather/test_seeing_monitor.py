@@ -11,10 +11,10 @@ from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.gather.seeing_table import parse_seeing_values
 from tests.support.records import make_summary
 
-NIGHT = "time, seeing\n2026-11-21T03:10:00Z, 0.91\n2026-11-21T03:12:00Z, 0.83\nbroken\n"
+MONITOR_CSV = "time, seeing\n2026-11-21T03:10:00Z, 0.91\n2026-11-21T03:12:00Z, 0.83\nbroken\n"
 
 
-def summary_with(**info):
+def make_summary_with_info(**info):
     return make_summary(1).model_copy(update={"info": {"begin": "2026-11-21T03:12:40", **info}})  # TAI
 
 
@@ -22,9 +22,9 @@ def test_an_exposure_gets_the_seeing_of_its_time_from_a_growing_file(tmp_path):
     file = tmp_path / "dimm.csv"
     monitor = SeeingMonitor(str(file))
     monitor.read()  # the monitor has not written anything yet
-    early, summary, own = summary_with(), summary_with(), summary_with(seeing_arcsec=1.4)
+    early, summary, own = make_summary_with_info(), make_summary_with_info(), make_summary_with_info(seeing_arcsec=1.4)
     monitor(early, None, None)
-    file.write_text(NIGHT, encoding="utf-8")
+    file.write_text(MONITOR_CSV, encoding="utf-8")
     monitor.read()
     for item in (summary, own):
         monitor(item, None, None)

@@ -26,7 +26,7 @@ from tests.support.records import make_summary
 CAMERA = load_camera("LSSTCam")
 
 
-def gather(products, images, pool=None, **changes):
+def make_summary_with_mosaics(products, images, pool=None, **changes):
     """Store binned images as workers do, and return their summary with its mosaics."""
     summary, actual = make_summary(1).model_copy(update=changes), []
     folder = summary_key(summary).rpartition("/")[0]
@@ -54,7 +54,7 @@ def test_a_mosaic_has_no_dark_stripes_and_a_coarse_one_offers_all_scales_on_requ
     if "metrics" in changes:
         image = RowStrips.of(CAMERA.by_id[94], 0.25).spread_binned(image[:128])
     products = open_products(str(tmp_path))
-    summary = gather(products, {94: image}, **changes)
+    summary = make_summary_with_mosaics(products, {94: image}, **changes)
     for kind in ("mosaic", "mosaic_calibrated"):
         key, pyramids = summary.products[f"{kind}_tiles"], Pyramids(products, CAMERA)
         assert Pyramid(products.get(key)).info.levels[0].scale == scale
@@ -74,7 +74,7 @@ def test_tiles_drawn_on_request_are_those_of_the_whole_mosaic(tmp_path, kind):
         for item in map(CAMERA.by_id.get, (0, 93, 94, 97, 116, 188, 189, 191))
     }
     products = open_products(str(tmp_path))
-    key = gather(products, images).products[f"{kind}_tiles"]
+    key = make_summary_with_mosaics(products, images).products[f"{kind}_tiles"]
     pyramids = Pyramids(products, CAMERA)
     info = pyramids.info(key)
     if kind == "mosaic_calibrated":
@@ -92,7 +92,7 @@ def test_tiles_drawn_on_request_are_those_of_the_whole_mosaic(tmp_path, kind):
 def test_a_damaged_or_removed_binned_image_is_left_out_of_a_tile(tmp_path):
     products = open_products(str(tmp_path))
     image = np.full((500, 512), 900.0, np.float32)
-    key = gather(products, {93: image, 94: image}).products["mosaic_tiles"]
+    key = make_summary_with_mosaics(products, {93: image, 94: image}).products["mosaic_tiles"]
     pyramids = Pyramids(products, CAMERA)
     middle = pyramids.info(key).levels[0].width // 2 // TILE_PX
     assert pyramids.tile(key, 8, middle, middle) is not None
@@ -105,6 +105,6 @@ def test_a_damaged_or_removed_binned_image_is_left_out_of_a_tile(tmp_path):
 def test_reused_buffers_leave_no_trace_of_the_previous_summary(tmp_path):
     products, pool = open_products(str(tmp_path)), ArrayPool()
     item, other = np.random.default_rng(3).normal(900.0, 4.0, (2, 500, 512)).astype(np.float32)
-    alone = products.get(gather(products, {94: item}).products["mosaic_calibrated"])
-    gather(products, {93: other, 94: other}, pool)
-    assert products.get(gather(products, {94: item}, pool).products["mosaic_calibrated"]) == alone
+    alone = products.get(make_summary_with_mosaics(products, {94: item}).products["mosaic_calibrated"])
+    make_summary_with_mosaics(products, {93: other, 94: other}, pool)
+    assert products.get(make_summary_with_mosaics(products, {94: item}, pool).products["mosaic_calibrated"]) == alone

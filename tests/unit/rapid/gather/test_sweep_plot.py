@@ -26,7 +26,7 @@ def stores(tmp_path):
     results.close()
 
 
-def point(seq_num, **changes):
+def make_sweep_summary(seq_num, **changes):
     z_mm = Z_MM[seq_num - 1]
     return make_summary(
         seq_num,
@@ -39,7 +39,7 @@ def point(seq_num, **changes):
 
 def take_sweep(results, products, n):
     for seq_num in range(1, n + 1):
-        summary = point(seq_num)
+        summary = make_sweep_summary(seq_num)
         add_focus_sweep(summary, results, products)
         results.put_summary(summary)
     return summary
@@ -62,7 +62,7 @@ def test_a_sweep_without_a_group_is_fitted_from_consecutive_exposures(stores):
     )
     results.put_summary(make_summary(2, image_type="science"))
     for seq_num in range(1, 6):
-        of_sweep = point(seq_num)
+        of_sweep = make_sweep_summary(seq_num)
         info = {"focus_z_mm": of_sweep.info["focus_z_mm"]}
         summary = make_summary(seq_num + 2, image_type="focus", info=info, metrics=of_sweep.metrics)
         add_focus_sweep(summary, results, products)
@@ -74,7 +74,7 @@ def test_a_sweep_without_a_group_is_fitted_from_consecutive_exposures(stores):
 def test_the_plot_shows_the_points_of_its_own_fit(stores, monkeypatch):
     results, products = stores
     take_sweep(results, products, 4)
-    late = point(5)
+    late = make_sweep_summary(5)
     add_focus_sweep(late, results, products)
     results.put_summary(late)  # It arrives before the plot of the fourth exposure starts.
     drawn = []
@@ -101,7 +101,7 @@ def test_a_sweep_with_too_few_points_has_no_fit_and_no_plot(stores):
 
 def test_a_fit_of_three_points_explains_its_uncertainty(stores):
     for seq_num in (1, 3, 5):
-        summary = point(seq_num)
+        summary = make_sweep_summary(seq_num)
         add_focus_sweep(summary, *stores)
         stores[0].put_summary(summary)
     assert summary.metrics["best_focus_mm"] == pytest.approx(BEST_MM, abs=1e-6)
@@ -112,11 +112,11 @@ def test_a_fit_of_three_points_explains_its_uncertainty(stores):
 def test_a_sweep_without_a_group_that_is_processed_newest_first_has_its_fit_at_the_last_exposure(stores):
     results, products = stores
     for seq_num in (5, 4, 3, 2, 1):
-        summary = point(seq_num)
+        summary = make_sweep_summary(seq_num)
         del summary.info["group_id"]
         add_focus_sweep(summary, results, products)
         results.put_summary(summary)
-    last = results.latest_summary("LSSTCam", point(5).exposure).metrics
+    last = results.latest_summary("LSSTCam", make_sweep_summary(5).exposure).metrics
     assert (last["best_focus_mm"], last["n_sweep_points"], last["focus_note"]) == (pytest.approx(BEST_MM), 5, None)
 
 

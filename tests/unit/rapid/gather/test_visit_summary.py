@@ -20,7 +20,7 @@ FINISHED = DetectorStatus(state=DetectorState.FINISHED)
 FAILED = DetectorStatus(state=DetectorState.FAILED, reason="no stars, in “R22”\n# not a comment")
 
 
-def read(data: bytes) -> Table:
+def read_ecsv(data: bytes) -> Table:
     return Table.read(data.decode(), format="ascii.ecsv")
 
 
@@ -40,7 +40,7 @@ def test_every_expected_detector_is_a_row_with_units_and_its_reason():
         make_result(1, 0, metrics={"psf_fwhm_arcsec": math.nan, "n_stars": 7, "sky_level_e": 400, "note": "a, b"}),
         make_result(1, 7, metrics={"psf_fwhm_arcsec": 1.0}),  # not expected
     ]
-    table = read(make_visit_summary(LSSTCAM, summary, results))
+    table = read_ecsv(make_visit_summary(LSSTCAM, summary, results))
     assert list(table["detector"]) == [0, 94, 95]
     assert list(table["detector_name"]) == ["R01_S00", "R22_S11", "R22_S12"]
     assert list(table["state"]) == ["finished", "finished", "failed"]
@@ -59,7 +59,7 @@ def test_every_expected_detector_is_a_row_with_units_and_its_reason():
 
 @pytest.mark.parametrize("detectors", [{}, {94: FAILED}], ids=["none expected", "all failed"])
 def test_an_exposure_without_results_still_has_a_table(detectors):
-    table = read(make_visit_summary(LSSTCAM, make_summary(detectors=detectors, n_finished=0), []))
+    table = read_ecsv(make_visit_summary(LSSTCAM, make_summary(detectors=detectors, n_finished=0), []))
     assert len(table) == len(detectors)
     assert "zenith_deg" not in table.meta
 
@@ -74,7 +74,7 @@ def test_the_table_is_a_product_of_its_summary_version(tmp_path):
             PlotTask(camera="LSSTCam", exposure=2026112000001, run="prompt", pipeline="quicklook", version=2)
         )
         assert made["visit_summary"] == "LSSTCam/20261120/000001/prompt/quicklook/visit_summary.v2.ecsv"
-        assert read(products.get(made["visit_summary"]))["n_stars"][0] == 5
+        assert read_ecsv(products.get(made["visit_summary"]))["n_stars"][0] == 5
         stored = {item.version: item.products for item in results.summary_versions("LSSTCam", 2026112000001)}
         assert "visit_summary" not in stored[1]
         assert stored[2]["visit_summary"] == made["visit_summary"]

@@ -8,7 +8,7 @@ import pytest
 from rapid.base.runtime.line_process import ChildProcessFailedError
 from rapid.gather.warm_process import WarmProcess
 
-CHILD = """
+CHILD_SOURCE = """
 import os
 from pathlib import Path
 from rapid.base.runtime.line_process import serve_lines
@@ -26,7 +26,7 @@ serve_lines(handle, niceness=0)
 
 @pytest.fixture
 def module(tmp_path, monkeypatch) -> str:
-    (tmp_path / "pid_server.py").write_text(CHILD)
+    (tmp_path / "pid_server.py").write_text(CHILD_SOURCE)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     return "pid_server"
 

@@ -77,7 +77,9 @@ def make_wavefront_summary(seq_num=1, **changes):
     return make_summary(seq_num, **fields | changes)
 
 
-def cwfs(seq_num: int, focus_z_mm: float | None, group_id: str | None = "g", physical_filter="r_57", **changes):
+def make_cwfs_summary(
+    seq_num: int, focus_z_mm: float | None, group_id: str | None = "g", physical_filter="r_57", **changes
+):
     info = {"focus_z_mm": focus_z_mm, "group_id": group_id, "physical_filter": physical_filter}
     return make_wavefront_summary(seq_num, image_type="cwfs", info=info, **changes)
 
@@ -101,29 +103,38 @@ def test_detectors_with_donuts_on_both_sides_form_sites_but_corner_halves_do_not
 @pytest.mark.parametrize(
     ("others", "partner"),
     [
-        pytest.param([cwfs(2, -1.5)], 2, id="the other side, of the group"),
-        pytest.param([cwfs(2, 1.4)], None, id="the same side"),
-        pytest.param([cwfs(1, -1.5)], None, id="itself"),
-        pytest.param([cwfs(2, None)], None, id="focus not known"),
-        pytest.param([cwfs(2, -1.5, physical_filter="g_6")], None, id="another filter"),
-        pytest.param([cwfs(2, -1.5, "h"), cwfs(9, -1.5)], 9, id="the group goes before the neighbour"),
-        pytest.param([cwfs(3, -1.5, "h"), cwfs(2, -1.5, None)], 2, id="without a group the nearest neighbour"),
-        pytest.param([cwfs(4, -1.5, "h")], None, id="too far without a group"),
+        pytest.param([make_cwfs_summary(2, -1.5)], 2, id="the other side, of the group"),
+        pytest.param([make_cwfs_summary(2, 1.4)], None, id="the same side"),
+        pytest.param([make_cwfs_summary(1, -1.5)], None, id="itself"),
+        pytest.param([make_cwfs_summary(2, None)], None, id="focus not known"),
+        pytest.param([make_cwfs_summary(2, -1.5, physical_filter="g_6")], None, id="another filter"),
+        pytest.param(
+            [make_cwfs_summary(2, -1.5, "h"), make_cwfs_summary(9, -1.5)], 9, id="the group goes before the neighbour"
+        ),
+        pytest.param(
+            [make_cwfs_summary(3, -1.5, "h"), make_cwfs_summary(2, -1.5, None)],
+            2,
+            id="without a group the nearest neighbour",
+        ),
+        pytest.param([make_cwfs_summary(4, -1.5, "h")], None, id="too far without a group"),
         pytest.param([], None, id="alone"),
     ],
 )
 def test_a_donut_exposure_is_paired_with_the_other_side_of_focus(others, partner):
-    actual = choose_partner(cwfs(1, 1.5), others)
+    actual = choose_partner(make_cwfs_summary(1, 1.5), others)
     assert (actual.seq_num if actual else None) == partner
 
 
 def test_the_side_of_focus_is_that_of_the_camera():
     """LATISS moves its secondary mirror, whose axis points the other way."""
-    assert [find_focus_side(cwfs(1, 1.5, camera=camera)) for camera in ("LSSTCam", "LATISS")] == ["extra", "intra"]
+    assert [find_focus_side(make_cwfs_summary(1, 1.5, camera=camera)) for camera in ("LSSTCam", "LATISS")] == [
+        "extra",
+        "intra",
+    ]
 
 
 def test_an_exposure_in_focus_has_no_partner():
-    assert choose_partner(cwfs(1, 0.0), [cwfs(2, -1.5)]) is None
+    assert choose_partner(make_cwfs_summary(1, 0.0), [make_cwfs_summary(2, -1.5)]) is None
 
 
 # The step
@@ -166,7 +177,7 @@ def test_the_wavefront_of_a_pair_is_stored_with_the_later_exposure(night, order)
     for seq_num in order:
         z_mm = -1.5 if seq_num == 1 else 1.5
         night.add(seq_num, "R22_S11", render_stamp(camera_mm=z_mm, seed=seq_num), image_type="cwfs")
-        made[seq_num] = cwfs(seq_num, z_mm)
+        made[seq_num] = make_cwfs_summary(seq_num, z_mm)
         WavefrontStep()(made[seq_num], night.results, night.products)
         night.results.put_summary(made[seq_num])
     first, second = made[1], night.results.same_summary(made[2])

@@ -1,4 +1,4 @@
-"""What holds up an afternoon's builds: its own exposures alone, not those of other days, runs or pipelines."""
+"""Calib builds wait only for their own exposures, not for those of other days, runs or pipelines."""
 
 import pytest
 
@@ -11,11 +11,11 @@ from tests.support.records import make_summary
 TODAY, YESTERDAY = 20261120, 20261119
 
 
-def key(seq_num: int, *, day_obs: int = TODAY, pipeline: str = "bias", run: str = "prompt") -> BatchKey:
+def make_batch_key(seq_num: int, *, day_obs: int = TODAY, pipeline: str = "bias", run: str = "prompt") -> BatchKey:
     return BatchKey(run=run, exposure_id=day_obs * 100_000 + seq_num, pipeline=pipeline)
 
 
-def bias(seq_num: int, *, day_obs: int = TODAY):
+def make_bias_summary(seq_num: int, *, day_obs: int = TODAY):
     info = {"group_id": f"{day_obs}-b", "group_size": 2}
     return make_summary(seq_num, day_obs=day_obs, pipeline="bias", image_type="bias", info=info)
 
@@ -23,21 +23,21 @@ def bias(seq_num: int, *, day_obs: int = TODAY):
 @pytest.mark.parametrize(
     ("recent", "held"),
     [
-        pytest.param([key(1), key(2)], set(), id="all gathered"),
-        pytest.param([key(1), key(2), key(3)], {TODAY * 100_000 + 3}, id="one on its way"),
-        pytest.param([key(1, day_obs=YESTERDAY)], set(), id="those of the afternoon before are not this one's"),
-        pytest.param([key(3, run="request-7")], set(), id="nor what somebody has asked for"),
-        pytest.param([key(3, pipeline="quicklook")], set(), id="nor images of the sky"),
-        pytest.param([key(2, pipeline="dark")], {TODAY * 100_000 + 2}, id="the same exposure under another pipeline is"),
+        pytest.param([make_batch_key(1), make_batch_key(2)], set(), id="all gathered"),
+        pytest.param([make_batch_key(1), make_batch_key(2), make_batch_key(3)], {TODAY * 100_000 + 3}, id="one on its way"),
+        pytest.param([make_batch_key(1, day_obs=YESTERDAY)], set(), id="those of the afternoon before are not this one's"),
+        pytest.param([make_batch_key(3, run="request-7")], set(), id="nor what somebody has asked for"),
+        pytest.param([make_batch_key(3, pipeline="quicklook")], set(), id="nor images of the sky"),
+        pytest.param([make_batch_key(2, pipeline="dark")], {TODAY * 100_000 + 2}, id="the same exposure under another pipeline is"),
     ],
 )  # fmt: skip
 def test_only_calibration_exposures_of_the_night_that_are_not_gathered_hold_up_its_builds(recent, held):
-    assert find_exposures_without_summary(TODAY, recent, [bias(1), bias(2)]) == held
+    assert find_exposures_without_summary(TODAY, recent, [make_bias_summary(1), make_bias_summary(2)]) == held
 
 
-def test_the_second_afternoon_is_built_while_the_board_remembers_the_first():
-    recent = [key(n, day_obs=day) for day in (YESTERDAY, TODAY) for n in (1, 2)]
-    today = [bias(1), bias(2)]
+def test_the_second_afternoon_is_built_while_the_first_is_still_in_the_job_queue():
+    recent = [make_batch_key(n, day_obs=day) for day in (YESTERDAY, TODAY) for n in (1, 2)]
+    today = [make_bias_summary(1), make_bias_summary(2)]
     (group,) = find_grouped_sequences(today)
     assert choose_builds(
         [group], {}, exposures_without_summary=find_exposures_without_summary(TODAY, recent, today)
@@ -58,7 +58,7 @@ def test_the_second_afternoon_is_built_while_the_board_remembers_the_first():
 def test_builds_wait_for_the_rest_of_an_exposure_while_it_can_come(state, quiet_ms, n_queued, is_held):
     detectors = {94: DetectorStatus(state=DetectorState(state))}
     batch = BatchState(
-        key=key(1), camera="LSSTCam", image_type="bias", priority=Priority.CURRENT, pool="science", version=1,
+        key=make_batch_key(1), camera="LSSTCam", image_type="bias", priority=Priority.CURRENT, pool="science", version=1,
         gathering=False, changed=False, expected=frozenset(detectors), finished=frozenset(), detectors=detectors, posted_ms=1,
     )  # fmt: skip
     queues = (QueueDepth(pool="science", current=n_queued, backlog=0, parked=0),)

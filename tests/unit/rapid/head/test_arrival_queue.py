@@ -10,14 +10,14 @@ class EndlessSource:
     def __init__(self):
         self.n_read = 0
         self.is_closed = False
-        self.waits = asyncio.Event()
+        self.queue_filled = asyncio.Event()
 
     async def arrivals(self):
         try:
             while True:
                 self.n_read += 1
                 if self.n_read > MAX_QUEUED_ARRIVALS:
-                    self.waits.set()
+                    self.queue_filled.set()
                 yield SimpleNamespace(exposure_id=2026112000000 + self.n_read // 2, number=self.n_read)
         finally:
             self.is_closed = True
@@ -27,7 +27,7 @@ async def test_reading_begins_at_once_and_ends_while_the_queue_is_full():
     source = EndlessSource()
     queue = ArrivalQueue(source)
     async with asyncio.timeout(5.0):
-        await source.waits.wait()
+        await source.queue_filled.wait()
     arrivals = [queue.pending.get_nowait() for _ in range(MAX_QUEUED_ARRIVALS)]
     # The newest exposure first, and the raws of one in their order.
     numbers = range(1, MAX_QUEUED_ARRIVALS + 1)
@@ -36,7 +36,7 @@ async def test_reading_begins_at_once_and_ends_while_the_queue_is_full():
     assert source.is_closed
 
 
-async def test_a_queue_closed_at_once_leaves_no_watch():
+async def test_a_queue_closed_at_once_leaves_no_open_file_watcher():
     source = EndlessSource()
     await ArrivalQueue(source).close()
     assert source.is_closed or not source.n_read

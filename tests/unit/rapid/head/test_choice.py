@@ -70,10 +70,10 @@ class Control:
 
 
 IDLE = Load(workers=189, running_current=0, running_backlog=0, queued_current=0, job_s=1.0)
-SWAMPED = Load(workers=4, running_current=4, running_backlog=0, queued_current=900, job_s=1.0)
+OVERLOADED = Load(workers=4, running_current=4, running_backlog=0, queued_current=900, job_s=1.0)
 
 
-def chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
+def make_chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
     return ProcessingChooser(camera, FakeBoard(load, before), default_pipeline_registry(), control, GatherTimeouts())
 
 
@@ -83,7 +83,7 @@ async def choose(selector: ProcessingChooser, exposure: ExposureInfo, header=Non
 
 
 async def test_by_default_every_science_detector_is_processed_now():
-    choice = await choose(chooser(Control()), info())
+    choice = await choose(make_chooser(Control()), info())
     assert choice.selected == LSSTCAM.science_ids
     assert choice.backlog_reasons == {}
     assert choice.control["pattern"] == "all"
@@ -91,14 +91,14 @@ async def test_by_default_every_science_detector_is_processed_now():
 
 
 async def test_detectors_outside_the_pattern_are_left_for_later_with_the_reason():
-    choice = await choose(chooser(Control(pattern="R22")), info())
+    choice = await choose(make_chooser(Control(pattern="R22")), info())
     assert len(choice.selected) == 9
     assert len(choice.backlog_reasons) == 180
     assert set(choice.backlog_reasons.values()) == {"not in pattern R22"}
 
 
 async def test_alternating_visits_take_turns_and_together_cover_the_focal_plane():
-    selector = chooser(Control(pattern="ccd_checkerboard", visit_mode=VisitMode.ALTERNATING))
+    selector = make_chooser(Control(pattern="ccd_checkerboard", visit_mode=VisitMode.ALTERNATING))
     first, second, third = [await choose(selector, info(n), at_s=34.0 * n) for n in (1, 2, 3)]
     assert first.selected == third.selected
     assert first.selected | second.selected == LSSTCAM.science_ids
@@ -107,7 +107,7 @@ async def test_alternating_visits_take_turns_and_together_cover_the_focal_plane(
 
 
 async def test_a_new_leader_continues_the_phase_of_the_previous_one():
-    selector = chooser(
+    selector = make_chooser(
         Control(pattern="ccd_checkerboard", visit_mode=VisitMode.ALTERNATING), before={"visit": 6, "shed_level": 0}
     )
     await selector.resume()
@@ -122,7 +122,7 @@ async def test_a_new_leader_continues_the_phase_of_the_previous_one():
     ],
 )
 async def test_a_guaranteed_exposure_is_processed_on_every_detector_whatever_the_load(control, header):
-    selector = chooser(control, SWAMPED)
+    selector = make_chooser(control, OVERLOADED)
     for n in (1, 2, 3):
         await choose(selector, info(n), at_s=34.0 * n)
     choice = await choose(selector, info(12), header, at_s=136.0)
@@ -132,7 +132,7 @@ async def test_a_guaranteed_exposure_is_processed_on_every_detector_whatever_the
 
 
 async def test_an_overloaded_system_sheds_load_and_records_it():
-    selector = chooser(Control(), SWAMPED)
+    selector = make_chooser(Control(), OVERLOADED)
     choices = [await choose(selector, info(n), at_s=34.0 * n) for n in range(1, 6)]
     assert choices[0].control["shed_level"] == 0, "the cadence is not known yet"
     assert choices[-1].control["shed_level"] > 0
@@ -143,16 +143,16 @@ async def test_an_overloaded_system_sheds_load_and_records_it():
     assert choices[-1].selected | choices[-1].backlog_reasons.keys() == LSSTCAM.science_ids, "nothing is lost"
 
 
-def two_workers(job_s: float) -> Load:
+def make_two_worker_load(job_s: float) -> Load:
     return Load(workers=2, running_current=0, running_backlog=0, queued_current=0, job_s=job_s)
 
 
 async def test_rows_are_shed_before_detectors_and_restored_when_they_fit():
-    selector = chooser(Control(shedding=SheddingPolicy(cadence_s=30.0)))
+    selector = make_chooser(Control(shedding=SheddingPolicy(cadence_s=30.0)))
     fractions = []
     # Jobs on a fraction of the rows are quick enough for a step up, but jobs on all rows are so only at the end.
     for n, job_s in enumerate((0.36, 0.17, 0.17, 0.17, 0.08, 0.08), 1):
-        selector._board.load = two_workers(job_s)
+        selector._board.load = make_two_worker_load(job_s)
         choice = await choose(selector, info(n))
         assert choice.selected == LSSTCAM.science_ids
         assert choice.config_for(load_pipeline("donut")) == {}
@@ -164,20 +164,22 @@ async def test_rows_are_shed_before_detectors_and_restored_when_they_fit():
 async def test_detectors_are_shed_at_once_if_rows_cannot_be(reason):
     pipelines = {ImageType.SCIENCE: "difference"} if reason == "another pipeline" else {}
     camera = load_camera("TestCam205") if reason == "small CCDs" else LSSTCAM
-    selector = chooser(Control(shedding=SheddingPolicy(cadence_s=30.0), pipelines=pipelines), two_workers(0.36), camera)
+    selector = make_chooser(
+        Control(shedding=SheddingPolicy(cadence_s=30.0), pipelines=pipelines), make_two_worker_load(0.36), camera
+    )
     selector._board.has_outdated_workers = reason == "outdated workers"
     control = (await choose(selector, info())).control
     assert (control["shed_to"], control.get("row_fraction")) == ("ccd_checkerboard", None)
 
 
 async def test_calibration_images_are_never_shed():
-    selector = chooser(Control(), SWAMPED)
+    selector = make_chooser(Control(), OVERLOADED)
     choices = [await choose(selector, info(n, ImageType.BIAS), at_s=5.0 * n) for n in range(1, 6)]
     assert {choice.control["shed_level"] for choice in choices} == {0}
 
 
 async def test_a_late_older_exposure_is_not_shed_and_does_not_affect_the_cadence():
-    selector = chooser(Control(), SWAMPED)
+    selector = make_chooser(Control(), OVERLOADED)
     for n in range(5, 10):
         await choose(selector, info(n), at_s=34.0 * n)
     late = await choose(selector, info(1), at_s=400.0)
@@ -186,22 +188,22 @@ async def test_a_late_older_exposure_is_not_shed_and_does_not_affect_the_cadence
 
 
 async def test_an_excluded_detector_is_neither_processed_nor_left_for_later():
-    choice = await choose(chooser(Control(pattern="R22")), info(), excluded={94: "dead", 5: "hot"})
+    choice = await choose(make_chooser(Control(pattern="R22")), info(), excluded={94: "dead", 5: "hot"})
     assert 94 not in choice.selected
     assert 5 not in choice.backlog_reasons
     assert choice.excluded == {94: "dead", 5: "hot"}
 
 
 async def test_timeouts_of_the_control_state_override_those_of_the_installation():
-    selector = chooser(Control(timeouts=Timeouts(gather_s=2.5)))
+    selector = make_chooser(Control(timeouts=Timeouts(gather_s=2.5)))
     choice = await choose(selector, info())
     assert choice.timeouts == GatherTimeouts(gather_ms=2_500, regather_ms=45_000, deadline_ms=120_000)
 
 
 async def test_the_control_state_overrides_the_pipeline_of_an_image_type():
-    choice = await choose(chooser(Control(pipelines={ImageType.SCIENCE: "donut"})), info())
+    choice = await choose(make_chooser(Control(pipelines={ImageType.SCIENCE: "donut"})), info())
     assert choice.pipelines == {"science": "donut"}
-    assert (await choose(chooser(Control(pipelines={ImageType.BIAS: "quicklook"})), info())).pipelines == {}
+    assert (await choose(make_chooser(Control(pipelines={ImageType.BIAS: "quicklook"})), info())).pipelines == {}
 
 
 def test_shedding_steps_only_remove_detectors_and_skip_patterns_that_the_camera_lacks():

@@ -9,7 +9,7 @@ from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.store import open_results
 
-FIRST = 2026112000001
+FIRST_EXPOSURE = 2026112000001
 
 
 def make_raw(exposure_id: int, detector: int) -> RawHeader:
@@ -32,14 +32,14 @@ def test_headers_of_old_exposures_are_released_and_all_else_stays():
     exposures = RecentExposures()
     for n in range(MAX_EXPOSURES_WITH_HEADERS + 1):
         for detector in range(2):
-            exposures.add(make_raw(FIRST + n, detector))
+            exposures.add(make_raw(FIRST_EXPOSURE + n, detector))
     exposures.free_memory()
-    old, new = exposures.find(FIRST), exposures.find(FIRST + 1)
+    old, new = exposures.find(FIRST_EXPOSURE), exposures.find(FIRST_EXPOSURE + 1)
     assert (len(old.raws), len(new.raws)) == (0, 2)
-    assert old.uris == {(0, False): f"/raws/{FIRST}/0.fits", (1, False): f"/raws/{FIRST}/1.fits"}
-    assert old.info.exposure_id == FIRST
-    # A late raw is posted by itself, and the URIs of the others are still known.
-    exposures.add(make_raw(FIRST, 2))
+    assert old.uris == {(0, False): f"/raws/{FIRST_EXPOSURE}/0.fits", (1, False): f"/raws/{FIRST_EXPOSURE}/1.fits"}
+    assert old.info.exposure_id == FIRST_EXPOSURE
+    # A late raw is enqueued by itself, and the URIs of the others are still known.
+    exposures.add(make_raw(FIRST_EXPOSURE, 2))
     assert list(old.raws) == [(2, False)]
     assert len(old.uris) == 3
     assert sum(len(exposure.raws) for exposure in exposures.all()) <= 2 * MAX_EXPOSURES_WITH_HEADERS + 1
@@ -47,7 +47,7 @@ def test_headers_of_old_exposures_are_released_and_all_else_stays():
 
 def test_unposted_exposures_are_never_evicted():
     exposures = RecentExposures()
-    ids = [FIRST + n for n in range(MAX_EXPOSURES + MAX_EXPOSURES_WITH_HEADERS + 10)]
+    ids = [FIRST_EXPOSURE + n for n in range(MAX_EXPOSURES + MAX_EXPOSURES_WITH_HEADERS + 10)]
     for exposure_id in reversed(ids):
         exposures.add(make_raw(exposure_id, 0))
     exposures.free_memory(not_yet_enqueued=ids)
@@ -62,10 +62,10 @@ def test_a_request_still_finds_the_raws_of_an_old_exposure(tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     exposures = RecentExposures()
     for n in range(MAX_EXPOSURES_WITH_HEADERS + 1):
-        exposures.add(make_raw(FIRST + n, 0))
+        exposures.add(make_raw(FIRST_EXPOSURE + n, 0))
     exposures.free_memory()
     known = ExposureFinder(load_camera("LSSTComCam"), results, exposures)
-    assert known.find_arrived(FIRST).raws == {0: f"/raws/{FIRST}/0.fits"}
-    assert known.find_arrived(FIRST).header == {"OBSID": "CC_O_20261120_000001"}
-    assert known.find_arrived(FIRST - 1) is None
+    assert known.find_arrived(FIRST_EXPOSURE).raws == {0: f"/raws/{FIRST_EXPOSURE}/0.fits"}
+    assert known.find_arrived(FIRST_EXPOSURE).header == {"OBSID": "CC_O_20261120_000001"}
+    assert known.find_arrived(FIRST_EXPOSURE - 1) is None
     results.close()

@@ -1,4 +1,4 @@
-"""What the head posts, as tables of cases."""
+"""Which batches of jobs the head enqueues, as tables of cases."""
 
 from typing import Any
 
@@ -123,7 +123,7 @@ def make_summary(seq_num: int, image_type: str, group: str | None, size: int, **
     return ExposureSummary(**fields | changes)
 
 
-def test_a_sequence_is_whole_when_all_it_announced_is_complete():
+def test_a_sequence_is_complete_when_all_announced_exposures_are_complete():
     three = [make_summary(n, "bias", "g", 3) for n in (1, 2, 3)]
     (whole,) = find_grouped_sequences(three)
     assert whole.is_complete
@@ -186,7 +186,7 @@ def test_a_flat_waits_for_earlier_exposures_that_are_not_gathered_and_not_for_la
     assert choose_builds([FLAT], {}, exposures_without_summary={7}) == [FLAT]
 
 
-def ramp(*times: float) -> list[ExposureSummary]:
+def make_flat_ramp(*times: float) -> list[ExposureSummary]:
     return [
         make_summary(index, "flat", "ramp", len(times), info={
             "group_id": "ramp", "group_size": len(times), "physical_filter": "r_57", "exposure_time_s": time_s
@@ -196,13 +196,18 @@ def ramp(*times: float) -> list[ExposureSummary]:
 
 
 def test_a_ramp_of_pairs_gives_linearity_and_gains_and_no_flat():
-    assert [group.kind for group in find_grouped_sequences(ramp(1, 1, 2, 2, 4, 4, 8, 8))] == ["linearity", "ptc"]
-    assert [group.kind for group in find_grouped_sequences(ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
-    assert [group.kind for group in find_grouped_sequences(ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], "no pairs"
+    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))] == [
+        "linearity",
+        "ptc",
+    ]
+    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
+    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], (
+        "no pairs"
+    )
 
 
 def test_gains_wait_for_the_linearity_of_the_same_ramp():
-    linearity, ptc = find_grouped_sequences(ramp(1, 1, 2, 2, 4, 4, 8, 8))
+    linearity, ptc = find_grouped_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))
     assert choose_builds([ptc, linearity], {}) == [linearity]
     assert choose_builds([ptc, linearity], {linearity.key: False}) == []
     assert choose_builds([ptc, linearity], {linearity.key: True}) == [ptc]

@@ -28,8 +28,8 @@ def camera():
 def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_s, is_too_short):
     old, *new = night("dddd", exposure_s=time_s)
     old.info["exposure_time_s"] = 60.0
-    for one in (old, *new):
-        results.put_summary(one)
+    for dark_summary in (old, *new):
+        results.put_summary(dark_summary)
     (group, *_) = find_ungrouped_sequences(new, now=LATER)
     assert not has_longer_dark(results, camera, group)
     record = CalibRecord(
@@ -41,8 +41,8 @@ def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_
 
 
 def test_only_flats_of_the_filter_are_counted(results, camera):
-    for one in night("iil"):
-        results.put_summary(one)
+    for summary in night("iil"):
+        results.put_summary(summary)
     lines = explain_missing_calibs(results, camera, now=LATER)
     assert "no flat in r: take 3 or more one after the other" in lines
     assert "no flat in i: take 3 or more one after the other; there are 2" in lines

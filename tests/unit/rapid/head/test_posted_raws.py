@@ -1,4 +1,4 @@
-"""A new leader knows which posted raws need not be read again, and which were replaced."""
+"""A new leader knows which enqueued raws need not be read again, and which were replaced."""
 
 import asyncio
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from tests.support.raws import raw_name
 from tests.support.records import make_summary
 
 EXPOSURE = 2026112000001
-PLACE = (94, False)
+DETECTOR_KEY = (94, False)
 RAW = RawVersion(f"/raws/{raw_name()}", 100, "1700000000000000001", "ends")
 
 
@@ -24,18 +24,18 @@ def results(tmp_path) -> Iterator[ResultsStore]:
     store.close()
 
 
-def post(
+def record_enqueued_raw(
     results: ResultsStore, content: RawVersion = RAW, *, pipelines: tuple[str, ...] = ("quicklook",)
 ) -> EnqueuedRawsStore:
-    """Have one head post a raw; return what the next one knows."""
+    """Record a raw as enqueued by one head; return the store as the next head loads it."""
 
     async def run() -> None:
         memory = EnqueuedRawsStore(load_camera("LSSTCam"), results)
         writing = asyncio.create_task(memory.run())
         before = await asyncio.create_task(memory.read(EXPOSURE))  # the other task has begun before this one
-        before.add(pipelines, {PLACE: content})
+        before.add(pipelines, {DETECTOR_KEY: content})
         memory.write_soon(EXPOSURE, before)
-        writing.cancel()  # a head that stops writes what it has not written
+        writing.cancel()  # a head that stops flushes its unwritten records
         await asyncio.gather(writing, return_exceptions=True)
 
     asyncio.run(run())
@@ -44,7 +44,7 @@ def post(
 
 def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
     results.put_summary(make_summary())
-    assert post(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mtime_or_etag))
+    assert record_enqueued_raw(results).is_processed(RawVersion(RAW.uri, RAW.size_bytes, RAW.mtime_or_etag))
 
 
 @pytest.mark.parametrize(
@@ -60,13 +60,13 @@ def test_a_raw_of_an_exposure_with_all_its_results_is_not_read_again(results):
 )
 def test_all_other_raws_are_read_again(results, now, pipelines):
     results.put_summary(make_summary())
-    assert not post(results, pipelines=pipelines).is_processed(now)
+    assert not record_enqueued_raw(results, pipelines=pipelines).is_processed(now)
 
 
 def test_nothing_is_done_without_a_complete_summary(results):
-    assert not post(results).is_processed(RAW)
+    assert not record_enqueued_raw(results).is_processed(RAW)
     results.put_summary(make_summary(is_complete=False))
-    assert not post(results).is_processed(RAW)
+    assert not record_enqueued_raw(results).is_processed(RAW)
 
 
 @pytest.mark.parametrize(
@@ -85,5 +85,5 @@ def test_nothing_is_done_without_a_complete_summary(results):
     ],
 )
 def test_the_next_head_knows_a_raw_that_was_replaced_meanwhile(results, now, is_replaced):
-    before = asyncio.run(post(results).read(EXPOSURE))
-    assert before.is_replaced_by(PLACE, now) is is_replaced
+    before = asyncio.run(record_enqueued_raw(results).read(EXPOSURE))
+    assert before.is_replaced_by(DETECTOR_KEY, now) is is_replaced

@@ -21,22 +21,22 @@ def night(kinds: str, *, exposure_s: float = 1.0, pause_s: float = 60.0, **chang
         begin = START + timedelta(seconds=pause_s * number)
         info = {"begin": begin.isoformat(), "exposure_time_s": exposure_s, "physical_filter": physical_filter}
         metrics = {"verify_outcome": "fail" if letter.isupper() else "pass"}
-        facts = {
+        info_fields = {
             "pipeline": kind if kind != "science" else "quicklook",
             "image_type": kind,
             "info": info,
             "metrics": metrics,
         }
-        summaries.append(make_summary(number, gathered_at=begin.replace(tzinfo=UTC), **{**facts, **changes}))
+        summaries.append(make_summary(number, gathered_at=begin.replace(tzinfo=UTC), **{**info_fields, **changes}))
     return summaries
 
 
-def found(summaries, *, now=LATER):
+def describe_sequences(summaries, *, now=LATER):
     return {
         (
             group.kind,
             group.physical_filter,
-            "".join(str(one % 100_000) for one in group.exposure_ids),
+            "".join(str(exposure_id % 100_000) for exposure_id in group.exposure_ids),
             group.is_complete,
         )
         for group in find_ungrouped_sequences(summaries, now=now)
@@ -58,7 +58,7 @@ def found(summaries, *, now=LATER):
          "without one that failed", "all fail beside an old calib"],
 )  # fmt: skip
 def test_exposures_of_a_session_belong_together(kinds, groups):
-    assert found(night(kinds)) == groups
+    assert describe_sequences(night(kinds)) == groups
 
 
 @pytest.mark.parametrize(
@@ -92,15 +92,18 @@ def test_a_dark_waits_for_the_bias_of_its_session_though_that_was_taken_last():
 
 def test_numbers_that_wrap_do_not_tear_a_sequence_apart():
     summaries = [
-        one.model_copy(update={"exposure": 2026112000000 + n})
-        for one, n in zip(night("bbb"), (9998, 9999, 1), strict=True)
+        ungrouped_summary.model_copy(update={"exposure": 2026112000000 + n})
+        for ungrouped_summary, n in zip(night("bbb"), (9998, 9999, 1), strict=True)
     ]
     (group,) = find_ungrouped_sequences(summaries, now=LATER)
     assert group.exposure_ids == (2026112009998, 2026112009999, 2026112000001)
 
 
 def test_sequences_that_the_camera_announces_are_left_to_their_group():
-    summaries = [one.model_copy(update={"info": one.info | {"group_id": "g", "group_size": 3}}) for one in night("bbb")]
+    summaries = [
+        ungrouped_summary.model_copy(update={"info": ungrouped_summary.info | {"group_id": "g", "group_size": 3}})
+        for ungrouped_summary in night("bbb")
+    ]
     assert find_ungrouped_sequences(summaries, now=LATER) == []
 
 
@@ -108,14 +111,14 @@ def test_of_darks_with_several_exposure_times_the_longest_series_counts():
     darks = night("ddddddd")
     for dark, time_s in zip(darks, (2, 2, 2, 60, 60.01, 60, 300), strict=True):
         dark.info["exposure_time_s"] = time_s
-    assert found(darks) == {("dark", None, "456", True)}
+    assert describe_sequences(darks) == {("dark", None, "456", True)}
 
 
 def test_of_twilight_flats_those_of_similar_levels_count():
     flats = night("rrrrrrr")
     for flat, level in zip(flats, (900, 30_000, 24_000, 19_000, 12_000, 9000, 7000), strict=True):
         flat.metrics["image_median_electron_median"] = level
-    assert found(flats) == {("flat", "r", "234", True)}
+    assert describe_sequences(flats) == {("flat", "r", "234", True)}
 
 
 def test_the_first_calib_of_each_kind_is_valid_for_the_whole_night():
@@ -138,6 +141,6 @@ def test_long_darks_of_the_dawn_replace_the_short_ones_of_the_dusk_for_the_whole
 
 def test_darks_for_flats_do_not_replace_the_long_ones_before_them():
     summaries = night("dddlddd")
-    for one, time_s in zip(summaries, (60, 60, 60, 60, 3, 3, 3), strict=True):
-        one.info["exposure_time_s"] = time_s
-    assert found(summaries) == {("dark", None, "123", True)}
+    for ungrouped_summary, time_s in zip(summaries, (60, 60, 60, 60, 3, 3, 3), strict=True):
+        ungrouped_summary.info["exposure_time_s"] = time_s
+    assert describe_sequences(summaries) == {("dark", None, "123", True)}

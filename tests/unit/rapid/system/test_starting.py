@@ -17,7 +17,7 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import MAX_DISPLAY_STARTS, RoleProcess, Supervisor
 
 
-def status(now_ms: int, *seen_ms: int) -> BoardStatus:
+def make_queue_status(now_ms: int, *seen_ms: int) -> BoardStatus:
     """Return the status of a job queue whose workers were last seen at these times."""
     workers = tuple(
         WorkerState(worker_id=f"worker-{n}", state="parked", seen_ms=seen) for n, seen in enumerate(seen_ms)
@@ -28,9 +28,9 @@ def status(now_ms: int, *seen_ms: int) -> BoardStatus:
 
 def test_workers_are_counted_as_they_get_ready_except_those_of_an_earlier_start():
     progress = WorkerStartup(2)
-    assert progress.describe(status(1000, 900)) == "0 of 2 are ready"
-    assert progress.describe(status(2000, 1500)) == "1 of 2 are ready"
-    assert progress.describe(status(3000, 2500, 2600)) == ""
+    assert progress.describe(make_queue_status(1000, 900)) == "0 of 2 are ready"
+    assert progress.describe(make_queue_status(2000, 1500)) == "1 of 2 are ready"
+    assert progress.describe(make_queue_status(3000, 2500, 2600)) == ""
 
 
 @pytest.mark.parametrize(
@@ -45,7 +45,7 @@ def test_compiled_kernels_are_counted_once_the_start_takes_long(monkeypatch, cou
     kernel_counts = iter(counts)
     monkeypatch.setattr(preparation.store, "count_kernels", lambda: next(kernel_counts))
     progress = WorkerStartup(1)
-    texts = [progress.describe(status(1000)).partition("on this machine: ")[2] for _ in counts]
+    texts = [progress.describe(make_queue_status(1000)).partition("on this machine: ")[2] for _ in counts]
     assert texts == [f"{count} done" if count else "" for count in expected]
 
 
@@ -54,13 +54,13 @@ def test_a_log_gets_a_line_for_each_worker_and_now_and_then_one_for_kernels(monk
     kernel_counts = iter(range(100))
     monkeypatch.setattr(preparation.store, "count_kernels", lambda: next(kernel_counts))
     progress = WorkerStartup(2)
-    lines = [progress.next_line(status(1000)) for _ in range(5)]
+    lines = [progress.next_line(make_queue_status(1000)) for _ in range(5)]
     assert ["compiling" in line for line in lines] == [False, True, False, False, False]
     monkeypatch.setattr(preparation, "REPORT_INTERVAL_S", -1.0)
-    assert ": 5 of about" in progress.next_line(status(1000))
-    assert progress.next_line(status(2000, 1500)).startswith("1 of 2")
-    assert progress.next_line(status(3000, 2500, 2600)).startswith("ready after")
-    assert progress.next_line(status(4000, 2500, 2600)) == ""
+    assert ": 5 of about" in progress.next_line(make_queue_status(1000))
+    assert progress.next_line(make_queue_status(2000, 1500)).startswith("1 of 2")
+    assert progress.next_line(make_queue_status(3000, 2500, 2600)).startswith("ready after")
+    assert progress.next_line(make_queue_status(4000, 2500, 2600)) == ""
 
 
 async def test_a_stopping_role_does_not_wait_for_an_unreachable_redis():

@@ -11,7 +11,7 @@ from rapid.base.http.access import Access, AccessSettings, BodySizeLimit, Princi
 from rapid.errors import ConfigurationError, RapidError
 
 TOKEN = "a-long-enough-token"
-PROXY = {"proxy_header": "X-Forwarded-User", "trusted_proxies": "10.0.3.7, fd00::/8"}
+PROXY_SETTINGS = {"proxy_header": "X-Forwarded-User", "trusted_proxies": "10.0.3.7, fd00::/8"}
 
 
 def make_app(*, max_bytes: int = 1000, **settings: Any) -> FastAPI:
@@ -31,29 +31,31 @@ def make_app(*, max_bytes: int = 1000, **settings: Any) -> FastAPI:
     return app
 
 
-async def ask(app: FastAPI, *, peer: str = "10.9.9.9", method: str = "POST", path: str = "/change", **given: Any):
+async def send_request(
+    app: FastAPI, *, peer: str = "10.9.9.9", method: str = "POST", path: str = "/change", **given: Any
+):
     transport = httpx.ASGITransport(app, client=(peer, 4000))
     async with httpx.AsyncClient(transport=transport, base_url="http://rapid.example") as client:
         return await client.request(method, path, **given)
 
 
-def bearer(token: str, **more: str) -> dict[str, str]:
+def make_bearer_headers(token: str, **more: str) -> dict[str, str]:
     return {"Authorization": f"Bearer {token}"} | more
 
 
 async def test_without_a_token_configured_every_change_is_refused():
-    answer = await ask(make_app(), headers=bearer("anything"))
+    answer = await send_request(make_app(), headers=make_bearer_headers("anything"))
     assert answer.status_code == 403
     assert "RAPID_TOKEN" in answer.json()["error"]["message"]
 
 
 @pytest.mark.parametrize(
     "headers",
-    [{}, bearer("wrong"), bearer(""), bearer(TOKEN[:-1]), bearer(TOKEN + "x"), {"Authorization": TOKEN},
+    [{}, make_bearer_headers("wrong"), make_bearer_headers(""), make_bearer_headers(TOKEN[:-1]), make_bearer_headers(TOKEN + "x"), {"Authorization": TOKEN},
      {"Authorization": f"Basic {TOKEN}"}, {"authorization": "Bearer"}, {"X-Forwarded-User": "eve"}],
 )  # fmt: skip
 async def test_a_missing_or_wrong_token_is_refused(headers):
-    answer = await ask(make_app(token=TOKEN), headers=headers)
+    answer = await send_request(make_app(token=TOKEN), headers=headers)
     assert answer.status_code == 401
     assert answer.json()["error"]["code"] == "unauthorized"
     assert TOKEN not in answer.text
@@ -61,8 +63,8 @@ async def test_a_missing_or_wrong_token_is_refused(headers):
 
 async def test_the_right_token_may_change_and_identifies_its_holder():
     app = make_app(token=TOKEN)
-    assert (await ask(app, headers=bearer(TOKEN))).json() == {"who": "token", "how": "token"}
-    named = await ask(app, headers=bearer(TOKEN, **{"X-Rapid-User": "night\tobserver\x1b"}))
+    assert (await send_request(app, headers=make_bearer_headers(TOKEN))).json() == {"who": "token", "how": "token"}
+    named = await send_request(app, headers=make_bearer_headers(TOKEN, **{"X-Rapid-User": "night\tobserver\x1b"}))
     assert named.json()["who"] == "nightobserver (token)"
 
 
@@ -78,15 +80,15 @@ async def test_the_right_token_may_change_and_identifies_its_holder():
     ],
 )
 async def test_a_name_arrives_whole_and_without_control_characters(sent, name):
-    answer = await ask(make_app(token=TOKEN), headers=bearer(TOKEN, **{"X-Rapid-User": sent}))
+    answer = await send_request(make_app(token=TOKEN), headers=make_bearer_headers(TOKEN, **{"X-Rapid-User": sent}))
     assert answer.json()["who"] == f"{name} (token)"
 
 
-async def test_several_named_tokens_tell_their_holders_apart():
+async def test_several_named_tokens_identify_their_holders():
     app = make_app(token=f"# who has one\nscript {TOKEN}\n\nobserver another-long-token\n")
-    assert (await ask(app, headers=bearer(TOKEN))).json()["who"] == "script"
-    assert (await ask(app, headers=bearer("another-long-token"))).json()["who"] == "observer"
-    assert (await ask(app, headers=bearer("script"))).status_code == 401
+    assert (await send_request(app, headers=make_bearer_headers(TOKEN))).json()["who"] == "script"
+    assert (await send_request(app, headers=make_bearer_headers("another-long-token"))).json()["who"] == "observer"
+    assert (await send_request(app, headers=make_bearer_headers("script"))).status_code == 401
 
 
 @pytest.mark.parametrize(
@@ -114,7 +116,7 @@ async def test_several_named_tokens_tell_their_holders_apart():
     ],
 )
 async def test_a_proxy_header_counts_only_from_the_proxy_and_for_same_origin_pages(peer, headers, status):
-    answer = await ask(make_app(**PROXY), peer=peer, headers=headers)
+    answer = await send_request(make_app(**PROXY_SETTINGS), peer=peer, headers=headers)
     assert answer.status_code == status, answer.text
     if status == 200:
         assert answer.json() == {"who": "ann", "how": "proxy"}
@@ -125,39 +127,45 @@ async def test_a_proxy_header_counts_only_from_the_proxy_and_for_same_origin_pag
 )
 async def test_dns_rebinding_does_not_make_a_page_same_origin(host, status):
     headers = {"X-Forwarded-User": "ann", "Host": host, "Origin": f"http://{host}", "Sec-Fetch-Site": "same-origin"}
-    answer = await ask(make_app(**PROXY, hosts="summit.example, rapid"), peer="10.0.3.7", headers=headers)
+    answer = await send_request(
+        make_app(**PROXY_SETTINGS, hosts="summit.example, rapid"), peer="10.0.3.7", headers=headers
+    )
     assert answer.status_code == status
 
 
 async def test_a_client_can_query_its_permissions():
     app = make_app(token=TOKEN)
-    anonymous = await ask(app, method="GET", path="/api/access")
+    anonymous = await send_request(app, method="GET", path="/api/access")
     assert anonymous.json() == {"principal": "anonymous", "may_change": False, "ways": ["token"]}
-    known = await ask(app, method="GET", path="/api/access", headers=bearer(TOKEN))
+    known = await send_request(app, method="GET", path="/api/access", headers=make_bearer_headers(TOKEN))
     assert known.json() == {"principal": "token", "may_change": True, "ways": ["token"]}
-    assert (await ask(app, method="GET", path="/api/access", headers=bearer("wrong-token"))).status_code == 401
+    assert (
+        await send_request(app, method="GET", path="/api/access", headers=make_bearer_headers("wrong-token"))
+    ).status_code == 401
 
 
 async def test_no_response_allows_other_origins():
     for method in ("POST", "OPTIONS"):
-        headers = bearer(TOKEN, Origin="https://elsewhere.example", **{"Access-Control-Request-Method": "POST"})
-        answer = await ask(make_app(token=TOKEN), method=method, headers=headers)
+        headers = make_bearer_headers(
+            TOKEN, Origin="https://elsewhere.example", **{"Access-Control-Request-Method": "POST"}
+        )
+        answer = await send_request(make_app(token=TOKEN), method=method, headers=headers)
         assert not [name for name in answer.headers if name.startswith("access-control")]
 
 
 async def test_a_body_that_is_too_large_is_refused_with_or_without_content_length():
     app = make_app(token=TOKEN)
-    headers = bearer(TOKEN, **{"Content-Type": "application/json"})
-    small = await ask(app, headers=headers, content=b'"' + b"x" * 900 + b'"')
+    headers = make_bearer_headers(TOKEN, **{"Content-Type": "application/json"})
+    small = await send_request(app, headers=headers, content=b'"' + b"x" * 900 + b'"')
     assert small.status_code == 200
-    declared = await ask(app, headers=headers, content=b'"' + b"x" * 1100 + b'"')
+    declared = await send_request(app, headers=headers, content=b'"' + b"x" * 1100 + b'"')
     assert declared.status_code == 413
 
     async def pieces():
         for _ in range(20):
             yield b"x" * 100
 
-    streamed = await ask(app, headers=headers, content=pieces())
+    streamed = await send_request(app, headers=headers, content=pieces())
     assert streamed.status_code == 413
     assert "1000 bytes" in streamed.text
 
@@ -185,5 +193,5 @@ def test_an_insecure_setting_is_refused(settings, field):
 async def test_without_a_list_of_hosts_a_foreign_page_cannot_bypass_a_proxy_on_this_machine(page, status):
     app = make_app(proxy_header="X-Forwarded-User", trusted_proxies="127.0.0.1")
     headers = {"X-Forwarded-User": "ann", "Host": page, "Origin": f"http://{page}", "Sec-Fetch-Site": "same-origin"}
-    answer = await ask(app, peer="127.0.0.1", path="http://127.0.0.1:8080/change", headers=headers)
+    answer = await send_request(app, peer="127.0.0.1", path="http://127.0.0.1:8080/change", headers=headers)
     assert answer.status_code == status

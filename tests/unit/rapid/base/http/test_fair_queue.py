@@ -16,11 +16,11 @@ from rapid.board.dispatch.valkey import free_port
 from rapid.board.requests.waiters import TooManyWaitersError, Waiters
 from rapid.display.live.single_flight import SingleFlightCache
 
-LOGIN = {"Authorization": "yes"}
-LARGE = 30 << 20
+LOGIN_HEADERS = {"Authorization": "yes"}
+LARGE_SIZE_BYTES = 30 << 20
 
 
-class Served:
+class SlowApplication:
     """An application whose slow requests end when the test releases them."""
 
     def __init__(self) -> None:
@@ -66,8 +66,8 @@ class Served:
 
 
 @pytest.fixture
-async def served() -> AsyncIterator[Served]:
-    application, ready = Served(), asyncio.Event()
+async def served() -> AsyncIterator[SlowApplication]:
+    application, ready = SlowApplication(), asyncio.Event()
     server = HttpServer(
         application.app,
         host="127.0.0.1",
@@ -87,7 +87,11 @@ async def served() -> AsyncIterator[Served]:
 
 
 async def test_slow_requests_delay_only_their_own_kind_and_no_authenticated_client(served, monkeypatch):
-    calls = [await served.start("/slow/1"), await served.start("/slow/2"), await served.start("/slow/3", headers=LOGIN)]
+    calls = [
+        await served.start("/slow/1"),
+        await served.start("/slow/2"),
+        await served.start("/slow/3", headers=LOGIN_HEADERS),
+    ]
     assert (await served.client.get("/bytes/1")).status_code == 200
     monkeypatch.setattr(fair_queue, "MAX_WAIT_S", 0.1)
     refused = await served.client.get("/slow/4")
@@ -97,7 +101,7 @@ async def test_slow_requests_delay_only_their_own_kind_and_no_authenticated_clie
 
 
 async def test_slots_for_waiting_are_reserved_for_authenticated_clients(served):
-    calls = [await served.start("/wait/1"), await served.start("/wait/2", headers=LOGIN)]
+    calls = [await served.start("/wait/1"), await served.start("/wait/2", headers=LOGIN_HEADERS)]
     assert (await served.client.get("/wait/3")).json() == "refused"
     served.may_end.set()
     assert [answer.json() for answer in await asyncio.gather(*calls)] == ["waited"] * 2
@@ -121,11 +125,11 @@ async def test_an_incomplete_request_is_refused_but_a_complete_one_may_wait(serv
 
 
 async def test_a_client_that_does_not_read_makes_room_for_one_that_does(served, monkeypatch):
-    monkeypatch.setattr(connection_limits, "MAX_UNREAD_BYTES", LARGE)
-    reader, writer = await served.send(b"GET /bytes/%d HTTP/1.1\r\nHost: x\r\n\r\n" % LARGE)
+    monkeypatch.setattr(connection_limits, "MAX_UNREAD_BYTES", LARGE_SIZE_BYTES)
+    reader, writer = await served.send(b"GET /bytes/%d HTTP/1.1\r\nHost: x\r\n\r\n" % LARGE_SIZE_BYTES)
     await reader.readline()
-    assert len((await served.client.get(f"/bytes/{LARGE}")).content) == LARGE
-    assert len(await asyncio.wait_for(reader.read(), 60)) < LARGE
+    assert len((await served.client.get(f"/bytes/{LARGE_SIZE_BYTES}")).content) == LARGE_SIZE_BYTES
+    assert len(await asyncio.wait_for(reader.read(), 60)) < LARGE_SIZE_BYTES
     writer.close()
 
 
@@ -145,11 +149,11 @@ async def test_pages_share_a_response_but_never_get_one_from_before_their_reques
 
 
 async def test_a_client_that_sends_all_of_a_refused_body_before_it_reads_learns_the_limit(served):
-    head = f"POST /body HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {LARGE}\r\n\r\n"
+    head = f"POST /body HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {LARGE_SIZE_BYTES}\r\n\r\n"
 
     def post() -> bytes:
         with socket.create_connection(("127.0.0.1", served.port), timeout=60) as client:
-            client.sendall(head.encode() + bytes(LARGE))
+            client.sendall(head.encode() + bytes(LARGE_SIZE_BYTES))
             with client.makefile("rb") as answer:
                 return answer.read()
 

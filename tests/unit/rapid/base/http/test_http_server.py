@@ -9,7 +9,7 @@ from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
 from tests.unit.rapid.base.http.test_access import make_app
 
-FORWARDED = {"X-Forwarded-User": "ann", "X-Forwarded-For": "10.0.3.7"}
+FORWARDED_HEADERS = {"X-Forwarded-User": "ann", "X-Forwarded-For": "10.0.3.7"}
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,7 @@ async def test_the_peers_own_address_decides_who_is_the_proxy(trusted, status):
     serving = asyncio.create_task(server.serve())
     await asyncio.wait_for(ready.wait(), 60)
     async with httpx.AsyncClient(trust_env=False, timeout=60) as client:
-        answer = await client.post(f"http://127.0.0.1:{port}/change", headers=FORWARDED)
+        answer = await client.post(f"http://127.0.0.1:{port}/change", headers=FORWARDED_HEADERS)
     server.should_exit = True
     await serving
     assert answer.status_code == status

@@ -55,13 +55,13 @@ async def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
     await process.end()
 
 
-async def ask(process: LineProcess, word: str) -> list[str]:
+async def send_request(process: LineProcess, word: str) -> list[str]:
     async with asyncio.timeout(90):
         return (await process.request(word)).decode().split()
 
 
 async def test_one_process_handles_consecutive_requests(program: LineProcess) -> None:
-    first, second = await ask(program, "one"), await ask(program, "two")
+    first, second = await send_request(program, "one"), await send_request(program, "two")
 
     assert [first[0], second[0]] == ["one", "two"], "what the program prints is not taken for an answer"
     assert first[1] == second[1], "it goes on"
@@ -69,40 +69,40 @@ async def test_one_process_handles_consecutive_requests(program: LineProcess) ->
 
 
 async def test_a_keep_alive_line_is_not_taken_for_a_reply(program: LineProcess) -> None:
-    assert (await ask(program, "delayed"))[0] == "delayed"
-    assert (await ask(program, "next"))[0] == "next"
+    assert (await send_request(program, "delayed"))[0] == "delayed"
+    assert (await send_request(program, "next"))[0] == "next"
 
 
 @pytest.mark.parametrize(
     ("word", "says"), [("die", "ended with status 3"), ("long", "ValueError")], ids=["died", "said too much"]
 )
 async def test_a_process_that_does_not_reply_is_replaced(program: LineProcess, word: str, says: str) -> None:
-    before = await ask(program, "before")
+    before = await send_request(program, "before")
 
     with pytest.raises(ChildProcessFailedError, match=says):
-        await ask(program, word)
+        await send_request(program, word)
 
-    after = await ask(program, "after")
+    after = await send_request(program, "after")
     assert after[0] == "after"
     assert after[1] != before[1]
 
 
 async def test_a_cancelled_request_leaves_no_reply_for_the_next(program: LineProcess) -> None:
-    await ask(program, "ready")
+    await send_request(program, "ready")
     hanging = asyncio.create_task(program.request("hang"))
     await asyncio.wait({hanging}, timeout=0.2)
     hanging.cancel()
     with pytest.raises(asyncio.CancelledError):
         await hanging
 
-    assert (await ask(program, "next"))[0] == "next"
+    assert (await send_request(program, "next"))[0] == "next"
 
 
 async def test_a_request_times_out(program: LineProcess) -> None:
     slow = LineProcess("echoing_program", timeout_s=0.05)
 
     with pytest.raises(ChildProcessFailedError, match=r"longer than 0\.05 s"):
-        await ask(slow, "hang")
+        await send_request(slow, "hang")
     await slow.end()
 
 
@@ -110,17 +110,17 @@ async def test_a_missing_module_raises_an_error() -> None:
     process = LineProcess("no_such_module_of_anybody", timeout_s=60.0)
 
     with pytest.raises(ChildProcessFailedError, match="ended with status 1"):
-        await ask(process, "anything")
+        await send_request(process, "anything")
 
 
 async def test_reported_delays_do_not_count_towards_the_time_limit(program: LineProcess) -> None:
-    await ask(program, "ready")
+    await send_request(program, "ready")
     program.timeout_s = 2.5
-    assert (await ask(program, "compile"))[0] == "compile"
+    assert (await send_request(program, "compile"))[0] == "compile"
 
 
 async def test_a_child_does_not_see_the_token(program: LineProcess) -> None:
-    assert await ask(program, "token") == ["none"]
+    assert await send_request(program, "token") == ["none"]
 
 
 def test_a_busy_child_ends_with_its_parent() -> None:

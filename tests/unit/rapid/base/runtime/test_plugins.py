@@ -13,7 +13,7 @@ from rapid.errors import ConfigurationError, NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.system.pools import find_dedicated_pools, list_general_pools, select_pipelines_to_preload
 
-MODULE = """
+PLUGIN_SOURCE = """
 class Dots:
     reads_whole = True
     def parse_name(self, path):
@@ -24,7 +24,7 @@ class Dots:
 class Half:
     pass
 """
-ENTRIES = """
+ENTRY_POINTS = """
 [rapid.formats]
 dots = theirs:Dots
 half = theirs:Half
@@ -34,7 +34,7 @@ crash = theirs_crash:Format
 [rapid.definitions]
 theirs = theirs_data
 """
-CAMERA = "base: LATISS\nname: DotCam\naliases: []\ncode: DC\nraw_format: dots\n"
+CAMERA_YAML = "base: LATISS\nname: DotCam\naliases: []\ncode: DC\nraw_format: dots\n"
 
 
 @pytest.fixture
@@ -43,12 +43,12 @@ def plugin_package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     info = tmp_path / "theirs-1.dist-info"
     info.mkdir()
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: theirs\nVersion: 1\n")
-    (info / "entry_points.txt").write_text(ENTRIES)
-    (tmp_path / "theirs.py").write_text(MODULE)
+    (info / "entry_points.txt").write_text(ENTRY_POINTS)
+    (tmp_path / "theirs.py").write_text(PLUGIN_SOURCE)
     (tmp_path / "theirs_crash.py").write_text("1 / 0\n")
     (tmp_path / "theirs_data" / "cameras").mkdir(parents=True)
     (tmp_path / "theirs_data" / "__init__.py").touch()
-    (tmp_path / "theirs_data" / "cameras" / "DotCam.yaml").write_text(CAMERA)
+    (tmp_path / "theirs_data" / "cameras" / "DotCam.yaml").write_text(CAMERA_YAML)
     monkeypatch.syspath_prepend(str(tmp_path))
     caches = (list_entry_points, definition_folders, load_format)
     for cache in caches:

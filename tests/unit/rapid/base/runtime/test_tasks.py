@@ -8,7 +8,7 @@ from rapid.base.runtime.tasks import run_unless_set, run_until_first_ends
 from rapid.errors import StoreError
 
 
-async def endless(ended):
+async def wait_forever(ended):
     try:
         await asyncio.Event().wait()
     finally:
@@ -21,7 +21,7 @@ async def test_an_error_keeps_its_class_and_comes_after_the_others_have_cleaned_
 
     ended = []
     with pytest.raises(StoreError):
-        await run_until_first_ends(endless(ended), fail(), endless(ended))
+        await run_until_first_ends(wait_forever(ended), fail(), wait_forever(ended))
     assert ended == [True, True]
 
 
@@ -31,6 +31,6 @@ async def test_a_stop_ends_waiting_work_but_loses_no_result():
 
     stop, ended = asyncio.Event(), []
     stop.set()
-    assert await run_unless_set(asyncio.Event(), stop, work=endless(ended)) is None
+    assert await run_unless_set(asyncio.Event(), stop, work=wait_forever(ended)) is None
     assert ended
     assert await run_unless_set(stop, work=claim()) == "job"

@@ -8,25 +8,25 @@ from rapid.base.text.site_files import list_yaml_files, read_json, read_table, r
 from rapid.definitions.exposure.site_fields import CameraName
 from rapid.errors import ConfigurationError
 
-PLAIN = "id,name,x_mm\n23,R22_S11,0.5\n24,R22_S12,-42.25\n"
+PLAIN_CSV = "id,name,x_mm\n23,R22_S11,0.5\n24,R22_S12,-42.25\n"
 ROWS = [{"id": "23", "name": "R22_S11", "x_mm": "0.5"}, {"id": "24", "name": "R22_S12", "x_mm": "-42.25"}]
 
 
 @pytest.mark.parametrize(
     "content",
     [
-        pytest.param(PLAIN.encode(), id="as written"),
-        pytest.param(PLAIN.encode("utf-8-sig"), id="byte-order mark"),
-        pytest.param(PLAIN.replace(",", "\t").encode("utf-16"), id="UTF-16 with tabs"),
-        pytest.param(PLAIN.replace(",", ";").replace(".", ",").encode(), id="semicolons and decimal commas"),
-        pytest.param(b"Detectors of the site,,\n,,\n" + PLAIN.encode(), id="title above"),
-        pytest.param(PLAIN.encode() + b",,\n,,\n\n", id="empty rows below"),
-        pytest.param(PLAIN.replace("id,name", "ID, Name").encode(), id="names in capitals"),
-        pytest.param(PLAIN.replace("\n", "\r\n").encode(), id="lines of Windows"),
-        pytest.param(PLAIN.replace("24,", "# new since May\n24,").encode(), id="a comment between the rows"),
-        pytest.param(PLAIN.replace("R22_S12", "\ufeffR22_S12").encode(), id="joined files"),
-        pytest.param(f"```csv\n{PLAIN}```\n".encode(), id="a copied code block"),
-        pytest.param(PLAIN.replace("R22_S12", "\u201cR22_S12\u201d").encode(), id="curly quotes"),
+        pytest.param(PLAIN_CSV.encode(), id="as written"),
+        pytest.param(PLAIN_CSV.encode("utf-8-sig"), id="byte-order mark"),
+        pytest.param(PLAIN_CSV.replace(",", "\t").encode("utf-16"), id="UTF-16 with tabs"),
+        pytest.param(PLAIN_CSV.replace(",", ";").replace(".", ",").encode(), id="semicolons and decimal commas"),
+        pytest.param(b"Detectors of the site,,\n,,\n" + PLAIN_CSV.encode(), id="title above"),
+        pytest.param(PLAIN_CSV.encode() + b",,\n,,\n\n", id="empty rows below"),
+        pytest.param(PLAIN_CSV.replace("id,name", "ID, Name").encode(), id="names in capitals"),
+        pytest.param(PLAIN_CSV.replace("\n", "\r\n").encode(), id="lines of Windows"),
+        pytest.param(PLAIN_CSV.replace("24,", "# new since May\n24,").encode(), id="a comment between the rows"),
+        pytest.param(PLAIN_CSV.replace("R22_S12", "\ufeffR22_S12").encode(), id="joined files"),
+        pytest.param(f"```csv\n{PLAIN_CSV}```\n".encode(), id="a copied code block"),
+        pytest.param(PLAIN_CSV.replace("R22_S12", "\u201cR22_S12\u201d").encode(), id="curly quotes"),
     ],
 )
 def test_a_table_is_the_same_however_it_was_saved(tmp_path, content):

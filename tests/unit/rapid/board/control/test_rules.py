@@ -16,7 +16,7 @@ CAMERA = load_camera("LSSTCam")
 REGISTRY = default_pipeline_registry()
 
 
-def apply(patch: object, state: ControlState | None = None) -> ControlState:
+def apply_and_validate(patch: object, state: ControlState | None = None) -> ControlState:
     state = patch_state(state or ControlState(), patch)
     validate_state(state, CAMERA, REGISTRY)
     return state
@@ -69,7 +69,7 @@ def apply(patch: object, state: ControlState | None = None) -> ControlState:
 )  # fmt: skip
 def test_a_refusal_names_the_field(patch, field, says):
     with pytest.raises(ConfigurationError) as refused:
-        apply(patch)
+        apply_and_validate(patch)
     assert refused.value.field == field
     assert says in refused.value.message
 
@@ -80,23 +80,25 @@ def test_the_defaults_are_valid_for_every_camera(camera):
 
 
 def test_a_patch_changes_the_named_fields_and_null_resets_them():
-    state = apply({"pattern": "minimal", "timeouts": {"gather_s": 8}, "pipelines": {"science": "quicklook"}})
+    state = apply_and_validate(
+        {"pattern": "minimal", "timeouts": {"gather_s": 8}, "pipelines": {"science": "quicklook"}}
+    )
     assert (state.pattern, state.timeouts.gather_s) == ("minimal", 8)
-    back = apply({"pattern": None, "timeouts": {"gather_s": None}, "pipelines": {"science": None}}, state)
+    back = apply_and_validate({"pattern": None, "timeouts": {"gather_s": None}, "pipelines": {"science": None}}, state)
     assert back == ControlState()
 
 
 def test_a_saved_pattern_can_be_used_at_once():
-    state = apply({"patterns": {"mine": "R22 | R11"}, "pattern": "mine - R11_S00"})
+    state = apply_and_validate({"patterns": {"mine": "R22 | R11"}, "pattern": "mine - R11_S00"})
     with pytest.raises(ConfigurationError, match="mine"):
-        apply({"patterns": {"mine": None}}, state)
+        apply_and_validate({"patterns": {"mine": None}}, state)
 
 
 @pytest.mark.parametrize(
     ("word", "mode"), [("MURDEROUS", "preempting"), ("Consuming", "consuming"), ("WAITING", "waiting")]
 )
 def test_modes_are_accepted_under_their_legacy_names(word, mode):
-    assert apply({"worker_mode": word}).worker_mode.value == mode
+    assert apply_and_validate({"worker_mode": word}).worker_mode.value == mode
 
 
 def test_fields_by_dotted_path_are_a_patch():
@@ -129,7 +131,7 @@ PATCHES = st.fixed_dictionaries(
 def test_the_log_alone_leads_to_the_same_state(patches):
     state, changes = ControlState(), []
     for version, patch in enumerate(patches, start=1):
-        new = apply(patch, state)
+        new = apply_and_validate(patch, state)
         fields = changed_fields(state.model_dump(mode="json"), new.model_dump(mode="json"))
         changes.append(
             ControlChange(
@@ -149,18 +151,23 @@ def test_the_log_alone_leads_to_the_same_state(patches):
     assert replayed == state
 
 
-JSON = st.recursive(
+JSON_VALUES = st.recursive(
     st.none() | st.booleans() | st.integers(-10, 2**70) | st.floats() | st.text(max_size=12),
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=12), inner, max_size=3),
     max_leaves=8,
 )
-NAMES = st.sampled_from([*ControlState.model_fields, "science", "gather_s", "ladder", "mine"]) | st.text(max_size=8)
+FIELD_NAMES = st.sampled_from([*ControlState.model_fields, "science", "gather_s", "ladder", "mine"]) | st.text(
+    max_size=8
+)
 
 
-@given(st.dictionaries(NAMES, JSON | st.dictionaries(NAMES, JSON, max_size=3), max_size=4) | JSON)
+@given(
+    st.dictionaries(FIELD_NAMES, JSON_VALUES | st.dictionaries(FIELD_NAMES, JSON_VALUES, max_size=3), max_size=4)
+    | JSON_VALUES
+)
 def test_any_patch_is_valid_or_refused_with_a_field(patch):
     try:
-        state = apply(patch)
+        state = apply_and_validate(patch)
     except ConfigurationError as refused:
         error = refused
     else:
@@ -173,7 +180,10 @@ def test_any_patch_is_valid_or_refused_with_a_field(patch):
     json.dumps(state.model_dump(mode="json"), allow_nan=False)
 
 
-@given(st.dictionaries(st.text(max_size=3), JSON, max_size=4), st.dictionaries(st.text(max_size=3), JSON, max_size=4))
+@given(
+    st.dictionaries(st.text(max_size=3), JSON_VALUES, max_size=4),
+    st.dictionaries(st.text(max_size=3), JSON_VALUES, max_size=4),
+)
 def test_merging_modifies_neither_argument(document, patch):
     copies = json.dumps(document), json.dumps(patch)
     merged = merge(document, patch)

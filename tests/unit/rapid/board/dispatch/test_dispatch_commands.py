@@ -26,7 +26,7 @@ def first_command(operation) -> Command:
     return next(operation)
 
 
-def test_a_post_is_one_command_whatever_the_number_of_detectors(commands: BoardCommands) -> None:
+def test_enqueuing_is_one_command_whatever_the_number_of_detectors(commands: BoardCommands) -> None:
     spec = BatchSpec(
         key=KEY, camera="c", image_type="science", expected=frozenset(range(205)), raws={i: f"/{i}" for i in range(205)}
     )
@@ -79,7 +79,7 @@ def test_order_follows_day_and_sequence_whoever_took_the_exposure(day_obs: int, 
     exposure_id = day_obs * 100_000 + seq_num
     simulated = (day_obs + controller * 10_000_000) * 100_000 + seq_num
     assert chronological_key(simulated) == chronological_key(exposure_id) < chronological_key(exposure_id + 1)
-    # A score of twice the order and one must be exact as a double: it is kept in a sorted set.
+    # The score, 2 * order + 1, must be exact as a double, because Redis keeps it in a sorted set.
     assert float(2 * chronological_key(exposure_id) + 1) == 2 * chronological_key(exposure_id) + 1
 
 

@@ -11,7 +11,7 @@ from rapid.errors import ConfigurationError
 
 
 def lua_key_names() -> set[str]:
-    """Names of keys in the server-side functions: what follows the prefix, as far as it is constant."""
+    """Return the Redis key names in the Lua functions: the constant part that follows the prefix."""
     source = library_source()
     names = set(re.findall(r"\bP \.\. '([a-z_]+:?)'", source)) | set(
         re.findall(r"keys\[1\] \.\. '([a-z_]+:?)'", source)

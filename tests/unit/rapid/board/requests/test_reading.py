@@ -16,7 +16,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import packaged_pipeline_registry
 from rapid.errors import RapidError
 
-JSON = st.recursive(
+JSON_VALUES = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=True) | st.text(max_size=20),
     lambda inner: st.lists(inner, max_size=4) | st.dictionaries(st.text(max_size=10), inner, max_size=4),
     max_leaves=12,
@@ -27,13 +27,13 @@ NAMES = sorted(
 )
 REQUEST_LIKE = st.dictionaries(
     st.sampled_from(FIELDS),
-    JSON
-    | st.dictionaries(st.sampled_from(NAMES), JSON, max_size=3)
+    JSON_VALUES
+    | st.dictionaries(st.sampled_from(NAMES), JSON_VALUES, max_size=3)
     | st.sampled_from(["focus_sweep", "quicklook", "R22 &", "../x"]),
     max_size=6,
 )
 VALID_SELECT = {"select": {"exposures": [2026112000001]}}
-FUZZ = settings(max_examples=300, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+FUZZ_SETTINGS = settings(max_examples=300, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 
 def catch_error(do):
@@ -44,14 +44,14 @@ def catch_error(do):
         return error, None
 
 
-@FUZZ
+@FUZZ_SETTINGS
 @given(st.binary(max_size=200))
 def test_any_bytes_are_a_request_or_a_named_error(data):
     error, spec = catch_error(lambda: read_request(data))
     assert spec is not None or error.facts["field"]
 
 
-@FUZZ
+@FUZZ_SETTINGS
 @given(REQUEST_LIKE, st.booleans())
 def test_any_document_is_a_request_or_a_named_error(document, with_select):
     text = json.dumps({**document, **(VALID_SELECT if with_select else {})})
@@ -93,7 +93,7 @@ def test_a_percentage_is_refused_as_the_limit_of_a_fraction():
     assert error.message == "requirements.usable: must be a fraction up to 1, not 95"
 
 
-@FUZZ
+@FUZZ_SETTINGS
 @given(
     st.text(max_size=80)
     | st.from_regex(r"\A(exposure|visit|detector|day_obs) ?(=|IN) ?\(?[0-9., :]{0,40}\)?( AND .{0,20})?\Z")
@@ -106,7 +106,7 @@ def test_any_query_is_understood_or_a_named_error(text):
         assert error.facts["field"] == "environment.DATA_QUERY"
 
 
-@FUZZ
+@FUZZ_SETTINGS
 @given(
     st.lists(
         st.tuples(st.sampled_from(["PIPELINE_URL", "DATA_QUERY", "RUN_OPTIONS", "X"]), st.text(max_size=40)), max_size=5

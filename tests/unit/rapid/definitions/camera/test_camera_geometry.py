@@ -16,16 +16,16 @@ from rapid.definitions.camera.geometry import (
 from rapid.definitions.camera.store import load_camera
 from tests.support import paths
 
-TABLE = paths.SHARED / "reference/lsstcam_detectors.csv"
-NUMBERS_OF_ALL_TURNS = [94, 193, 197, 201, 189]
+REFERENCE_TABLE_PATH = paths.SHARED / "reference/lsstcam_detectors.csv"
+DETECTORS_OF_EVERY_ROTATION = [94, 193, 197, 201, 189]
 
 
 @pytest.mark.shared_data
 def test_outlines_agree_with_the_observatorys_table():
-    if not TABLE.exists():
-        pytest.skip(f"{TABLE} is not part of the project")
+    if not REFERENCE_TABLE_PATH.exists():
+        pytest.skip(f"{REFERENCE_TABLE_PATH} is not part of the project")
     camera = load_camera("LSSTCam")
-    with TABLE.open() as file:
+    with REFERENCE_TABLE_PATH.open() as file:
         rows = list(csv.DictReader(file))
     assert len(rows) == 205
     for row in rows:
@@ -36,10 +36,10 @@ def test_outlines_agree_with_the_observatorys_table():
 
 def test_the_corner_rafts_include_every_quarter_turn():
     camera = load_camera("LSSTCam")
-    assert {camera.by_id[number].n_quarter for number in NUMBERS_OF_ALL_TURNS} == {0, 1, 2, 3}
+    assert {camera.by_id[number].n_quarter for number in DETECTORS_OF_EVERY_ROTATION} == {0, 1, 2, 3}
 
 
-@pytest.mark.parametrize("number", NUMBERS_OF_ALL_TURNS)
+@pytest.mark.parametrize("number", DETECTORS_OF_EVERY_ROTATION)
 def test_going_to_the_focal_plane_and_back_returns_the_pixel(number):
     detector = load_camera("LSSTCam").by_id[number]
     x_px, y_px = np.array([0.0, 17.5, 4000.0]), np.array([3.0, 1999.0, -8.0])
@@ -55,7 +55,7 @@ def test_no_two_detectors_overlap_in_the_focal_plane():
             assert x1 <= u0 or u1 <= x0 or y1 <= v0 or v1 <= y0, (name, other)
 
 
-@pytest.mark.parametrize("number", NUMBERS_OF_ALL_TURNS)
+@pytest.mark.parametrize("number", DETECTORS_OF_EVERY_ROTATION)
 def test_a_rotated_image_matches_its_pixels_in_the_focal_plane(number):
     detector = load_camera("TestCam205").by_id[number]
     image = np.zeros((detector.height, detector.width), dtype=np.float32)

@@ -155,7 +155,7 @@ def test_a_camera_can_be_part_of_another(tmp_path):
     assert camera.by_id[94].amps[0].data.width == 64
 
 
-def _write(tmp_path: Path, changes: dict, *, drop: str = "") -> str:
+def _write_camera_yaml(tmp_path: Path, changes: dict, *, drop: str = "") -> str:
     document = {**yaml.safe_load(EXAMPLE.read_text()), **changes}
     document.pop(drop, None)
     path = tmp_path / "Broken.yaml"
@@ -183,7 +183,7 @@ def _write(tmp_path: Path, changes: dict, *, drop: str = "") -> str:
 )  # fmt: skip
 def test_a_wrong_definition_names_the_field(tmp_path, changes, drop, message):
     with pytest.raises((ConfigurationError, NotFoundError), match=message):
-        load_camera(_write(tmp_path, changes, drop=drop))
+        load_camera(_write_camera_yaml(tmp_path, changes, drop=drop))
 
 
 @pytest.mark.parametrize(("table", "kind"), [("detectors", DetectorRow), ("amps", AmpElectronicsRow)])
@@ -202,7 +202,7 @@ def test_a_misspelled_amp_row_is_refused_and_extra_rows_are_accepted(tmp_path):
         rows = [{"detector": detector, "amp": name} | electronics for detector in detectors]
         folder = tmp_path / f"{len(list(tmp_path.iterdir()))}"
         folder.mkdir()
-        return load_camera(_write(folder, {"amps": rows}))
+        return load_camera(_write_camera_yaml(folder, {"amps": rows}))
 
     assert load([*ids, 999]).by_id[ids[0]].amps[0].gain == 1.5
     with pytest.raises(ConfigurationError, match="detector 999 is not among the detectors"):

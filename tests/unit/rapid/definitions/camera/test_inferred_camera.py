@@ -17,10 +17,10 @@ from tests.support.raws import make_raw, raw_name
 
 HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 10.0, "DATE-OBS": "2025-06-02T03:08:23", "RA": 240.55}
 HEADER |= {"DEC": 28.17, "SITELAT": 32.78, "SITELONG": -105.82, "XPIXSZ": 9.0, "FOCALLEN": 2000.0}
-SOLVED = {"CTYPE1": "RA---TAN", "CD1_1": -1.4 / 3600, "CD2_2": 1.4 / 3600}
+WCS_KEYS = {"CTYPE1": "RA---TAN", "CD1_1": -1.4 / 3600, "CD2_2": 1.4 / 3600}
 
 
-def write(path, dtype=np.uint16, **keys):
+def write_raw(path, dtype=np.uint16, **keys):
     path.parent.mkdir(parents=True, exist_ok=True)
     header = {key: value for key, value in (HEADER | keys).items() if value is not None}
     fits.PrimaryHDU(np.full((40, 60), 500, dtype), fits.Header(header)).writeto(path)
@@ -35,7 +35,7 @@ def write(path, dtype=np.uint16, **keys):
     ],
 )
 def test_the_sky_settles_the_site(tmp_path, site):
-    write(tmp_path / "night/a.fits", **site)
+    write_raw(tmp_path / "night/a.fits", **site)
     inferred = infer_camera([tmp_path / "night"], tmp_path / "cameras")
     assert (inferred.camera.latitude_deg, inferred.camera.longitude_deg) == pytest.approx((32.78, -105.82))
     assert inferred.question is None
@@ -46,8 +46,8 @@ def test_the_sky_settles_the_site(tmp_path, site):
     [
         pytest.param({}, 0.928, False, id="focal length"),
         pytest.param({"FOCALLEN": None, "IM_SCALE": 5.21}, 5.21, False, id="a key of its own"),
-        pytest.param(SOLVED | {"SECPIX": 1.4}, 1.4, False, id="a reducer that the focal length ignores"),
-        pytest.param(SOLVED, 1.4, True, id="one against one"),
+        pytest.param(WCS_KEYS | {"SECPIX": 1.4}, 1.4, False, id="a reducer that the focal length ignores"),
+        pytest.param(WCS_KEYS, 1.4, True, id="one against one"),
         pytest.param({"FOCALLEN": None, "PLTSCALE": 67.2}, 0.6048, False, id="plate scale"),
         pytest.param({"FOCALLEN": None, "FOCRATIO": 8.0, "APTDIA": 250.0}, 0.928, False, id="focal ratio and aperture"),
         pytest.param({"XPIXSZ": None}, 0.5157, True, id="a focal length without a pixel size"),
@@ -55,7 +55,7 @@ def test_the_sky_settles_the_site(tmp_path, site):
     ],
 )
 def test_the_forms_of_the_pixel_scale_are_compared(tmp_path, keys, pixel_arcsec, is_asked):
-    write(tmp_path / "night/a.fits", **keys)
+    write_raw(tmp_path / "night/a.fits", **keys)
     inferred = infer_camera([tmp_path / "night"], tmp_path / "cameras")
     assert inferred.camera.pixel_scale_arcsec == pytest.approx(pixel_arcsec, rel=1e-3)
     assert (inferred.question or "").startswith("What is the pixel scale") is is_asked
@@ -63,7 +63,7 @@ def test_the_forms_of_the_pixel_scale_are_compared(tmp_path, keys, pixel_arcsec,
 
 @pytest.mark.parametrize("answer", ["pixel_arcsec: 0.7", "pixel_arcsec: null\nplate_scale_arcsec_per_mm: 77.778"])
 def test_an_unknown_pixel_scale_stays_unknown_until_the_user_gives_it(tmp_path, answer):
-    write(tmp_path / "night/a.fits", FOCALLEN=None)
+    write_raw(tmp_path / "night/a.fits", FOCALLEN=None)
     inferred = infer_camera([tmp_path / "night"], tmp_path / "cameras")
     assert not inferred.camera.has_pixel_scale
     assert "sizes in pixels" in inferred.question
@@ -87,7 +87,7 @@ def write_without_site(folder, declinations_deg, key):
             "AIRMASS": 1 / math.cos(zenith_distance),
             key: clock,
         }
-        write(folder / f"{hour}.fits", SITELAT=None, SITELONG=None, **keys)
+        write_raw(folder / f"{hour}.fits", SITELAT=None, SITELONG=None, **keys)
 
 
 @pytest.mark.parametrize("key", ["ST", "HA"])
@@ -104,17 +104,17 @@ def test_a_pointing_that_fits_two_latitudes_gives_only_the_change_of_the_night(t
 
 
 def test_other_cameras_copies_and_broken_files_do_not_matter(tmp_path):
-    write(tmp_path / "night/a_guider.fits", INSTRUME="Guide")
-    write(tmp_path / "night/light/1.fits")
+    write_raw(tmp_path / "night/a_guider.fits", INSTRUME="Guide")
+    write_raw(tmp_path / "night/light/1.fits")
     for number in range(2):
-        write(tmp_path / f"night/process/pp_{number}.fits", np.float32, CALSTAT="BDF", FOCALLEN=500.0)
+        write_raw(tmp_path / f"night/process/pp_{number}.fits", np.float32, CALSTAT="BDF", FOCALLEN=500.0)
     (tmp_path / "night/broken.fits").write_text("no FITS")
     camera = infer_camera([tmp_path / "night"], tmp_path / "cameras").camera
     assert (camera.name, round(camera.pixel_scale_arcsec, 2)) == ("Small", 0.93)
 
 
 def test_the_next_start_keeps_the_edits_of_the_user(tmp_path, capsys):
-    write(tmp_path / "night/a.fits")
+    write_raw(tmp_path / "night/a.fits")
     path = tmp_path / "data/cameras/Small.yaml"
     assert find_folder_camera(tmp_path / "night", tmp_path / "data") == str(path)
     assert "f_ratio" in capsys.readouterr().out
@@ -132,9 +132,9 @@ def test_a_packaged_camera_needs_no_file(tmp_path):
     assert (inferred.camera.name, inferred.path) == ("LSSTCam", None)
 
 
-def test_raws_without_a_date_get_one_question(tmp_path):
+def test_raws_without_a_date_raise_a_configuration_error(tmp_path):
     with pytest.raises(NotFoundError):
         infer_camera([tmp_path], tmp_path / "cameras")
-    write(tmp_path / "night/a.fits", **{"DATE-OBS": None})
+    write_raw(tmp_path / "night/a.fits", **{"DATE-OBS": None})
     with pytest.raises(ConfigurationError, match="no key has a date"):
         find_folder_camera(tmp_path / "night", tmp_path / "data")

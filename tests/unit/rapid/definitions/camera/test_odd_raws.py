@@ -10,10 +10,10 @@ from typer.testing import CliRunner
 from rapid.cli import app
 from tests.unit.rapid.definitions.camera.test_presets import BEGIN, SKY_E, make_pixels
 
-DATA = "[1:128,1:128]"
+DATA_SECTION = "[1:128,1:128]"
 
 
-def make_image(data=DATA, shape=(128, 160), **changes):
+def make_image(data=DATA_SECTION, shape=(128, 160), **changes):
     keys = {"INSTRUME": "Odd", "IMAGETYP": "object", "EXPTIME": 30.0, "DATE-OBS": BEGIN, "GAIN": 2.0, "RDNOISE": 4.0}
     keys |= {"DATASEC": data} | {key.replace("_", "-"): value for key, value in changes.items()}
     header = fits.Header({key: value for key, value in keys.items() if value is not None})
@@ -22,7 +22,7 @@ def make_image(data=DATA, shape=(128, 160), **changes):
 
 CASES = {
     "overscan below": ([make_image("[1:128,21:148]", (148, 128))], ""),
-    "only TRIMSEC leaves it out": ([make_image(DATASEC="[1:160,1:128]", TRIMSEC=DATA)], "outside TRIMSEC"),
+    "only TRIMSEC leaves it out": ([make_image(DATASEC="[1:160,1:128]", TRIMSEC=DATA_SECTION)], "outside TRIMSEC"),
     "a preview": ([make_image(), fits.ImageHDU(np.zeros((16, 16), np.uint8))], ""),
     "a mask": ([make_image(), fits.ImageHDU(np.zeros((128, 160), np.uint8), name="MASK")], ""),
     "hours": ([make_image(DATE_OBS=BEGIN[:10], UT=3 + 620 / 3600)], ""),

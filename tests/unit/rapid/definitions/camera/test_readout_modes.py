@@ -14,12 +14,12 @@ from tests.support.small_cameras import FWHM_PX, make_sky
 HEADER = {"INSTRUME": "Modes", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "FILTER": "R", "DATE-OBS": "2026-11-21T03:00:00"}
 HEADER |= {"XPIXSZ": 9.0, "FOCALLEN": 2000.0, "EGAIN": 1.0, "GAIN": 100, "OFFSET": 50, "SET-TEMP": -20.0}
 HEADER |= {"XBINNING": 1, "YBINNING": 1, "XORGSUBF": 0, "YORGSUBF": 0}
-BINNED = {"XBINNING": 2, "YBINNING": 2, "XPIXSZ": 18.0}
+BINNING_KEYS = {"XBINNING": 2, "YBINNING": 2, "XPIXSZ": 18.0}
 SKY = make_sky((400, 600), fwhm_px=2 * FWHM_PX, n_stars=40)
 SKY_BINNED = SKY.reshape(200, 2, 300, 2).sum(axis=(1, 3))
 
 
-def write(path, electrons, *, overscan=None, **keys):
+def write_raw(path, electrons, *, overscan=None, **keys):
     """Write a raw; ``overscan`` is the side of 32 unbinned columns without light."""
     if overscan:
         n, (height, width) = 32 // keys.get("XBINNING", 1), electrons.shape
@@ -33,10 +33,10 @@ def write(path, electrons, *, overscan=None, **keys):
 
 @pytest.mark.parametrize("overscan", [None, "right", "left"])
 def test_binned_and_windowed_frames_have_the_seeing_and_sky_of_full_frames(tmp_path, overscan):
-    full_frame = write(tmp_path / "whole.fits", SKY, overscan=overscan)
+    full_frame = write_raw(tmp_path / "whole.fits", SKY, overscan=overscan)
     camera, runner = infer_camera([full_frame], tmp_path / "cameras").camera, PipelineRunner()
-    binned = write(tmp_path / "binned.fits", SKY_BINNED, overscan=overscan, **BINNED)
-    window = write(tmp_path / "window.fits", SKY[100:, 200:], overscan=overscan, XORGSUBF=200, YORGSUBF=100)
+    binned = write_raw(tmp_path / "binned.fits", SKY_BINNED, overscan=overscan, **BINNING_KEYS)
+    window = write_raw(tmp_path / "window.fits", SKY[100:, 200:], overscan=overscan, XORGSUBF=200, YORGSUBF=100)
     runs = [runner.run(RawInput(str(path), path.read_bytes()), camera=camera) for path in (full_frame, binned, window)]
     assert [(run.frame.detector.height, run.frame.detector.width) for run in runs] == [
         (400, 600),
@@ -50,8 +50,8 @@ def test_binned_and_windowed_frames_have_the_seeing_and_sky_of_full_frames(tmp_p
 
 
 def test_rectangular_binning_is_refused_with_the_reason(tmp_path):
-    camera = infer_camera([write(tmp_path / "whole.fits", SKY)], tmp_path / "cameras").camera
-    path = write(tmp_path / "rows.fits", SKY[::2], YBINNING=2)
+    camera = infer_camera([write_raw(tmp_path / "whole.fits", SKY)], tmp_path / "cameras").camera
+    path = write_raw(tmp_path / "rows.fits", SKY[::2], YBINNING=2)
     with pytest.raises(UnlikeCameraError, match="600 x 200 pixels"):
         PipelineRunner().run(RawInput(str(path), path.read_bytes()), camera=camera)
 
@@ -68,7 +68,7 @@ def test_rectangular_binning_is_refused_with_the_reason(tmp_path):
     ],
 )
 def test_each_kind_of_calib_depends_on_its_part_of_the_mode(tmp_path, keys, bias, dark, flat):
-    camera = infer_camera([write(tmp_path / "whole.fits", SKY)], tmp_path / "cameras").camera
-    path = write(tmp_path / "other.fits", SKY, **keys)
+    camera = infer_camera([write_raw(tmp_path / "whole.fits", SKY)], tmp_path / "cameras").camera
+    path = write_raw(tmp_path / "other.fits", SKY, **keys)
     info = read_info(path.read_bytes(), uri=str(path), camera=camera)[0]
     assert [calib_key(kind, info) for kind in ("bias", "dark", "flat")] == [bias, dark, flat]

@@ -26,7 +26,7 @@ HEADER = {
 """At Apache Point, the target is at an altitude of 48.5 degrees (airmass 1.335) and the sun is 12 degrees down."""
 
 
-def stored(keys, **camera_fields):
+def make_stored_metadata(keys, **camera_fields):
     camera = load_camera(str(PACKAGED / "example" / "SmallCam.yaml")).model_copy(update=camera_fields)
     camera = Camera(
         **{name: getattr(camera, name) for name in Camera.model_fields} | {"detectors": camera.detectors[:1]}
@@ -67,13 +67,13 @@ def stored(keys, **camera_fields):
     ],
 )
 def test_the_consistent_airmass_is_stored_with_the_contradictions(keys, site, airmass, codes):
-    metadata = stored(keys, **site)
+    metadata = make_stored_metadata(keys, **site)
     assert metadata.airmass == pytest.approx(airmass, abs=0.01)
     assert [conflict.code for conflict in metadata.header_conflicts] == codes
 
 
 def test_a_contradiction_names_both_values():
-    (conflict,) = stored({"AIRMASS": 13.37, "OBJCTALT": 71.0}, **NO_SITE).header_conflicts
+    (conflict,) = make_stored_metadata({"AIRMASS": 13.37, "OBJCTALT": 71.0}, **NO_SITE).header_conflicts
     assert conflict.message == "AIRMASS is 13.37, but the altitude of 71° gives 1.06; 1.06 is used."
 
 
@@ -99,13 +99,13 @@ def test_the_altitude_agrees_with_erfa(ra_deg, dec_deg):
     ],
 )
 def test_non_sidereal_tracking_is_a_moving_target(keys, is_moving):
-    assert stored(keys).is_moving_target is is_moving
+    assert make_stored_metadata(keys).is_moving_target is is_moving
 
 
 def test_the_readout_mode_names_only_what_differs_from_the_default():
     default = Readout(binning=(1, 1), gain=100, offset=50)
-    usual = stored({"XBINNING": 1, "GAIN": 100, "OFFSET": 50}, readout=default)
-    binned = stored({"XBINNING": 2, "GAIN": 200, "OFFSET": 50}, readout=default)
+    usual = make_stored_metadata({"XBINNING": 1, "GAIN": 100, "OFFSET": 50}, readout=default)
+    binned = make_stored_metadata({"XBINNING": 2, "GAIN": 200, "OFFSET": 50}, readout=default)
     assert (usual.readout_mode, usual.pixel_scale_arcsec) == ("", None)
     assert "readout_mode" not in usual.info
     assert binned.readout_mode == "bin2x2,gain200"

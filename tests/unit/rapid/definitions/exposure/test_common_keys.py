@@ -11,8 +11,8 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.translate import translate
 from rapid.errors import HeaderError
 
-NAMED = parse_raw_name("SM_O_20261120_000001_R00_S00.fits")
-UNNAMED = parse_raw_name("M31_Light_R00_S00.fits")
+STANDARD_RAW_NAME = parse_raw_name("SM_O_20261120_000001_R00_S00.fits")
+FREE_FORM_RAW_NAME = parse_raw_name("M31_Light_R00_S00.fits")
 
 
 @pytest.fixture(scope="module")
@@ -20,7 +20,7 @@ def small():
     return load_camera(str(PACKAGED / "example" / "SmallCam.yaml"))
 
 
-def read(camera, header, *, name=NAMED, **headers):
+def translate_header(camera, header, *, name=STANDARD_RAW_NAME, **headers):
     described = camera.model_copy(update={"headers": HeaderKeys.model_validate(headers)})
     return translate({"INSTRUME": camera.name, **header}, camera=described, name=name)
 
@@ -38,14 +38,14 @@ def test_every_image_type_can_be_the_target_of_a_mapping():
     ],
 )  # fmt: skip
 def test_the_image_types_of_common_programs_are_recognised(small, spelling, image_type):
-    assert read(small, {"IMAGETYP": spelling, "EXPTIME": 30.0}).image_type.value == image_type
+    assert translate_header(small, {"IMAGETYP": spelling, "EXPTIME": 30.0}).image_type.value == image_type
 
 
 def test_keys_of_other_observatories_are_known(small):
     eso = {"ESO DPR TYPE": "FLAT,SKY", "ESO INS FILT1 NAME": "R#642", "EXPTIME": 8.0}
-    info = read(small, eso)
+    info = translate_header(small, eso)
     assert (info.image_type, info.physical_filter, info.exposure_time_s) == (ImageType.FLAT, "R#642", 8.0)
-    info = read(small, {"IMAGETYP": "object", "ESO DPR TYPE": "BIAS", "FILTERS": "V", "EXP_TIME": 30.0})
+    info = translate_header(small, {"IMAGETYP": "object", "ESO DPR TYPE": "BIAS", "FILTERS": "V", "EXP_TIME": 30.0})
     assert (info.image_type, info.physical_filter, info.exposure_time_s) == (ImageType.SCIENCE, "V", 30.0)
 
 
@@ -72,7 +72,7 @@ def test_keys_of_other_observatories_are_known(small):
          "keys of a program", "a Julian date", "no time anywhere", "no date"],
 )  # fmt: skip
 def test_a_date_is_combined_with_a_separate_time_key(small, header, begin):
-    assert read(small, header).begin == (begin and datetime.fromisoformat(begin))
+    assert translate_header(small, header).begin == (begin and datetime.fromisoformat(begin))
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def test_a_date_is_combined_with_a_separate_time_key(small, header, begin):
     ids=["spaces", "MaxIm DL", "degrees", "a placeholder", "a placeholder before the truth"],
 )
 def test_pointings(small, header, pointing):
-    info = read(small, {"IMAGETYP": "LIGHT", **header})
+    info = translate_header(small, {"IMAGETYP": "LIGHT", **header})
     assert (info.ra_deg, info.dec_deg) == pytest.approx(pointing)
 
 
@@ -97,7 +97,7 @@ def test_pointings(small, header, pointing):
     ids=["steps", "micrometres", "too far for millimetres"],
 )  # fmt: skip
 def test_the_position_of_any_focuser_is_read(small, focus, z_mm):
-    assert read(small, {"IMAGETYP": "FOCUS", "FOCUSPOS": 12_000}, focus=focus).focus_z_mm == z_mm
+    assert translate_header(small, {"IMAGETYP": "FOCUS", "FOCUSPOS": 12_000}, focus=focus).focus_z_mm == z_mm
 
 
 @pytest.mark.parametrize(
@@ -110,11 +110,14 @@ def test_the_position_of_any_focuser_is_read(small, focus, z_mm):
     ],
 )
 def test_a_target_named_focus_makes_a_sweep(small, kind, target, info):
-    assert read(small, {"IMAGETYP": kind, "OBJECT": target, "FOCPOS": 9}, focus="FOCPOS").image_type.value == info
+    assert (
+        translate_header(small, {"IMAGETYP": kind, "OBJECT": target, "FOCPOS": 9}, focus="FOCPOS").image_type.value
+        == info
+    )
 
 
 def test_the_definition_maps_keys_date_formats_and_values(small):
-    info = read(
+    info = translate_header(
         small,
         {"KIND": "Himmel", "START": "20.11.2026 22:15:03", "NR": 12, "NIGHT": "20/11/2026", "WHEEL": "Rot", "T_S": 12.5,
          "TEL_RA": 10.5, "TEL_DEC": -30.25, "IMGTYPE": "DARK", "SHUTTIME": 3.0, "FILTER1": "g"},
@@ -139,9 +142,11 @@ def test_the_definition_maps_keys_date_formats_and_values(small):
 
 def test_exposures_without_a_number_are_numbered_by_time(small):
     header = {"DATE-OBS": "2026-11-20T22:15:03.5", "IMAGETYP": "LIGHT"}
-    assert read(small, header, name=UNNAMED, preset="nina").exposure_id == 2026112019923, "seconds since noon there"
+    assert translate_header(small, header, name=FREE_FORM_RAW_NAME, preset="nina").exposure_id == 2026112019923, (
+        "seconds since noon there"
+    )
     with pytest.raises(HeaderError, match="SEQNUM"):
-        read(small, header, name=UNNAMED)
+        translate_header(small, header, name=FREE_FORM_RAW_NAME)
 
 
 @pytest.mark.parametrize(

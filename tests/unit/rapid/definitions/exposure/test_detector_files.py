@@ -33,9 +33,9 @@ def test_every_detector_arrives_as_a_raw_of_its_own(mosaic):
 
     async def first(n):
         watch = DirectorySource(path.parent, camera=camera).arrivals()
-        found = [await anext(watch) for _ in range(n)]
+        received = [await anext(watch) for _ in range(n)]
         await watch.aclose()
-        return found
+        return received
 
     arrivals = asyncio.run(asyncio.wait_for(first(3), 20))
     assert [(one.exposure_id, one.detector) for one in arrivals] == [(2026112034567, number) for number in (1, 2, 3)]
@@ -43,10 +43,10 @@ def test_every_detector_arrives_as_a_raw_of_its_own(mosaic):
         data = read_raw(arrival.uri)
         info, structure = read_info(data, uri=arrival.uri, camera=camera)
         assert (info.detector, len(structure.images)) == (arrival.detector, 1)
-        found = SegmentReader().read(structure, camera.by_id[info.detector])
+        received = SegmentReader().read(structure, camera.by_id[info.detector])
         above = {
             amp.name: np.median(pixels[amp.data.slices]) - np.median(pixels[amp.serial_overscan.slices])
-            for pixels, amp in zip(found.pixels, found.amps, strict=True)
+            for pixels, amp in zip(received.pixels, received.amps, strict=True)
         }
         assert above == pytest.approx({"A": level, "B": level}, abs=1)
 

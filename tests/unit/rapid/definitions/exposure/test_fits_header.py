@@ -16,13 +16,13 @@ from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, RapidErro
 from tests.support import paths
 from tests.unit.rapid.definitions.exposure.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
 
-DATA = paths.SHARED / "data"
+SHARED_DATA = paths.SHARED / "data"
 RAWS = ["3018092000065-det000.fits", "3019031900001-R10-S02-det029.fits", "7024032100720-R22-S11-det094.fits.fz",
         "CC_S_20240404_000780_R22_S01.fits", "MC_C_20240918_000013_R00_SG0_guider.fits", "itl_spot.fits.gz"]  # fmt: skip
-SMALL = raw_bytes(lsstcam_header())
+SMALL_RAW = raw_bytes(lsstcam_header())
 
 
-def _same(ours, theirs) -> bool:
+def _equals_astropy_value(ours, theirs) -> bool:
     if isinstance(theirs, fits.card.Undefined):
         return ours is None
     if isinstance(theirs, float):
@@ -33,7 +33,7 @@ def _same(ours, theirs) -> bool:
 @pytest.mark.shared_data
 @pytest.mark.parametrize("name", RAWS)
 def test_every_card_and_offset_of_real_raws_agrees_with_astropy(name):
-    path = DATA / name
+    path = SHARED_DATA / name
     if not path.exists():
         pytest.skip(f"{path} is not part of the project")
     structure = scan(path.read_bytes())
@@ -50,7 +50,7 @@ def test_every_card_and_offset_of_real_raws_agrees_with_astropy(name):
                     if card.keyword in {"", "COMMENT", "HISTORY", "CONTINUE"} or card.keyword in seen:
                         continue
                     seen.add(card.keyword)
-                    assert _same(ours.header[card.keyword], card.value), card.keyword
+                    assert _equals_astropy_value(ours.header[card.keyword], card.value), card.keyword
                 assert set(ours.header) == seen
 
 
@@ -98,11 +98,11 @@ def test_compressed_images_are_distinguished_from_tables():
 
 @pytest.mark.parametrize("pad", [b"", b"\0" * BLOCK, b" " * 100], ids=["nothing", "a block of zeros", "blanks"])
 def test_padding_at_the_end_is_not_an_hdu(pad):
-    assert len(scan(SMALL + pad).hdus) == 3
+    assert len(scan(SMALL_RAW + pad).hdus) == 3
 
 
 def test_the_padding_of_the_last_block_may_be_missing():
-    assert len(scan(SMALL[: -(BLOCK - 400)]).hdus) == 3
+    assert len(scan(SMALL_RAW[: -(BLOCK - 400)]).hdus) == 3
 
 
 @pytest.mark.parametrize(
@@ -113,16 +113,16 @@ def test_the_padding_of_the_last_block_may_be_missing():
         (b"SIMP", TruncatedRawError, "first card"),
         (b"\x89PNG\r\n" * 1000, NotFitsError, "not FITS"),
         (b"\0" * 5000, NotFitsError, "not FITS"),
-        (SMALL[:2000], TruncatedRawError, "HDU 0: the file ends inside its header"),
-        (SMALL[: 2 * BLOCK + BLOCK + 100], TruncatedRawError, r"incomplete: 8740 of .* in HDU 1 \(Segment10\)"),
-        (SMALL + b"garbage " * 800, CorruptRawError, "no HDU begins at byte"),
+        (SMALL_RAW[:2000], TruncatedRawError, "HDU 0: the file ends inside its header"),
+        (SMALL_RAW[: 2 * BLOCK + BLOCK + 100], TruncatedRawError, r"incomplete: 8740 of .* in HDU 1 \(Segment10\)"),
+        (SMALL_RAW + b"garbage " * 800, CorruptRawError, "no HDU begins at byte"),
         (header_bytes({"SIMPLE": True, "BITPIX": 7, "NAXIS": 0}), CorruptRawError, "HDU 0: BITPIX is 7"),
         (header_bytes({"SIMPLE": True, "BITPIX": 8}), CorruptRawError, "HDU 0: NAXIS is None"),
         (header_bytes({"SIMPLE": True, "BITPIX": 8, "NAXIS": 1, "NAXIS1": -5}), CorruptRawError, "NAXIS1 is -5"),
         (header_bytes({"SIMPLE": True, "BITPIX": 8, "NAXIS": 1, "NAXIS1": 10**15}), CorruptRawError, "NAXIS1"),
         (header_bytes({"SIMPLE": True, "BITPIX": 8, "NAXIS": 1000}), CorruptRawError, "NAXIS is 1000"),
-        (gzip.compress(SMALL)[:-200], TruncatedRawError, "compressed file ends too early"),
-        (gzip.compress(SMALL)[:300] + b"\xff" * 300, CorruptRawError, "damaged compressed file"),
+        (gzip.compress(SMALL_RAW)[:-200], TruncatedRawError, "compressed file ends too early"),
+        (gzip.compress(SMALL_RAW)[:300] + b"\xff" * 300, CorruptRawError, "damaged compressed file"),
     ],
     ids=["no bytes", "gzip of no bytes", "four bytes", "a picture", "zeros", "half a header", "half a segment",
          "garbage behind", "an impossible BITPIX", "no NAXIS", "a negative size", "a huge size", "a thousand axes",
@@ -135,19 +135,19 @@ def test_the_error_names_what_is_wrong_with_a_file(data, error, message):
 
 def test_a_truncated_file_reports_the_expected_and_the_actual_size():
     with pytest.raises(TruncatedRawError) as caught:
-        scan(SMALL[:-2600])
+        scan(SMALL_RAW[:-2600])
     details = caught.value.to_dict()
     assert details["hdu"] == 2
-    assert details["got_bytes"] == len(SMALL) - 2600
-    assert details["wanted_bytes"] == len(SMALL) - (BLOCK - 400)
+    assert details["got_bytes"] == len(SMALL_RAW) - 2600
+    assert details["wanted_bytes"] == len(SMALL_RAW) - (BLOCK - 400)
 
 
 @pytest.mark.parametrize("step", [1, 7, 100, 1 << 20])
 def test_a_gzip_file_of_several_members_is_read_whole(monkeypatch, step):
     monkeypatch.setattr(compressed_files, "READ_CHUNK_BYTES", step)
-    parts = [SMALL[:100], SMALL[100:3000], b"", SMALL[3000:]]
+    parts = [SMALL_RAW[:100], SMALL_RAW[100:3000], b"", SMALL_RAW[3000:]]
     members = b"".join(gzip.compress(part) for part in parts)
-    assert bytes(scan(members + bytes(512)).data) == SMALL
+    assert bytes(scan(members + bytes(512)).data) == SMALL_RAW
     with pytest.raises(TruncatedRawError):
         scan(members[:-50])
 
@@ -165,15 +165,15 @@ def test_a_gzip_bomb_is_refused_before_it_fills_the_memory(monkeypatch):
 
 
 def test_gzipped_raws_read_like_uncompressed_ones():
-    plain, packed = scan(SMALL), scan(gzip.compress(SMALL))
+    plain, packed = scan(SMALL_RAW), scan(gzip.compress(SMALL_RAW))
     assert [hdu.header for hdu in plain.hdus] == [hdu.header for hdu in packed.hdus]
-    assert bytes(packed.data) == SMALL
+    assert bytes(packed.data) == SMALL_RAW
 
 
 def test_a_header_without_end_stops_at_its_limit(monkeypatch):
     monkeypatch.setattr(fits_header, "MAX_HEADER_BLOCKS", 5)
     with pytest.raises(CorruptRawError, match="header without END"):
-        scan(SMALL[:80].ljust(BLOCK) + b" " * BLOCK * 10)
+        scan(SMALL_RAW[:80].ljust(BLOCK) + b" " * BLOCK * 10)
 
 
 def test_a_text_continued_without_end_stops_growing(monkeypatch):
@@ -191,13 +191,13 @@ def test_a_file_with_too_many_hdus_stops_at_the_limit(monkeypatch):
 
 @settings(max_examples=300)
 @given(
-    st.lists(st.tuples(st.integers(0, len(SMALL) - 1), st.binary(min_size=1, max_size=12)), max_size=8),
-    st.integers(0, len(SMALL)),
+    st.lists(st.tuples(st.integers(0, len(SMALL_RAW) - 1), st.binary(min_size=1, max_size=12)), max_size=8),
+    st.integers(0, len(SMALL_RAW)),
 )
 @example([], 0)
-@example([(0, b"\x1f\x8b")], len(SMALL))
+@example([(0, b"\x1f\x8b")], len(SMALL_RAW))
 def test_a_damaged_raw_is_read_or_refused_but_never_breaks_the_reader(damage, length):
-    data = bytearray(SMALL[:length])
+    data = bytearray(SMALL_RAW[:length])
     for offset, piece in damage:
         data[offset : offset + len(piece)] = piece[: max(0, len(data) - offset)]
     try:
@@ -227,4 +227,4 @@ def test_any_text_in_any_card_gives_metadata_or_an_error(cards):
 
 
 def test_a_memoryview_reads_as_bytes_do():
-    assert len(scan(memoryview(SMALL)).hdus) == 3
+    assert len(scan(memoryview(SMALL_RAW)).hdus) == 3

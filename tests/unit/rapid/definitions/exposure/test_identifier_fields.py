@@ -9,7 +9,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_DETECTOR, AS_EXPOSURE, using_camera
 
 
-class Question(BaseModel):
+class ExampleQuery(BaseModel):
     day: Annotated[int | None, AS_DAY] = None
     exposure: Annotated[int | None, AS_EXPOSURE] = None
     detector: Annotated[int | None, AS_DETECTOR] = None
@@ -18,7 +18,7 @@ class Question(BaseModel):
 @pytest.mark.parametrize("spelling", [94, "94", "094", "R22_S11", "r22s11", " R22-S11 "])
 def test_a_detector_is_read_by_number_or_name(spelling):
     with using_camera(load_camera("LSSTCam")):
-        assert Question(detector=spelling).detector == 94
+        assert ExampleQuery(detector=spelling).detector == 94
 
 
 @pytest.mark.parametrize(
@@ -31,10 +31,13 @@ def test_a_detector_is_read_by_number_or_name(spelling):
 )
 def test_an_invalid_value_is_refused_with_the_reason(asked, message):
     with using_camera(load_camera("LSSTCam")), pytest.raises(ValidationError, match=message):
-        Question(**asked)
+        ExampleQuery(**asked)
 
 
 def test_detector_names_need_a_camera():
-    assert (Question(day="2026-11-20").day, Question(exposure="2026112000012").exposure) == (20261120, 2026112000012)
+    assert (ExampleQuery(day="2026-11-20").day, ExampleQuery(exposure="2026112000012").exposure) == (
+        20261120,
+        2026112000012,
+    )
     with pytest.raises(ValidationError, match="valid integer"):
-        Question(detector="R22_S11")
+        ExampleQuery(detector="R22_S11")

@@ -9,9 +9,9 @@ from rapid.errors import CorruptRawError, TruncatedRawError, WrongCameraError
 from tests.support import paths
 from tests.unit.rapid.definitions.exposure.raw_headers import BLOCK, header_bytes, lsstcam_header, raw_bytes
 
-DATA = paths.SHARED / "data"
+SHARED_DATA = paths.SHARED / "data"
 
-FACTS = {
+EXPECTED_METADATA = {
     "3018092000065-det000.fits": ("LATISS", 3018092000065, 0, ImageType.UNKNOWN, 16),
     "3019031900001-R10-S02-det029.fits": ("LSSTCam", 3019031900001, 29, ImageType.BIAS, 16),
     "7024032100720-R22-S11-det094.fits.fz": ("LSSTCam", 7024032100720, 94, ImageType.SCIENCE, 16),
@@ -21,22 +21,22 @@ FACTS = {
 
 
 def _read(name: str) -> bytes:
-    path = DATA / name
+    path = SHARED_DATA / name
     if not path.exists():
         pytest.skip(f"{path} is not part of the project")
     return path.read_bytes()
 
 
 @pytest.mark.shared_data
-@pytest.mark.parametrize("name", FACTS)
+@pytest.mark.parametrize("name", EXPECTED_METADATA)
 def test_real_raws_are_read_correctly(name):
     info, structure = read_info(_read(name), uri=f"file:///raws/{name}")
     segments = [hdu for hdu in structure.hdus if hdu.is_image and hdu.name.startswith("Segment")]
-    assert (info.camera, info.exposure_id, info.detector, info.image_type, len(segments)) == FACTS[name]
+    assert (info.camera, info.exposure_id, info.detector, info.image_type, len(segments)) == EXPECTED_METADATA[name]
 
 
 @pytest.mark.shared_data
-@pytest.mark.parametrize("name", FACTS)
+@pytest.mark.parametrize("name", EXPECTED_METADATA)
 def test_the_amps_of_the_camera_are_in_the_order_of_the_segments(name):
     info, structure = read_info(_read(name), uri=name)
     detector = load_camera(info.camera).by_id[info.detector]

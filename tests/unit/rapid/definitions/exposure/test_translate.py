@@ -14,7 +14,7 @@ from rapid.errors import HeaderError, WrongCameraError
 from tests.unit.rapid.definitions.exposure.raw_headers import lsstcam_header
 
 
-def when(text: str) -> datetime:
+def parse_time(text: str) -> datetime:
     return datetime.fromisoformat(text)
 
 
@@ -33,7 +33,7 @@ def test_a_science_exposure_has_all_its_metadata():
     assert (info.detector, info.detector_name, info.is_guider) == (94, "R22_S11", False)
     assert info.image_type is ImageType.SCIENCE
     assert (info.physical_filter, info.band) == ("r_57", "r")
-    assert info.begin == when("2025-11-16T03:00:10")
+    assert info.begin == parse_time("2025-11-16T03:00:10")
     assert info.exposure_time_s == 30.001
     assert (info.ra_deg, info.dec_deg, info.elevation_deg, info.airmass) == (150.1, 2.2, 60.0, 1.155)
     assert (info.focus_z_mm, info.pressure_pa, info.humidity_percent) == (-1.5, 74300.0, 20.0)
@@ -181,8 +181,8 @@ def test_a_raw_of_no_known_camera_is_refused():
 )  # fmt: skip
 def test_dates_are_tai(changes, begin, end):
     info = translate(lsstcam_header(**changes))
-    assert info.begin == (begin and when(begin))
-    assert info.end == (end and when(end))
+    assert info.begin == (begin and parse_time(begin))
+    assert info.end == (end and parse_time(end))
 
 
 def test_the_day_follows_from_the_date_if_no_key_gives_it():

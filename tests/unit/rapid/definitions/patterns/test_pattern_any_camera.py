@@ -34,7 +34,7 @@ def make_camera(tmp_path):
     return make
 
 
-def grid(n_rows, n_columns, pitch=4.2, shift=0.0):
+def make_grid_positions(n_rows, n_columns, pitch=4.2, shift=0.0):
     return {
         f"R{row}{column}_S0": (column * pitch + (row % 2) * shift, row * pitch)
         for row in range(n_rows)
@@ -42,24 +42,24 @@ def grid(n_rows, n_columns, pitch=4.2, shift=0.0):
     }
 
 
-def selected(text, camera, phase=0):
+def select_detectors(text, camera, phase=0):
     return parse_pattern(text).detectors(camera, phase)
 
 
 def test_the_commissioning_camera_has_the_patterns_of_one_raft():
     camera = load_camera("LSSTComCam")
-    assert selected("ccd_checkerboard", camera) == {1, 3, 5, 7}
-    assert selected("ccd_checkerboard", camera, 1) == {0, 2, 4, 6, 8}
-    assert selected("raft_checkerboard", camera) == set(range(9))
+    assert select_detectors("ccd_checkerboard", camera) == {1, 3, 5, 7}
+    assert select_detectors("ccd_checkerboard", camera, 1) == {0, 2, 4, 6, 8}
+    assert select_detectors("raft_checkerboard", camera) == set(range(9))
     assert parse_pattern("raft_checkerboard").phases(camera) == 1
-    assert selected("5-on-a-die", camera) == {0, 2, 4, 6, 8}
-    assert selected("diagonal", camera) == {0, 4, 8}
-    assert selected("cross", camera) == {1, 3, 4, 5, 7}
-    assert selected("minimal", camera) == set(range(9))
-    assert selected("rings", camera) == set(range(9)) - {4}
-    assert selected("rings@1", camera) == {4}
-    assert selected("itl", camera) == set(range(9))
-    assert selected("unvignetted", camera) == set(range(9))
+    assert select_detectors("5-on-a-die", camera) == {0, 2, 4, 6, 8}
+    assert select_detectors("diagonal", camera) == {0, 4, 8}
+    assert select_detectors("cross", camera) == {1, 3, 4, 5, 7}
+    assert select_detectors("minimal", camera) == set(range(9))
+    assert select_detectors("rings", camera) == set(range(9)) - {4}
+    assert select_detectors("rings@1", camera) == {4}
+    assert select_detectors("itl", camera) == set(range(9))
+    assert select_detectors("unvignetted", camera) == set(range(9))
 
 
 @pytest.mark.parametrize("text", ["all", "ccd_checkerboard", "raft_checkerboard", "minimal", "ultra-minimal",
@@ -82,7 +82,7 @@ def test_phases_are_never_empty_and_stay_within_the_camera(camera):
 @pytest.mark.parametrize(("n_rows", "n_columns"), [(1, 1), (1, 7), (2, 2), (3, 5), (4, 4), (6, 3), (7, 7)])
 @pytest.mark.parametrize("shift", [0.0, 2.1], ids=["in columns", "as bricks"])
 def test_neighbours_in_a_row_are_in_different_phases_of_a_checkerboard(make_camera, n_rows, n_columns, shift):
-    camera = make_camera(grid(n_rows, n_columns, shift=shift))
+    camera = make_camera(make_grid_positions(n_rows, n_columns, shift=shift))
     pattern = parse_pattern("ccd_checkerboard")
     assert pattern.phases(camera) == (1 if n_rows * n_columns == 1 else 2)
     first = pattern.detectors(camera)
@@ -93,29 +93,29 @@ def test_neighbours_in_a_row_are_in_different_phases_of_a_checkerboard(make_came
 
 
 def test_middles_of_even_grids_are_two_wide(make_camera):
-    camera = make_camera(grid(4, 4))
-    assert selected("horizontal", camera) == set(range(4, 12))
-    assert selected("vertical", camera) == {i for i in range(16) if i % 4 in {1, 2}}
-    assert selected("diagonal", camera) == {0, 5, 10, 15}
-    assert selected("diagonal2", camera) == {3, 6, 9, 12}
-    assert selected("cross(4)", camera) == set(range(16))
+    camera = make_camera(make_grid_positions(4, 4))
+    assert select_detectors("horizontal", camera) == set(range(4, 12))
+    assert select_detectors("vertical", camera) == {i for i in range(16) if i % 4 in {1, 2}}
+    assert select_detectors("diagonal", camera) == {0, 5, 10, 15}
+    assert select_detectors("diagonal2", camera) == {3, 6, 9, 12}
+    assert select_detectors("cross(4)", camera) == set(range(16))
     # Sixteen rafts of one: the die is of rafts, the middle of an even grid is four of them.
-    assert selected("5-on-a-die", camera) == {5, 6, 9, 10, 0, 3, 12, 15}
+    assert select_detectors("5-on-a-die", camera) == {5, 6, 9, 10, 0, 3, 12, 15}
 
 
 def test_the_origin_of_the_focal_plane_does_not_count(make_camera):
-    here = make_camera(grid(5, 5))
-    there = make_camera({name: (x - 1234.5, y + 777.7) for name, (x, y) in grid(5, 5).items()})
+    here = make_camera(make_grid_positions(5, 5))
+    there = make_camera({name: (x - 1234.5, y + 777.7) for name, (x, y) in make_grid_positions(5, 5).items()})
     for built_in in list_patterns(here):
         if not built_in.needs_arguments:
             assert parse_pattern(built_in.name).cycle(here) == parse_pattern(built_in.name).cycle(there)
 
 
 def test_small_errors_of_placement_do_not_count(make_camera):
-    exact = make_camera(grid(7, 7))
+    exact = make_camera(make_grid_positions(7, 7))
     rough = make_camera(
         {name: (x + 0.3 * ((i * 7) % 5 - 2) / 2, y + 0.3 * ((i * 3) % 5 - 2) / 2)
-         for i, (name, (x, y)) in enumerate(grid(7, 7).items())}
+         for i, (name, (x, y)) in enumerate(make_grid_positions(7, 7).items())}
     )  # fmt: skip
     for built_in in list_patterns(exact):
         if not built_in.needs_arguments:
@@ -127,25 +127,25 @@ def test_small_errors_of_placement_do_not_count(make_camera):
 
 def test_vendors_rafts_and_slots_are_those_of_the_camera(make_camera):
     camera = make_camera({"A_1": (0, 0), "A_2": (4.2, 0), "B_1": (8.4, 0), "all_1": (12.6, 0)})
-    assert selected("acme", camera) == {0, 1, 2, 3}
-    assert selected("vendor(Acme)", camera) == {0, 1, 2, 3}
-    assert selected("a", camera) == {0, 1}
-    assert selected("slot(1)", camera) == {0, 2, 3}
-    assert selected("B_1", camera) == {2}
+    assert select_detectors("acme", camera) == {0, 1, 2, 3}
+    assert select_detectors("vendor(Acme)", camera) == {0, 1, 2, 3}
+    assert select_detectors("a", camera) == {0, 1}
+    assert select_detectors("slot(1)", camera) == {0, 2, 3}
+    assert select_detectors("B_1", camera) == {2}
     # A raft named like a pattern is reached by raft(); the name alone is the pattern.
-    assert selected("all", camera) == {0, 1, 2, 3}
-    assert selected("raft(all)", camera) == {3}
-    assert selected("all_1", camera) == {3}
+    assert select_detectors("all", camera) == {0, 1, 2, 3}
+    assert select_detectors("raft(all)", camera) == {3}
+    assert select_detectors("all_1", camera) == {3}
 
 
 def test_a_camera_without_science_detectors_has_all_of_them(tmp_path):
     (tmp_path / "Corner.yaml").write_text("name: Corner\nbase: LSSTCam\ncode: XX\nonly: [R00]\n")
     camera = load_camera(str(tmp_path / "Corner.yaml"))
-    assert selected("all", camera) == {189, 190, 191, 192}
-    assert selected("guiders", camera) == {189, 190}
-    assert selected("~guiders", camera) == {191, 192}
+    assert select_detectors("all", camera) == {189, 190, 191, 192}
+    assert select_detectors("guiders", camera) == {189, 190}
+    assert select_detectors("~guiders", camera) == {191, 192}
     with pytest.raises(PatternError, match="e2v selects no detector of Corner"):
-        selected("e2v", camera)
+        select_detectors("e2v", camera)
 
 
 def test_part_of_a_camera_keeps_rows_and_columns(tmp_path):
@@ -153,20 +153,20 @@ def test_part_of_a_camera_keeps_rows_and_columns(tmp_path):
     camera = load_camera(str(tmp_path / "Few.yaml"))
     full_camera = load_camera("LSSTCam")
     for text in ("ultra-minimal", "5-on-a-die"):
-        assert selected(text, camera) == selected(text, full_camera)
-    board = {phase: selected("ccd_checkerboard", full_camera, phase) & camera.by_id.keys() for phase in (0, 1)}
+        assert select_detectors(text, camera) == select_detectors(text, full_camera)
+    board = {phase: select_detectors("ccd_checkerboard", full_camera, phase) & camera.by_id.keys() for phase in (0, 1)}
     assert set(parse_pattern("ccd_checkerboard").cycle(camera)) == {frozenset(ids) for ids in board.values()}
 
 
 def test_the_field_radius_comes_from_the_camera_definition(make_camera):
-    bare = make_camera(grid(3, 3))
+    bare = make_camera(make_grid_positions(3, 3))
     with pytest.raises(PatternError, match="Odd does not say where vignetting begins"):
-        selected("unvignetted", bare)
+        select_detectors("unvignetted", bare)
     # 4.2 mm of pitch at 20 arcsec/mm; corners of the lower left CCD reach 2 * sqrt(2) mm = 56.6 arcsec.
-    built_in = make_camera(grid(3, 3), unvignetted_radius_deg=0.0158)
-    assert selected("unvignetted", built_in) == {0}
+    built_in = make_camera(make_grid_positions(3, 3), unvignetted_radius_deg=0.0158)
+    assert select_detectors("unvignetted", built_in) == {0}
     with pytest.raises(PatternError):
-        selected("unvignetted(0.0157)", built_in)
+        select_detectors("unvignetted(0.0157)", built_in)
 
 
 def test_the_pattern_list_omits_what_a_camera_lacks():

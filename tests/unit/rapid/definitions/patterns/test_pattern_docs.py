@@ -21,7 +21,7 @@ def test_the_message_on_the_page_is_that_of_the_program(monkeypatch, capsys):
     expression = "ccd_checkerboard & e2w"
     shown = PAGE.split(f"$ rapid patterns '{expression}'\n")[1].split("```")[0]
     monkeypatch.setattr("sys.argv", ["rapid", "patterns", expression, "--camera", "LSSTCam"])
-    monkeypatch.setattr("sys.stdout", sys.stdout)  # the program puts its own in place
+    monkeypatch.setattr("sys.stdout", sys.stdout)  # restored afterwards, because the program replaces it
     with pytest.raises(SystemExit):
         main()
     assert capsys.readouterr().err == shown

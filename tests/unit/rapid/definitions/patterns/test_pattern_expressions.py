@@ -131,7 +131,7 @@ def test_the_caret_points_at_the_fault_in_a_long_line():
     assert len(line) < 80
 
 
-def test_an_error_is_one_of_configuration_and_ready_for_json():
+def test_an_error_is_a_configuration_error_and_serialisable_as_json():
     with pytest.raises(ConfigurationError) as caught:
         parse_pattern("all &")
     details = caught.value.to_dict()
@@ -202,7 +202,7 @@ def test_a_pinned_phase_does_not_move_and_others_do():
     assert parse_pattern("(ccd_checkerboard | raft_checkerboard)[1]").phases(CAMERA) == 1
 
 
-def test_phases_that_do_not_differ_are_one():
+def test_identical_phases_are_merged():
     assert parse_pattern("ccd_checkerboard | ~ccd_checkerboard").phases(CAMERA) == 1
     assert parse_pattern("ccd_checkerboard & R22_S00 | 94").phases(CAMERA) == 2
     assert parse_pattern("ccd_checkerboard & wavefront | 94").phases(CAMERA) == 1
@@ -245,7 +245,7 @@ names = st.sampled_from(
 )  # fmt: skip
 
 
-def grown(inner):
+def make_compound_expressions(inner):
     return st.one_of(
         st.tuples(inner, st.sampled_from("|&^-,"), inner).map(lambda t: f"({t[0]}) {t[1]} ({t[2]})"),
         st.lists(inner.map("({})".format), min_size=2, max_size=4).flatmap(
@@ -256,10 +256,10 @@ def grown(inner):
     )
 
 
-expressions = st.recursive(names, grown, max_leaves=8)
+expressions = st.recursive(names, make_compound_expressions, max_leaves=8)
 
 
-def cycle(text, n=2):
+def list_phases(text, n=2):
     phases = parse_pattern(text).cycle(CAMERA)
     return [phases[phase % len(phases)] for phase in range(n)]
 
@@ -281,7 +281,7 @@ def test_laws_of_sets_hold_in_every_phase(a, b, c):
     ]
     for left, right in pairs:
         if len(left) < 4000 and len(right) < 4000:
-            assert cycle(left) == cycle(right), (left, right)
+            assert list_phases(left) == list_phases(right), (left, right)
 
 
 @given(expressions)

@@ -13,7 +13,7 @@ CAMERA = load_camera("LSSTCam")
 SETS = json.loads((Path(__file__).parent / "data/lsstcam_sets.json").read_text())
 
 
-def numbers(ranges: str) -> set[int]:
+def parse_id_ranges(ranges: str) -> set[int]:
     """Read "0-3 7" by other means than those under test."""
     ids_read = set()
     for part in ranges.split():
@@ -22,13 +22,13 @@ def numbers(ranges: str) -> set[int]:
     return ids_read
 
 
-def selected(text, phase=0, camera=CAMERA):
+def select_detectors(text, phase=0, camera=CAMERA):
     return parse_pattern(text).detectors(camera, phase)
 
 
 @pytest.mark.parametrize("name", SETS)
 def test_a_named_pattern_matches_the_summit(name):
-    assert selected(name) == numbers(SETS[name])
+    assert select_detectors(name) == parse_id_ranges(SETS[name])
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if "[" not in name])
@@ -39,7 +39,7 @@ def test_a_named_pattern_matches_the_summit(name):
     ids=["capitals", "title", "underscores", "dashes", "blanks", "nothing between"],
 )  # fmt: skip
 def test_the_spelling_of_a_name_does_not_matter(name, spell):
-    assert selected(spell(name)) == numbers(SETS[name])
+    assert select_detectors(spell(name)) == parse_id_ranges(SETS[name])
 
 
 @pytest.mark.parametrize(
@@ -55,23 +55,23 @@ def test_the_spelling_of_a_name_does_not_matter(name, spell):
     ],
 )  # fmt: skip
 def test_other_systems_spelling(spelling, name):
-    assert selected(spelling) == numbers(SETS[name])
+    assert select_detectors(spelling) == parse_id_ranges(SETS[name])
 
 
 def test_rubintvs_all_unvignetted_is_within_the_field():
-    chosen = selected("ALL_UNVIGNETTED")
-    assert chosen == selected("unvignetted(1.75)")
+    chosen = select_detectors("ALL_UNVIGNETTED")
+    assert chosen == select_detectors("unvignetted(1.75)")
     assert len(chosen) == 145
-    assert chosen < selected("all")
+    assert chosen < select_detectors("all")
     assert {0, 20, 168, 188}.isdisjoint(chosen)  # the outermost corners
 
 
 @pytest.mark.parametrize("name", ["raft_checkerboard", "ccd_checkerboard"])
-def test_phases_of_a_checkerboard_make_up_the_whole(name):
+def test_phases_of_a_checkerboard_together_cover_all_detectors(name):
     pattern = parse_pattern(name)
     assert pattern.phases(CAMERA) == 2
-    assert pattern.detectors(CAMERA, 0) == numbers(SETS[f"{name}[0]"])
-    assert pattern.detectors(CAMERA, 1) == numbers(SETS[f"{name}[1]"])
+    assert pattern.detectors(CAMERA, 0) == parse_id_ranges(SETS[f"{name}[0]"])
+    assert pattern.detectors(CAMERA, 1) == parse_id_ranges(SETS[f"{name}[1]"])
     assert pattern.detectors(CAMERA, 7) == pattern.detectors(CAMERA, 1)
 
 
@@ -84,7 +84,7 @@ def test_phases_of_a_checkerboard_make_up_the_whole(name):
     ],
 )  # fmt: skip
 def test_the_summits_sequences_of_switches_can_be_written_as_expressions(steps, n):
-    assert len(selected(steps)) == n
+    assert len(select_detectors(steps)) == n
 
 
 @pytest.mark.parametrize(
@@ -100,20 +100,20 @@ def test_the_summits_sequences_of_switches_can_be_written_as_expressions(steps, 
     ],
 )  # fmt: skip
 def test_rafts_detectors_numbers_ranges_and_lists(text, ids):
-    assert selected(text) == set(ids)
+    assert select_detectors(text) == set(ids)
 
 
 def test_the_example_of_the_control_room():
-    e2v, r22 = numbers(SETS["e2v"]), set(range(90, 99))
+    e2v, r22 = parse_id_ranges(SETS["e2v"]), set(range(90, 99))
     for phase in (0, 1):
-        board = numbers(SETS[f"ccd_checkerboard[{phase}]"])
-        assert selected("ccd_checkerboard & e2v | R22", phase) == board & e2v | r22
+        board = parse_id_ranges(SETS[f"ccd_checkerboard[{phase}]"])
+        assert select_detectors("ccd_checkerboard & e2v | R22", phase) == board & e2v | r22
 
 
 def test_a_scaled_down_camera_has_the_same_patterns():
     small = load_camera("TestCam205")
     for name in [*SETS, "rings", "spiral(3,2)", "crosses", "unvignetted(1)"]:
-        assert selected(name, camera=small) == selected(name)
+        assert select_detectors(name, camera=small) == select_detectors(name)
 
 
 def test_new_shapes_are_symmetric_and_their_phases_complementary():
@@ -132,7 +132,7 @@ def test_new_shapes_are_symmetric_and_their_phases_complementary():
 @pytest.mark.parametrize("n", [1, 2, 3, 4])
 def test_the_number_of_rings_is_as_requested(n):
     # Along the middle row from the centre outwards, lit runs are counted; the row ends within the last ring.
-    chosen = selected(f"rings({n})")
+    chosen = select_detectors(f"rings({n})")
     row = sorted((d.x_mm, d.id in chosen) for d in CAMERA.detectors if d.id < 189 and abs(d.y_mm) < 1 and d.x_mm > -1)
     runs = sum(on and not before for (_, before), (_, on) in pairwise(row))
     assert runs == n
@@ -140,6 +140,6 @@ def test_the_number_of_rings_is_as_requested(n):
 
 
 def test_widths_are_counted_in_detectors():
-    assert len(selected("horizontal(3)")) == 45
-    assert selected("horizontal(3)") == selected("R20|R21|R22|R23|R24")
-    assert selected("cross(3)") == selected("R20|R21|R22|R23|R24|R02|R12|R32|R42")
+    assert len(select_detectors("horizontal(3)")) == 45
+    assert select_detectors("horizontal(3)") == select_detectors("R20|R21|R22|R23|R24")
+    assert select_detectors("cross(3)") == select_detectors("R20|R21|R22|R23|R24|R02|R12|R32|R42")

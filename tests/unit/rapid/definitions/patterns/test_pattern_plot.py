@@ -13,7 +13,7 @@ from rapid.definitions.patterns import parse_pattern
 AMBER, GREEN, VIOLET, OFF = (0xF0, 0xA6, 0x3C), (0x41, 0xB8, 0x83), (0xB4, 0x7A, 0xE0), (0x1A, 0x1F, 0x29)
 
 
-def shares(png: bytes) -> dict[str, float]:
+def measure_colour_fractions(png: bytes) -> dict[str, float]:
     """Return the share of pixels of each face colour."""
     pixels = np.asarray(Image.open(BytesIO(png)).convert("RGB"))
     return {
@@ -24,12 +24,16 @@ def shares(png: bytes) -> dict[str, float]:
 
 def test_the_lit_area_is_that_of_the_detectors():
     camera = load_camera("LSSTCam")
-    all_on = shares(plot_pattern(camera, camera.science_ids, "all", dpi=25))
-    half = shares(plot_pattern(camera, parse_pattern("ccd_checkerboard").detectors(camera), "half", dpi=25))
+    all_on = measure_colour_fractions(plot_pattern(camera, camera.science_ids, "all", dpi=25))
+    half = measure_colour_fractions(
+        plot_pattern(camera, parse_pattern("ccd_checkerboard").detectors(camera), "half", dpi=25)
+    )
     assert all_on["guider"] == all_on["wavefront"] == 0
     assert half["on"] / all_on["on"] == pytest.approx(96 / 189, abs=0.02)
     assert half["off"] > all_on["off"]
-    corners = shares(plot_pattern(camera, parse_pattern("guiders|wavefront").detectors(camera), "corners", dpi=25))
+    corners = measure_colour_fractions(
+        plot_pattern(camera, parse_pattern("guiders|wavefront").detectors(camera), "corners", dpi=25)
+    )
     assert corners["guider"] > corners["wavefront"] > 0
     assert corners["on"] == 0
 
@@ -39,7 +43,7 @@ def test_any_camera_is_drawn_square(camera):
     camera = load_camera(camera)
     png = plot_pattern(camera, camera.science_ids, "$x_ " * 2000, dpi=25)
     assert Image.open(BytesIO(png)).size == (275, 285)
-    assert shares(png)["on"] > 0.01
+    assert measure_colour_fractions(png)["on"] > 0.01
 
 
 def test_other_formats():

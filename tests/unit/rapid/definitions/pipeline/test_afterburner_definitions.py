@@ -8,7 +8,7 @@ from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.worker.registry import check_pipelines, resolved_hash
 
-HEAD = """
+YAML_PREFIX = """
 pipelines:
   - name: look
     version: "3"
@@ -16,7 +16,10 @@ pipelines:
     pool: slow
     steps: [{payload: isr, config: {flat: false}}, {payload: quality}]
 """
-GOOD = HEAD + "    afterburner: [{payload: encircled_energy, config: {n_max_stars: 5}}]\n    after_time_limit_s: 33\n"
+VALID_YAML = (
+    YAML_PREFIX
+    + "    afterburner: [{payload: encircled_energy, config: {n_max_stars: 5}}]\n    after_time_limit_s: 33\n"
+)
 
 
 def load_registry(folder: Path, text: str):
@@ -24,8 +27,8 @@ def load_registry(folder: Path, text: str):
     return load_pipeline_registry([folder])
 
 
-def test_the_afterburner_is_a_pipeline_of_the_first_step_and_its_own(tmp_path):
-    registry = load_registry(tmp_path, GOOD)
+def test_the_afterburner_pipeline_is_the_first_step_followed_by_the_afterburner_steps(tmp_path):
+    registry = load_registry(tmp_path, VALID_YAML)
     check_pipelines(registry)
     after = registry.get("look_after")
     assert [step.payload for step in after.steps] == ["isr", "encircled_energy"]
@@ -37,22 +40,25 @@ def test_the_afterburner_is_a_pipeline_of_the_first_step_and_its_own(tmp_path):
 
 
 def test_the_configuration_hash_of_results_does_not_depend_on_the_afterburner(tmp_path):
-    with_after = load_registry(tmp_path, GOOD).get("look")
-    without = load_registry(tmp_path, HEAD).get("look")
+    with_after = load_registry(tmp_path, VALID_YAML).get("look")
+    without = load_registry(tmp_path, YAML_PREFIX).get("look")
     assert resolved_hash(with_after) == resolved_hash(without)
-    assert load_registry(tmp_path, HEAD).get("look_after") is None
+    assert load_registry(tmp_path, YAML_PREFIX).get("look_after") is None
 
 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (HEAD + "    afterburner: [{payload: nothing}]\n", "afterburner.0.payload: no payload named nothing"),
-        (HEAD + "    afterburner: [{payload: encircled_energy, config: {n_stars: 1}}]\n", "no such setting"),
-        (HEAD + "    afterburner: [{payload: quality}]\n", "quality is one of the pipeline's steps"),
-        (HEAD + "    builds: bias\n    afterburner: [{payload: encircled_energy}]\n", "cannot have an afterburner"),
-        (HEAD.replace("name: look", "name: look_after"), "names that end in _after are those of afterburners"),
-        (GOOD + "rules: [{pipeline: look_after, image_types: [science]}]\n", "runs by itself"),
-        (HEAD + "    after_time_limit_s: 0\n", "greater than 0"),
+        (YAML_PREFIX + "    afterburner: [{payload: nothing}]\n", "afterburner.0.payload: no payload named nothing"),
+        (YAML_PREFIX + "    afterburner: [{payload: encircled_energy, config: {n_stars: 1}}]\n", "no such setting"),
+        (YAML_PREFIX + "    afterburner: [{payload: quality}]\n", "quality is one of the pipeline's steps"),
+        (
+            YAML_PREFIX + "    builds: bias\n    afterburner: [{payload: encircled_energy}]\n",
+            "cannot have an afterburner",
+        ),
+        (YAML_PREFIX.replace("name: look", "name: look_after"), "names that end in _after are those of afterburners"),
+        (VALID_YAML + "rules: [{pipeline: look_after, image_types: [science]}]\n", "runs by itself"),
+        (YAML_PREFIX + "    after_time_limit_s: 0\n", "greater than 0"),
     ],
     ids=["unknown", "setting", "twice", "build", "name", "rule", "time"],
 )

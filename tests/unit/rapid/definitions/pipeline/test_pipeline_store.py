@@ -15,7 +15,7 @@ from rapid.definitions.pipeline.store import (
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.worker.registry import check_pipelines, make_payloads, payload_names, resolved_hash
 
-GOOD = """
+VALID_YAML = """
 pipelines:
   - {name: mine, version: "7", description: d, steps: [{payload: assemble}]}
 rules:
@@ -30,7 +30,7 @@ def test_every_packaged_pipeline_can_be_built():
 
 
 def test_site_rules_come_first_and_site_pipelines_replace_packaged_ones(tmp_path, info_of):
-    (tmp_path / "site.yaml").write_text(GOOD + "  - {pipeline: quicklook}\n")
+    (tmp_path / "site.yaml").write_text(VALID_YAML + "  - {pipeline: quicklook}\n")
     (tmp_path / "more.yaml").write_text(
         'pipelines: [{name: quicklook, version: "9", description: ours, steps: [{payload: assemble}]}]'
     )
@@ -79,7 +79,7 @@ def test_a_wrong_payload_configuration_names_the_field(tmp_path):
         make_payloads(load_pipeline("a", load_pipeline_registry([tmp_path])))
 
 
-SITE = "pipelines: [{{name: a, version: '1', description: d, steps: [{{payload: assemble}}, {step}]}}]"
+SITE_YAML_TEMPLATE = "pipelines: [{{name: a, version: '1', description: d, steps: [{{payload: assemble}}, {step}]}}]"
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,7 @@ SITE = "pipelines: [{{name: a, version: '1', description: d, steps: [{{payload: 
     ],
 )  # fmt: skip
 def test_a_registry_is_checked_against_its_payloads(tmp_path, step, message):
-    (tmp_path / "site.yaml").write_text(SITE.format(step=step))
+    (tmp_path / "site.yaml").write_text(SITE_YAML_TEMPLATE.format(step=step))
     registry = load_pipeline_registry([tmp_path, PACKAGED])
     with pytest.raises(ConfigurationError, match=message):
         check_pipelines(registry)
@@ -159,7 +159,7 @@ def test_a_rule_is_skipped_if_a_package_is_too_old(tmp_path):
     assert load_pipeline_registry([tmp_path, PACKAGED]).rules[0].missing == ("numpy>=100.1", "no_such_package>=1")
 
 
-def test_a_beside_pipeline_runs_in_addition_to_the_selected_one(tmp_path, info_of):
+def test_an_additional_pipeline_runs_together_with_the_selected_one(tmp_path, info_of):
     (tmp_path / "site.yaml").write_text(
         """
 rules:
@@ -183,7 +183,7 @@ rules:
 
 def test_the_recorded_hash_follows_what_is_run_and_not_how_it_is_written(tmp_path):
     def pipeline_of(step):
-        (tmp_path / "a.yaml").write_text(SITE.format(step=step))
+        (tmp_path / "a.yaml").write_text(SITE_YAML_TEMPLATE.format(step=step))
         return load_pipeline("a", load_pipeline_registry([tmp_path]))
 
     plain = resolved_hash(pipeline_of("{payload: isr}"))

@@ -14,7 +14,7 @@ from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, 
 from rapid.stores.results.raw_contents import EnqueuedRaws
 
 RAW = RawIdentity("LSSTCam", 2026112000001, 94)
-FIRST = RawVersion("/a.fits", 100, "1")
+FIRST_VERSION = RawVersion("/a.fits", 100, "1")
 
 
 def test_each_detector_exposure_and_guider_is_new():
@@ -26,23 +26,25 @@ def test_each_detector_exposure_and_guider_is_new():
         RawIdentity("LATISS", 2026112000001, 94),
         RawIdentity("LSSTCam", 2026112000001, 94, is_guider=True),
     ]
-    assert [deduper.classify(item, FIRST)[0] for item in others] == [RawRelation.NEW] * 5
+    assert [deduper.classify(item, FIRST_VERSION)[0] for item in others] == [RawRelation.NEW] * 5
 
 
 def test_the_same_content_is_a_duplicate_from_wherever_it_comes():
     deduper = Deduplicator()
-    deduper.classify(RAW, FIRST)
-    assert deduper.classify(RAW, FIRST) == (RawRelation.DUPLICATE, FIRST)
-    assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (RawRelation.DUPLICATE, FIRST)
-    assert deduper.classify(RAW, FIRST) == (RawRelation.DUPLICATE, FIRST), "a copy does not take its place"
+    deduper.classify(RAW, FIRST_VERSION)
+    assert deduper.classify(RAW, FIRST_VERSION) == (RawRelation.DUPLICATE, FIRST_VERSION)
+    assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (RawRelation.DUPLICATE, FIRST_VERSION)
+    assert deduper.classify(RAW, FIRST_VERSION) == (RawRelation.DUPLICATE, FIRST_VERSION), (
+        "a copy does not take its place"
+    )
 
 
 def test_other_content_replaces_and_the_newer_wins():
     deduper = Deduplicator()
-    deduper.classify(RAW, FIRST)
+    deduper.classify(RAW, FIRST_VERSION)
     longer = RawVersion("/b.fits", 101, "2")
     touched = RawVersion("/b.fits", 101, "3")
-    assert deduper.classify(RAW, longer) == (RawRelation.REPLACEMENT, FIRST)
+    assert deduper.classify(RAW, longer) == (RawRelation.REPLACEMENT, FIRST_VERSION)
     assert deduper.classify(RAW, touched) == (RawRelation.REPLACEMENT, longer)
     assert deduper.classify(RAW, touched) == (RawRelation.DUPLICATE, touched)
 
@@ -50,9 +52,9 @@ def test_other_content_replaces_and_the_newer_wins():
 def test_memory_is_bounded_and_the_oldest_is_forgotten():
     deduper = Deduplicator(remembered=2)
     for detector in range(3):
-        deduper.classify(RawIdentity("LSSTCam", 1, detector), FIRST)
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 2), FIRST)[0] is RawRelation.DUPLICATE
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 0), FIRST)[0] is RawRelation.NEW
+        deduper.classify(RawIdentity("LSSTCam", 1, detector), FIRST_VERSION)
+    assert deduper.classify(RawIdentity("LSSTCam", 1, 2), FIRST_VERSION)[0] is RawRelation.DUPLICATE
+    assert deduper.classify(RawIdentity("LSSTCam", 1, 0), FIRST_VERSION)[0] is RawRelation.NEW
 
 
 def test_a_uri_is_formatted_for_storage_and_two_long_ones_stay_distinct():
@@ -126,8 +128,8 @@ def test_a_copied_or_rewritten_raw_is_not_quarantined(monkeypatch):
 
 def test_a_raw_that_is_compressed_later_is_not_new():
     deduper, packed = Deduplicator(), RawVersion("/a.fits.fz", 40, "9", "other bytes")
-    deduper.classify(RAW, FIRST)
-    assert deduper.classify(RAW, packed) == (RawRelation.DUPLICATE, FIRST)
+    deduper.classify(RAW, FIRST_VERSION)
+    assert deduper.classify(RAW, packed) == (RawRelation.DUPLICATE, FIRST_VERSION)
     assert deduper.classify(RAW, RawVersion("/a.fits", 100, "10"))[0] is RawRelation.REPLACEMENT, "taken again"
 
 

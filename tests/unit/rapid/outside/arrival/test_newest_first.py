@@ -11,11 +11,11 @@ from rapid.outside.arrival.newest_first import NewestFirstFileIterator, parse_ti
 HOUR_NS = 3600 * 1_000_000_000
 
 
-def never(_folder: str, _name: str) -> bool:
+def always_false(_folder: str, _name: str) -> bool:
     return False
 
 
-def put(folder, seq_num: int, *names: str) -> None:
+def write_raws(folder, seq_num: int, *names: str) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for name in names or ("R22_S11.fits",):
         (folder / f"MC_O_{folder_day(folder)}_{seq_num:06d}_{name}").touch()
@@ -25,16 +25,16 @@ def folder_day(folder) -> str:
     return next((part for part in reversed(folder.parts) if part.isdigit() and len(part) == 8), "20261120")
 
 
-def names_of(listed) -> list[str]:
+def list_file_names(listed) -> list[str]:
     return [path.rpartition("/")[2] for path in listed]
 
 
 def test_exposures_come_newest_first_whatever_the_folders_are_called(tmp_path):
     for day, seq_num in ((20261119, 900), (20261120, 3), (20261120, 4)):
-        put(tmp_path / "archive" / str(day) / f"MC_O_{day}_{seq_num:06d}", seq_num)
-    put(tmp_path / "incoming", 5)
-    put(tmp_path, 2)
-    listed = names_of(NewestFirstFileIterator(str(tmp_path), never))
+        write_raws(tmp_path / "archive" / str(day) / f"MC_O_{day}_{seq_num:06d}", seq_num)
+    write_raws(tmp_path / "incoming", 5)
+    write_raws(tmp_path, 2)
+    listed = list_file_names(NewestFirstFileIterator(str(tmp_path), always_false))
     assert [name[5:20] for name in listed] == [
         "20261120_000005",
         "20261120_000004",
@@ -47,18 +47,18 @@ def test_exposures_come_newest_first_whatever_the_folders_are_called(tmp_path):
 def test_the_newest_file_is_found_without_listing_older_nights(tmp_path, monkeypatch):
     for day in range(20261101, 20261131):
         for seq_num in range(1, 4):
-            put(tmp_path / str(day) / f"MC_O_{day}_{seq_num:06d}", seq_num)
+            write_raws(tmp_path / str(day) / f"MC_O_{day}_{seq_num:06d}", seq_num)
     listed = []
     scandir = os.scandir
     monkeypatch.setattr(os, "scandir", lambda path: listed.append(path) or scandir(path))
-    assert next(NewestFirstFileIterator(str(tmp_path), never)).endswith("MC_O_20261130_000003_R22_S11.fits")
+    assert next(NewestFirstFileIterator(str(tmp_path), always_false)).endswith("MC_O_20261130_000003_R22_S11.fits")
     assert len(listed) == 3
 
 
 def test_the_list_of_its_sensors_comes_before_the_raws_of_an_exposure(tmp_path):
-    put(tmp_path, 7, "R22_S11.fits", "expectedSensors.json", "R01_S00.fits")
-    put(tmp_path, 8, "R22_S11.fits", "expectedSensors.json")
-    assert [name[15:] for name in names_of(NewestFirstFileIterator(str(tmp_path), never))][:3] == [
+    write_raws(tmp_path, 7, "R22_S11.fits", "expectedSensors.json", "R01_S00.fits")
+    write_raws(tmp_path, 8, "R22_S11.fits", "expectedSensors.json")
+    assert [name[15:] for name in list_file_names(NewestFirstFileIterator(str(tmp_path), always_false))][:3] == [
         "00008_expectedSensors.json",
         "00008_R22_S11.fits",
         "00007_expectedSensors.json",
@@ -67,7 +67,7 @@ def test_the_list_of_its_sensors_comes_before_the_raws_of_an_exposure(tmp_path):
 
 def test_new_files_come_before_the_remaining_old_ones_and_none_comes_twice(tmp_path):
     for seq_num in range(1, 4):
-        put(tmp_path / "20261120" / f"MC_O_20261120_{seq_num:06d}", seq_num)
+        write_raws(tmp_path / "20261120" / f"MC_O_20261120_{seq_num:06d}", seq_num)
     seen: set[tuple[str, str]] = set()
     tree = NewestFirstFileIterator(str(tmp_path), lambda folder, name: (folder, name) in seen)
 
@@ -77,8 +77,8 @@ def test_new_files_come_before_the_remaining_old_ones_and_none_comes_twice(tmp_p
         return path[-14]
 
     assert take() == "3"
-    put(tmp_path / "20261120" / "MC_O_20261120_000004", 4)
-    put(tmp_path / "20261120" / "MC_O_20261120_000003", 3, "R22_S12.fits")
+    write_raws(tmp_path / "20261120" / "MC_O_20261120_000004", 4)
+    write_raws(tmp_path / "20261120" / "MC_O_20261120_000003", 3, "R22_S12.fits")
     tree.refresh(include_known_files=False)
     assert [take() for _ in range(4)] == ["4", "3", "2", "1"]
     tree.refresh(include_known_files=False)
@@ -89,8 +89,8 @@ def test_new_files_come_before_the_remaining_old_ones_and_none_comes_twice(tmp_p
 
 def test_a_closed_folder_is_not_listed_again_until_its_names_change(tmp_path):
     folder = tmp_path / "20261120"
-    put(folder, 1)
-    tree = NewestFirstFileIterator(str(tmp_path), never)
+    write_raws(folder, 1)
+    tree = NewestFirstFileIterator(str(tmp_path), always_false)
     assert not tree.skip_until_changed(str(folder)), "not listed yet: who knows what is in it"
     assert len(list(tree)) == 1
     assert not tree.skip_until_changed(str(folder)), "it has just changed"
@@ -101,17 +101,17 @@ def test_a_closed_folder_is_not_listed_again_until_its_names_change(tmp_path):
     assert tree.skip_until_changed(str(folder))
     tree.refresh(include_known_files=True)
     assert list(tree) == []
-    put(folder, 2)
+    write_raws(folder, 2)
     tree.refresh(include_known_files=False)
     assert len(list(tree)) == 2
     assert tree.skip_until_changed(str(tmp_path / "gone"))
 
 
 def test_a_folder_with_two_paths_is_listed_once_and_found_after_a_move(tmp_path):
-    put(tmp_path / "20261120", 1)
+    write_raws(tmp_path / "20261120", 1)
     (tmp_path / "today").symlink_to(tmp_path / "20261120")
     (tmp_path / "20261120" / "back").symlink_to(tmp_path)
-    tree = NewestFirstFileIterator(str(tmp_path), never)
+    tree = NewestFirstFileIterator(str(tmp_path), always_false)
     assert len(list(tree)) == 1
     (tmp_path / "today").unlink()
     (tmp_path / "20261120").rename(tmp_path / "moved")
@@ -121,10 +121,10 @@ def test_a_folder_with_two_paths_is_listed_once_and_found_after_a_move(tmp_path)
 
 def test_a_missing_root_is_listed_when_it_returns(tmp_path):
     root = tmp_path / "raws"
-    tree = NewestFirstFileIterator(str(root), never)
+    tree = NewestFirstFileIterator(str(root), always_false)
     assert list(tree) == []
     assert not tree.root_exists
-    put(root, 1)
+    write_raws(root, 1)
     tree.refresh(include_known_files=False)
     assert len(list(tree)) == 1
     assert tree.root_exists

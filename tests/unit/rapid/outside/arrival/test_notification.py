@@ -17,7 +17,7 @@ from rapid.outside.arrival.notification import (
 )
 
 
-def record(key="LSSTCam/x.fits", name="ObjectCreated:Put", **overrides):
+def make_s3_record(key="LSSTCam/x.fits", name="ObjectCreated:Put", **overrides):
     fields = {"key": key, "size": 10, "eTag": "abc", "sequencer": "0A", **overrides}
     return {
         "eventVersion": "2.1",
@@ -29,7 +29,7 @@ def record(key="LSSTCam/x.fits", name="ObjectCreated:Put", **overrides):
     }
 
 
-def body(*records):
+def make_notification_body(*records):
     return json.dumps({"Records": list(records)})
 
 
@@ -37,14 +37,17 @@ def body(*records):
     "name", ["ObjectCreated:Put", "s3:ObjectCreated:Put", "ObjectCreated:CompleteMultipartUpload", "ObjectCreated:Copy"]
 )
 def test_every_kind_of_creation_is_taken(name):
-    created, receipt = parse_notification(body(record(name=name)))
+    created, receipt = parse_notification(make_notification_body(make_s3_record(name=name)))
     assert created == [ObjectCreated("raws", "LSSTCam/x.fits", 10, "abc", "0A")]
     assert receipt == NotificationReceipt(n_taken=1)
 
 
 @pytest.mark.parametrize("name", ["ObjectRemoved:Delete", "s3:ObjectAccessed:Get", "ObjectCreatedness", "", None])
 def test_other_events_are_ignored(name):
-    assert parse_notification(body(record(name=name))) == ([], NotificationReceipt(n_ignored=1))
+    assert parse_notification(make_notification_body(make_s3_record(name=name))) == (
+        [],
+        NotificationReceipt(n_ignored=1),
+    )
 
 
 @pytest.mark.parametrize(
@@ -52,7 +55,7 @@ def test_other_events_are_ignored(name):
     [("a/b.fits", "a/b.fits"), ("a+b%2Bc%20d.fits", "a b+c d.fits"), ("%C3%A9.fits", "é.fits"), ("a%252Fb", "a%2Fb")],
 )
 def test_keys_are_unquoted(written, key):
-    assert parse_notification(body(record(written)))[0][0].key == key
+    assert parse_notification(make_notification_body(make_s3_record(written)))[0][0].key == key
 
 
 @pytest.mark.parametrize(
@@ -78,43 +81,47 @@ def test_a_body_that_is_not_json_counts_as_one_bad_record(text):
         {"eventName": "ObjectCreated:Put", "s3": {"bucket": "raws", "object": {"key": "x"}}},
         {"eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": "raws"}, "object": {"key": 5}}},
         {"eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": ""}, "object": {"key": "x"}}},
-        record("LSSTCam/\ud800.fits"),
-        record("LSSTCam/%00.fits"),
-        record("LSSTCam/" + "x" * 1017),
+        make_s3_record("LSSTCam/\ud800.fits"),
+        make_s3_record("LSSTCam/%00.fits"),
+        make_s3_record("LSSTCam/" + "x" * 1017),
         {"eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": "r\udfff"}, "object": {"key": "x"}}},
     ],
 )
 def test_a_bad_record_is_counted_and_the_rest_is_taken(bad):
-    created, receipt = parse_notification(body(record("a"), bad, record("b")))
+    created, receipt = parse_notification(make_notification_body(make_s3_record("a"), bad, make_s3_record("b")))
     assert [event.key for event in created] == ["a", "b"]
     assert receipt == NotificationReceipt(n_taken=2, n_bad=1)
 
 
 @pytest.mark.parametrize("size", [None, "10", -1, True, 1.5])
 def test_an_invalid_size_is_unknown(size):
-    assert parse_notification(body(record(size=size)))[0][0].size_bytes is None
+    assert parse_notification(make_notification_body(make_s3_record(size=size)))[0][0].size_bytes is None
 
 
 @pytest.mark.parametrize("given_", ["wrong", "", None, "Hush", 5, "\ud800"])
 def test_a_record_without_the_secret_is_refused_and_the_others_are_taken(given_):
-    wrong = {**record("a"), "opaqueData": given_}
-    created, receipt = parse_notification(body(wrong, record("b")), secret="hush")
+    wrong = {**make_s3_record("a"), "opaqueData": given_}
+    created, receipt = parse_notification(make_notification_body(wrong, make_s3_record("b")), secret="hush")
     assert [event.key for event in created] == ["b"]
     assert receipt == NotificationReceipt(n_taken=1, n_refused=1)
 
 
 def test_the_secret_in_the_requests_header_counts_for_all_records():
-    plain = {**record("a"), "opaqueData": ""}  # MinIO sends a bearer token
-    assert parse_notification(body(plain, plain), secret="hush", presented_secret="hush")[1] == NotificationReceipt(
-        n_taken=2
-    )
-    assert parse_notification(body(plain), secret="hush", presented_secret="guessed")[1] == NotificationReceipt(
-        n_refused=1
-    )
+    plain = {**make_s3_record("a"), "opaqueData": ""}  # MinIO sends a bearer token
+    assert parse_notification(make_notification_body(plain, plain), secret="hush", presented_secret="hush")[
+        1
+    ] == NotificationReceipt(n_taken=2)
+    assert parse_notification(make_notification_body(plain), secret="hush", presented_secret="guessed")[
+        1
+    ] == NotificationReceipt(n_refused=1)
 
 
 def test_sns_and_event_bridge_events_are_read_and_a_subscription_request_is_logged():
-    through_sns = {"Type": "Notification", "TopicArn": "arn:aws:sns:x", "Message": body(record("a%2Bb"))}
+    through_sns = {
+        "Type": "Notification",
+        "TopicArn": "arn:aws:sns:x",
+        "Message": make_notification_body(make_s3_record("a%2Bb")),
+    }
     assert parse_notification(json.dumps(through_sns))[0] == [ObjectCreated("raws", "a+b", 10, "abc", "0A")]
     detail = {"bucket": {"name": "raws"}, "object": {"key": "a+b", "size": 10, "etag": "abc", "sequencer": "0A"}}
     event = {"version": "0", "source": "aws.s3", "detail-type": "Object Created", "detail": detail}
@@ -134,8 +141,8 @@ def test_ceph_keys_are_not_decoded_and_every_event_counts_as_new():
     written = [struct.pack("<II", *time).hex().upper() for time in times]
     assert written != sorted(written)
     key = "LSSTCam/a+b%2Bc.fits"
-    records = [{**record(key, sequencer=event), "eventSource": "ceph:s3"} for event in written]
-    created, receipt = parse_notification(body(*records))
+    records = [{**make_s3_record(key, sequencer=event), "eventSource": "ceph:s3"} for event in written]
+    created, receipt = parse_notification(make_notification_body(*records))
     assert receipt == NotificationReceipt(n_taken=3)
     assert {event.key for event in created} == {key}
     sequencers = EventOrderFilter()

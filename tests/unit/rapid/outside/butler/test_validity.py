@@ -8,7 +8,7 @@ from rapid.outside.butler.validity import choose_spans
 from rapid.stores.results.models import CalibRecord
 
 
-def calib(name: str, begin: int, end: int | None = None, version: int = 1) -> CalibRecord:
+def make_calib_record(name: str, begin: int, end: int | None = None, version: int = 1) -> CalibRecord:
     return CalibRecord(
         calib_id=name, camera="LSSTCam", detector=94, kind="bias", valid_from=_day(begin),
         valid_to=None if end is None else _day(end), version=version, path="x", sha256="0", created_at=datetime.now(UTC),
@@ -23,14 +23,14 @@ def _day(day: int) -> datetime:
     ("calibs", "spans"),
     [
         ([], []),
-        ([calib("a", 1)], [("a", 1, None)]),
-        ([calib("a", 1), calib("b", 5)], [("a", 1, 5), ("b", 5, None)]),
-        ([calib("a", 1), calib("b", 5, 7)], [("a", 1, 5), ("b", 5, 7), ("a", 7, None)]),
-        ([calib("a", 1, version=1), calib("c", 1, version=2)], [("c", 1, None)]),
-        ([calib("a", 1), calib("c", 1, 4, version=2)], [("c", 1, 4), ("a", 4, None)]),
-        ([calib("a", 1, 3), calib("b", 5, 7)], [("a", 1, 3), ("b", 5, 7)]),
-        ([calib("a", 1, 9), calib("b", 2, 9), calib("c", 3, 4)], [("a", 1, 2), ("b", 2, 3), ("c", 3, 4), ("b", 4, 9)]),
-        ([calib("a", 5, 5)], []),
+        ([make_calib_record("a", 1)], [("a", 1, None)]),
+        ([make_calib_record("a", 1), make_calib_record("b", 5)], [("a", 1, 5), ("b", 5, None)]),
+        ([make_calib_record("a", 1), make_calib_record("b", 5, 7)], [("a", 1, 5), ("b", 5, 7), ("a", 7, None)]),
+        ([make_calib_record("a", 1, version=1), make_calib_record("c", 1, version=2)], [("c", 1, None)]),
+        ([make_calib_record("a", 1), make_calib_record("c", 1, 4, version=2)], [("c", 1, 4), ("a", 4, None)]),
+        ([make_calib_record("a", 1, 3), make_calib_record("b", 5, 7)], [("a", 1, 3), ("b", 5, 7)]),
+        ([make_calib_record("a", 1, 9), make_calib_record("b", 2, 9), make_calib_record("c", 3, 4)], [("a", 1, 2), ("b", 2, 3), ("c", 3, 4), ("b", 4, 9)]),
+        ([make_calib_record("a", 5, 5)], []),
     ],
     ids=[
         "none", "one", "a later one ends it", "a later one interrupts it", "the newest version", "a version that ends",
@@ -39,5 +39,5 @@ def _day(day: int) -> datetime:
 )  # fmt: skip
 def test_the_calib_whose_validity_began_last_is_chosen(calibs, spans):
     for given in (calibs, calibs[::-1]):
-        found = [(s.calib_id, s.begin.day, None if s.end is None else s.end.day) for s in choose_spans(given)]
-        assert found == spans
+        chosen_spans = [(s.calib_id, s.begin.day, None if s.end is None else s.end.day) for s in choose_spans(given)]
+        assert chosen_spans == spans

@@ -21,12 +21,12 @@ def log(tmp_path):
     results.close()
 
 
-def write(log, text="", **fields):
+def write_entry(log, text="", **fields):
     return log.write("LSSTCam", DAY, **({"author": "ann", "now": NOW, "text": text} | fields))
 
 
 def test_an_entry_is_read_as_it_was_written(log):
-    entry = write(log, "satellite\r\ntrail\x07", exposure_id=EXPOSURE, flag=Flag.QUESTIONABLE)
+    entry = write_entry(log, "satellite\r\ntrail\x07", exposure_id=EXPOSURE, flag=Flag.QUESTIONABLE)
     assert (entry.text, entry.flag, entry.seq_num, entry.created_at) == ("satellite\ntrail", Flag.QUESTIONABLE, 12, NOW)
     assert log.entries("LSSTCam", day_obs=DAY) == [entry]
     assert log.entries("LSSTCam", exposure_id=EXPOSURE) == [entry]
@@ -34,7 +34,7 @@ def test_an_entry_is_read_as_it_was_written(log):
 
 
 def test_a_retracted_entry_stays_in_the_history(log):
-    entry = write(log, "wrong image", exposure_id=EXPOSURE)
+    entry = write_entry(log, "wrong image", exposure_id=EXPOSURE)
     gone = log.retract("LSSTCam", entry.id, by="ben", now=NOW)
     assert (gone.retracted_by, gone.is_active) == ("ben", False)
     assert log.entries("LSSTCam", day_obs=DAY) == []
@@ -42,22 +42,22 @@ def test_a_retracted_entry_stays_in_the_history(log):
 
 
 def test_the_second_of_two_retractions_is_refused(log):
-    entry = write(log, "x")
+    entry = write_entry(log, "x")
     log.retract("LSSTCam", entry.id, by="ben", now=NOW)
     with pytest.raises(RetractedAlreadyError, match="ben"):
         log.retract("LSSTCam", entry.id, by="cat", now=NOW)
 
 
 def test_a_replacement_retracts_the_old_entry(log):
-    old = write(log, "cluods", exposure_id=EXPOSURE)
-    new = write(log, "clouds", exposure_id=EXPOSURE, replaces=old.id)
+    old = write_entry(log, "cluods", exposure_id=EXPOSURE)
+    new = write_entry(log, "clouds", exposure_id=EXPOSURE, replaces=old.id)
     assert log.entries("LSSTCam", day_obs=DAY) == [new]
 
 
 def test_a_replacement_on_another_exposure_changes_nothing(log):
-    old = write(log, "clouds", exposure_id=EXPOSURE)
+    old = write_entry(log, "clouds", exposure_id=EXPOSURE)
     with pytest.raises(LogError, match="another exposure"):
-        write(log, "clouds", exposure_id=EXPOSURE + 1, replaces=old.id)
+        write_entry(log, "clouds", exposure_id=EXPOSURE + 1, replaces=old.id)
     assert log.entries("LSSTCam", day_obs=DAY) == [old]
 
 
@@ -73,18 +73,18 @@ def test_a_missing_entry_cannot_be_retracted(log):
 )
 def test_an_invalid_entry_names_its_field(log, fields, field):
     with pytest.raises(LogError) as refused:
-        write(log, **fields)
+        write_entry(log, **fields)
     assert refused.value.field == field
 
 
 def test_the_newest_active_flag_counts(log):
-    first = write(log, flag=Flag.JUNK, exposure_id=EXPOSURE)
-    second = write(log, flag=Flag.NONE, exposure_id=EXPOSURE)
+    first = write_entry(log, flag=Flag.JUNK, exposure_id=EXPOSURE)
+    second = write_entry(log, flag=Flag.NONE, exposure_id=EXPOSURE)
     assert collect_flags([first, second]) == {}
     log.retract("LSSTCam", second.id, by="ben", now=NOW)
     assert collect_flags(log.entries("LSSTCam", day_obs=DAY)) == {EXPOSURE: Flag.JUNK}
 
 
 def test_the_csv_contains_no_spreadsheet_formula(log):
-    write(log, '=HYPERLINK("x")')
+    write_entry(log, '=HYPERLINK("x")')
     assert "'=HYPERLINK" in as_csv(log.entries("LSSTCam", day_obs=DAY))

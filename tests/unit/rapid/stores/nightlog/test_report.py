@@ -27,7 +27,7 @@ def results(tmp_path):
     store.close()
 
 
-def put(results, seq_num, *, fwhm=0.8, physical_filter="r_57", image_type="science", after_s=None, **changes):
+def store_summary(results, seq_num, *, fwhm=0.8, physical_filter="r_57", image_type="science", after_s=None, **changes):
     begin = BEGIN + timedelta(seconds=40 * seq_num if after_s is None else after_s)
     info = {"begin": begin.isoformat(), "exposure_time_s": 30.0, "physical_filter": physical_filter}
     metrics = {"psf_fwhm_arcsec_median": fwhm} | changes.pop("metrics", {})
@@ -43,9 +43,9 @@ def test_a_night_without_exposures_is_empty_and_says_so(results):
 
 def test_hours_counts_and_gaps_are_those_of_the_exposures(results):
     for seq_num in (1, 2, 3):
-        put(results, seq_num)
-    put(results, 4, physical_filter="i_39", after_s=40 * 3 + 30 + 600)
-    put(results, 5, image_type="bias", physical_filter=None, pipeline="bias")
+        store_summary(results, seq_num)
+    store_summary(results, 4, physical_filter="i_39", after_s=40 * 3 + 30 + 600)
+    store_summary(results, 5, image_type="bias", physical_filter=None, pipeline="bias")
     report = night_report(CAMERA, results, DAY, now=NOW)
     used = report.efficiency
     assert (used.n_sky, used.open_hours) == (4, pytest.approx(120 / 3600))
@@ -62,9 +62,9 @@ def test_hours_counts_and_gaps_are_those_of_the_exposures(results):
 
 def test_quality_is_reported_by_filter_and_overall(results):
     for seq_num, (fwhm, physical_filter) in enumerate([(0.7, "r_57"), (0.9, "r_57"), (0.6, "i_39")], start=1):
-        put(results, seq_num, fwhm=fwhm, physical_filter=physical_filter)
-    put(results, 4, fwhm=3.0, image_type="focus")
-    put(results, 5, fwhm=0.8, physical_filter=None)
+        store_summary(results, seq_num, fwhm=fwhm, physical_filter=physical_filter)
+    store_summary(results, 4, fwhm=3.0, image_type="focus")
+    store_summary(results, 5, fwhm=0.8, physical_filter=None)
     spreads = {s.physical_filter: s for s in night_report(CAMERA, results, DAY, now=NOW).quality}
     assert spreads["r_57"].median == pytest.approx(0.8)
     assert spreads["no filter"].n == 1
@@ -78,7 +78,7 @@ def test_missing_detectors_are_named_with_the_reason(results):
         96: DetectorStatus(state=DetectorState.WAITING),
         97: DetectorStatus(state=DetectorState.EXCLUDED, reason="hot"),
     }
-    put(results, 1, detectors=states, n_finished=1, n_expected=3, is_complete=False)
+    store_summary(results, 1, detectors=states, n_finished=1, n_expected=3, is_complete=False)
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert (report.n_complete, report.n_partial, report.n_failed) == (0, 1, 0)
     assert {(m.state, m.reason, tuple(m.detectors)) for m in report.missing} == {
@@ -89,14 +89,16 @@ def test_missing_detectors_are_named_with_the_reason(results):
 
 def test_detectors_that_were_not_read_out_are_listed_apart_from_the_missing_ones(results):
     states = {number: DetectorStatus(state=DetectorState.FINISHED) for number in CAMERA.science_ids - {94, 95}}
-    put(results, 1, detectors=states, control={"pattern": "all"}, n_finished=len(states), n_expected=len(states))
+    store_summary(
+        results, 1, detectors=states, control={"pattern": "all"}, n_finished=len(states), n_expected=len(states)
+    )
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert [(m.state, m.detectors) for m in report.not_read_out] == [("not read out", ["R22_S11", "R22_S12"])]
     assert report.missing == []
 
 
 def test_a_failed_exposure_and_a_quarantined_raw_are_reported(results):
-    put(
+    store_summary(
         results,
         1,
         detectors={94: DetectorStatus(state=DetectorState.FAILED, reason="x")},
@@ -118,8 +120,8 @@ def test_a_failed_exposure_and_a_quarantined_raw_are_reported(results):
 
 
 def test_the_main_pipeline_represents_an_exposure(results):
-    put(results, 1, n_expected=189, n_finished=189)
-    put(results, 1, n_expected=189, n_finished=189, pipeline="build_flat", fwhm=9.0)
+    store_summary(results, 1, n_expected=189, n_finished=189)
+    store_summary(results, 1, n_expected=189, n_finished=189, pipeline="build_flat", fwhm=9.0)
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert report.n_exposures == 1
     assert report.quality[0].median == pytest.approx(0.8)
@@ -127,9 +129,9 @@ def test_the_main_pipeline_represents_an_exposure(results):
 
 def test_calibration_exposures_that_failed_have_a_line_each(results):
     verdict = {"verify_outcome": "fail", "verify_failures": "R22_S11 C00 NOISE"}
-    put(results, 1, image_type="bias", pipeline="bias", metrics=verdict)
-    put(results, 2, image_type="bias", pipeline="bias", metrics={"verify_outcome": "pass"})
-    put(results, 3, image_type="bias", pipeline="bias", metrics={"verify_outcome": "pass"})
+    store_summary(results, 1, image_type="bias", pipeline="bias", metrics=verdict)
+    store_summary(results, 2, image_type="bias", pipeline="bias", metrics={"verify_outcome": "pass"})
+    store_summary(results, 3, image_type="bias", pipeline="bias", metrics={"verify_outcome": "pass"})
     lines = night_report(CAMERA, results, DAY, now=NOW).calibrations
     assert [(line.name, line.outcome, line.failures) for line in lines] == [
         ("000001", "fail", ["R22_S11 C00 NOISE"]),
@@ -138,8 +140,8 @@ def test_calibration_exposures_that_failed_have_a_line_each(results):
 
 
 def test_the_page_is_self_contained_and_escapes_comments(results):
-    put(results, 1)
-    put(results, 2, fwhm=0.9)
+    store_summary(results, 1)
+    store_summary(results, 2, fwhm=0.9)
     log = NightLog(results.engine)
     log.write(
         "LSSTCam",
@@ -161,6 +163,6 @@ def test_the_page_is_self_contained_and_escapes_comments(results):
 
 
 def test_a_json_report_reads_back(results):
-    put(results, 1, fwhm=float("nan"))
+    store_summary(results, 1, fwhm=float("nan"))
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert type(report).model_validate_json(report.model_dump_json()) == report

@@ -16,9 +16,9 @@ PACHON = {"latitude_deg": -30.244639, "longitude_deg": -70.749417}
 
 def true_altitude_deg(moment: datetime) -> float:
     position = EarthLocation.from_geodetic(PACHON["longitude_deg"] * u.deg, PACHON["latitude_deg"] * u.deg, 2650 * u.m)
-    reported = {"auto_download": False, "auto_max_age": None, "iers_degraded_accuracy": "ignore"}
+    iers_settings = {"auto_download": False, "auto_max_age": None, "iers_degraded_accuracy": "ignore"}
     with contextlib.ExitStack() as settings:
-        for name, value in reported.items():
+        for name, value in iers_settings.items():
             settings.enter_context(iers.conf.set_temp(name, value))
         time = Time(moment.replace(tzinfo=None), scale="utc")
         return float(get_sun(time).transform_to(AltAz(obstime=time, location=position)).alt.deg)

@@ -15,12 +15,12 @@ def make_detector_result(detector: int, **origin):
     return result
 
 
-def bias(detector: int, version: int = 1) -> dict[str, str]:
+def make_bias_provenance(detector: int, version: int = 1) -> dict[str, str]:
     return {"bias": f"LSSTCam-{detector:03d}-bias-20261120T200000-v{version}"}
 
 
 def test_shared_provenance_is_stored_once_and_every_raw_has_its_checksum():
-    results = [make_detector_result(d, calibs=bias(d, 2 if d == 4 else 1)) for d in (3, 1, 2, 4)]
+    results = [make_detector_result(d, calibs=make_bias_provenance(d, 2 if d == 4 else 1)) for d in (3, 1, 2, 4)]
     provenance = summarise_provenance("quicklook", results, software_version="9.9", host="gather-0")
     assert (provenance.software_version, provenance.pipeline, provenance.host) == ("9.9", "quicklook", "gather-0")
     assert (provenance.results, provenance.pipeline_versions) == ({"0.1.0": "1-4"}, {"1": "1-4"})

@@ -9,23 +9,23 @@ from payloads.trend.kernels import clean_columns, column_medians, group_medians,
 days = np.arange(120.0)
 
 
-def series(seed=1, noise=1.0):
+def make_noise_series(seed=1, noise=1.0):
     return noise * np.random.default_rng(seed).standard_normal(len(days))
 
 
-def changes(values, *, noise=1.0, min_size=0.5, threshold=8.0):
+def find_change_points(values, *, noise=1.0, min_size=0.5, threshold=8.0):
     return find_changes(days, values, noise=noise, threshold=threshold, min_size=min_size)
 
 
 @pytest.mark.parametrize("seed", range(20))
 def test_noise_gives_no_change(seed):
-    assert changes(series(seed)) == []
+    assert find_change_points(make_noise_series(seed)) == []
 
 
 @pytest.mark.parametrize("day", [10, 60, 110])
 def test_a_step_is_dated_and_sized(day):
-    values = series() + np.where(days >= day, -6.0, 0.0)
-    (actual,) = changes(values)
+    values = make_noise_series() + np.where(days >= day, -6.0, 0.0)
+    (actual,) = find_change_points(values)
     assert (actual.shape, actual.onset) == (Shape.STEP, day)
     assert actual.size == pytest.approx(-6.0, abs=4 * actual.size_error)
     assert actual.before == pytest.approx(0.0, abs=1.5)
@@ -33,25 +33,27 @@ def test_a_step_is_dated_and_sized(day):
 
 def test_a_step_needs_three_values():
     for n_after, n_found in ((1, 0), (2, 0), (3, 1)):
-        values = series() + np.where(days >= 120 - n_after, 12.0, 0.0)
-        assert len(changes(values)) == n_found
+        values = make_noise_series() + np.where(days >= 120 - n_after, 12.0, 0.0)
+        assert len(find_change_points(values)) == n_found
 
 
 def test_a_very_large_step_needs_only_two_values():
-    assert changes(series() + np.where(days >= 119, 100.0, 0.0)) == []
-    (actual,) = changes(series() + np.where(days >= 118, 100.0, 0.0))
+    assert find_change_points(make_noise_series() + np.where(days >= 119, 100.0, 0.0)) == []
+    (actual,) = find_change_points(make_noise_series() + np.where(days >= 118, 100.0, 0.0))
     assert actual.onset == 118
 
 
 @pytest.mark.parametrize("day", [2, 118])
 def test_a_very_large_step_keeps_its_date_beside_another(day):
-    actual = changes(series() + np.where(days >= 60, 8.0, 0.0) + np.where(days >= day, 100.0, 0.0))
+    actual = find_change_points(
+        make_noise_series() + np.where(days >= 60, 8.0, 0.0) + np.where(days >= day, 100.0, 0.0)
+    )
     assert {item.onset for item in actual} == {60, day}
 
 
 @pytest.mark.parametrize(("slope", "within"), [(0.1, 6), (0.3, 2), (1.0, 1)])
 def test_a_drift_is_dated_by_where_it_began(slope, within):
-    (actual,) = changes(series() + slope * np.maximum(days - 60, 0.0))
+    (actual,) = find_change_points(make_noise_series() + slope * np.maximum(days - 60, 0.0))
     assert actual.shape is Shape.DRIFT
     assert abs(actual.onset - 60) <= within
     assert actual.slope == pytest.approx(slope, rel=0.25)
@@ -59,8 +61,8 @@ def test_a_drift_is_dated_by_where_it_began(slope, within):
 
 
 def test_a_step_and_a_later_drift_are_distinguished():
-    values = series() + np.where(days >= 30, 8.0, 0.0) + 0.5 * np.maximum(days - 80, 0.0)
-    first, second = changes(values)
+    values = make_noise_series() + np.where(days >= 30, 8.0, 0.0) + 0.5 * np.maximum(days - 80, 0.0)
+    first, second = find_change_points(values)
     assert (first.shape, second.shape) == (Shape.STEP, Shape.DRIFT)
     assert abs(first.onset - 30) <= 1
     assert abs(second.onset - 80) <= 2
@@ -69,16 +71,19 @@ def test_a_step_and_a_later_drift_are_distinguished():
 
 
 def test_a_change_below_the_minimum_size_is_ignored():
-    assert changes(series(noise=0.01) + np.where(days >= 60, 0.1, 0.0), noise=0.01, min_size=0.2) == []
+    assert (
+        find_change_points(make_noise_series(noise=0.01) + np.where(days >= 60, 0.1, 0.0), noise=0.01, min_size=0.2)
+        == []
+    )
 
 
 def test_too_few_values_give_no_change():
-    assert changes(np.full(120, np.nan)) == []
+    assert find_change_points(np.full(120, np.nan)) == []
     assert find_changes(days[:9], np.r_[np.zeros(7), 50.0, 50.0], noise=1.0, threshold=8.0, min_size=0.0) == []
 
 
 def test_isolated_outliers_are_removed_and_other_values_kept():
-    values = np.stack([series(1), series(2)], axis=1)
+    values = np.stack([make_noise_series(1), make_noise_series(2)], axis=1)
     values[40, 0] = 50.0
     values[70:72, 1] = -40.0
     cleaned, sigma, _ = clean_columns(values)
@@ -89,7 +94,7 @@ def test_isolated_outliers_are_removed_and_other_values_kept():
 
 
 def test_a_step_is_not_taken_for_outliers_and_does_not_inflate_the_noise():
-    values = (series() + np.where(days >= 60, 30.0, 0.0))[:, None]
+    values = (make_noise_series() + np.where(days >= 60, 30.0, 0.0))[:, None]
     cleaned, sigma, _ = clean_columns(values)
     assert np.isfinite(cleaned[57:63, 0]).all()
     assert sigma[0] == pytest.approx(1.0, abs=0.3)
@@ -119,7 +124,7 @@ def test_medians_ignore_missing_values():
 
 
 def test_a_scan_measures_what_a_step_explains():
-    values = series()
+    values = make_noise_series()
     step, slope = scan_columns(np.stack([values, values + np.where(days >= 60, 5.0, 0.0)], axis=1), days, 8, 3)
     assert step[0] < 5.0 < 15.0 < step[1]
     best = max((values[:i].sum() - i * values.mean()) ** 2 * 120 / (i * (120 - i)) for i in range(8, 118))

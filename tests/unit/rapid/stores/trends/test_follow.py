@@ -14,7 +14,7 @@ from tests.support.records import make_result, make_summary
 WAIT_S = 60.0
 
 
-class Searches:
+class FakeSearch:
     """A stand-in for the search that counts its calls, and can block or fail."""
 
     def __init__(self, monkeypatch):
@@ -59,43 +59,43 @@ async def follow(results):
     await asyncio.wait_for(asyncio.gather(*tasks), WAIT_S)
 
 
-def bias():
+def make_bias_summary():
     return make_summary(pipeline="bias", image_type="bias")
 
 
 async def test_results_stored_while_stopped_are_searched_at_startup(results, follow, monkeypatch):
     results.put_result(make_result(pipeline="bias", image_type="bias"))
-    searches = Searches(monkeypatch)
+    searches = FakeSearch(monkeypatch)
     follow(0.01)
     assert await searches.one() == "LSSTCam"
 
 
 async def test_a_calibration_triggers_a_search_and_a_sky_image_does_not(results, follow, monkeypatch):
-    searches = Searches(monkeypatch)
+    searches = FakeSearch(monkeypatch)
     follower = follow(1000.0)
     await asyncio.create_task(asyncio.to_thread(lambda: None))  # its own task has begun before this one
     follower(make_summary(), results, None)
-    follower(bias(), results, None)
+    follower(make_bias_summary(), results, None)
     await searches.one()
     assert searches.begun.empty()
 
 
 async def test_results_during_a_search_trigger_one_more_search(results, follow, monkeypatch):
-    searches = Searches(monkeypatch)
+    searches = FakeSearch(monkeypatch)
     searches.may_go.clear()
     follower = follow(0.01)
     await searches.one()
     for _ in range(20):
-        follower(bias(), results, None)
+        follower(make_bias_summary(), results, None)
     searches.may_go.set()
     await searches.one()
     assert searches.begun.empty()
 
 
 async def test_a_failed_search_does_not_stop_later_ones(results, follow, monkeypatch):
-    searches = Searches(monkeypatch)
+    searches = FakeSearch(monkeypatch)
     searches.errors = [StoreError("away"), ValueError("odd")]
     follower = follow(0.01)
     for _ in range(3):
         await searches.one()
-        follower(bias(), results, None)
+        follower(make_bias_summary(), results, None)

@@ -15,11 +15,11 @@ from rapid.stores.trends.search import TrendSearch
 from rapid.stores.trends.update import mark_unsearched
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
 
-FIRST = date(2026, 7, 20)
+FIRST_DAY = date(2026, 7, 20)
 N_DAYS = 120
 NOW = datetime(2026, 11, 21, 12, tzinfo=UTC)
-METRIC = {metric.name: metric for metric in METRICS}
-T = np.arange(N_DAYS)
+METRIC_BY_NAME = {metric.name: metric for metric in METRICS}
+DAY_INDICES = np.arange(N_DAYS)
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +27,7 @@ def channels():
     return list_channels(load_camera("LSSTCam"), rafts=["R22"])
 
 
-class Months:
+class SimulatedMonths:
     def __init__(self, path, channels):
         self.results = open_results(str(path))
         self.channels = channels
@@ -35,14 +35,19 @@ class Months:
 
     def bring(self, name, truth, seed=1, **fields):
         rng = np.random.default_rng(seed)
-        values = simulate(METRIC[name], N_DAYS, len(self.channels), rng)
+        values = simulate(METRIC_BY_NAME[name], N_DAYS, len(self.channels), rng)
         # Single outliers have their own tests.
         quiet = simulate(
-            METRIC[name].__class__(**{**METRIC[name].__dict__, "bad": 0.0}), N_DAYS, len(self.channels), rng
+            METRIC_BY_NAME[name].__class__(**{**METRIC_BY_NAME[name].__dict__, "bad": 0.0}),
+            N_DAYS,
+            len(self.channels),
+            rng,
         )
         del values
         truth(quiet)
-        load_arrays(self.results.engine, "LSSTCam", self.channels, [METRIC[name]], lambda _: quiet, FIRST, **fields)
+        load_arrays(
+            self.results.engine, "LSSTCam", self.channels, [METRIC_BY_NAME[name]], lambda _: quiet, FIRST_DAY, **fields
+        )
         return quiet
 
     def alarms(self, **fields):
@@ -54,22 +59,22 @@ class Months:
 
 @pytest.fixture
 def months(tmp_path, channels):
-    months = Months(tmp_path / "results.sqlite", channels)
+    months = SimulatedMonths(tmp_path / "results.sqlite", channels)
     yield months
     months.results.close()
 
 
-def days_off(alarm, day):
-    return abs(day_obs_to_date(alarm.onset_day).toordinal() - FIRST.toordinal() - day)
+def onset_error_days(alarm, day):
+    return abs(day_obs_to_date(alarm.onset_day).toordinal() - FIRST_DAY.toordinal() - day)
 
 
-def only(months):
+def get_only_alarm(months):
     (alarm,) = months.alarms()
     assert alarm.state is AlarmState.OPEN
     return alarm
 
 
-def matches(alarm, channels, position):
+def is_alarm_of_channel(alarm, channels, position):
     row = channels.rows[position]
     return alarm.scope is Scope.AMP and (alarm.detector, alarm.amp) == (row.detector, row.amp)
 
@@ -83,14 +88,14 @@ def test_months_in_which_nothing_happens_raise_no_alarm(months):
 
 def test_a_slow_gain_drift_is_dated_and_attributed_to_its_amp(months, channels):
     def truth(values):
-        values[:, 40] *= 1.0 - 4e-4 * np.maximum(T - 60, 0)
+        values[:, 40] *= 1.0 - 4e-4 * np.maximum(DAY_INDICES - 60, 0)
 
     months.bring("gain_electron_per_adu", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert alarm.kind is Kind.DRIFT
-    assert matches(alarm, channels, 40)
-    assert days_off(alarm, 60) <= 2
+    assert is_alarm_of_channel(alarm, channels, 40)
+    assert onset_error_days(alarm, 60) <= 2
     assert alarm.relative == pytest.approx(-4e-4 * 59, rel=0.1)
     assert alarm.unit == "electron / adu"
     assert "drifting" in alarm.text
@@ -102,42 +107,42 @@ def test_a_bias_jump_is_dated_and_sized(months, channels):
 
     months.bring("mean_e", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert alarm.kind is Kind.STEP
-    assert matches(alarm, channels, 100)
-    assert days_off(alarm, 80) <= 1
+    assert is_alarm_of_channel(alarm, channels, 100)
+    assert onset_error_days(alarm, 80) <= 1
     assert alarm.size == pytest.approx(1.0, abs=5 * alarm.size_error)
-    assert alarm.exposure == day_obs_of_ordinal(FIRST.toordinal() + 80) * 100_000 + 1
+    assert alarm.exposure == day_obs_of_ordinal(FIRST_DAY.toordinal() + 80) * 100_000 + 1
 
 
 def test_a_growing_count_of_hot_pixels_is_found(months, channels):
     def truth(values):
-        values[:, 7] += np.round(1.5 * np.maximum(T - 50, 0))
+        values[:, 7] += np.round(1.5 * np.maximum(DAY_INDICES - 50, 0))
 
     months.bring("n_hot_px", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert alarm.kind is Kind.GROWTH
-    assert matches(alarm, channels, 7)
-    assert days_off(alarm, 50) <= 2
+    assert is_alarm_of_channel(alarm, channels, 7)
+    assert onset_error_days(alarm, 50) <= 2
     assert alarm.size == pytest.approx(1.5 * 69, rel=0.15)
 
 
 def test_a_fading_lamp_is_one_alarm_of_the_camera(months):
     def truth(values):
-        values *= np.exp(-0.002 * np.maximum(T - 70, 0))[:, None]
+        values *= np.exp(-0.002 * np.maximum(DAY_INDICES - 70, 0))[:, None]
 
     months.bring("flat_level_e", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert (alarm.scope, alarm.kind, alarm.n_channels) == (Scope.CAMERA, Kind.DRIFT, 144)
-    assert days_off(alarm, 70) <= 2
+    assert onset_error_days(alarm, 70) <= 2
     assert alarm.relative == pytest.approx(np.expm1(-0.002 * 49), rel=0.05)
 
 
 def test_a_dead_amp_is_distinguished_from_a_low_one_even_with_a_fading_lamp(months, channels):
     def truth(values):
-        values *= np.exp(-0.002 * np.maximum(T - 70, 0))[:, None]
+        values *= np.exp(-0.002 * np.maximum(DAY_INDICES - 70, 0))[:, None]
         values[90:, 33] = 0.0
 
     months.bring("flat_level_e", truth)
@@ -146,8 +151,8 @@ def test_a_dead_amp_is_distinguished_from_a_low_one_even_with_a_fading_lamp(mont
     (dead,) = (item for item in months.alarms() if item.scope is not Scope.CAMERA)
     assert len(lamp) == 1
     assert dead.kind is Kind.DEAD
-    assert matches(dead, channels, 33)
-    assert days_off(dead, 90) <= 1
+    assert is_alarm_of_channel(dead, channels, 33)
+    assert onset_error_days(dead, 90) <= 1
     assert "fell to nothing" in dead.text
 
 
@@ -157,10 +162,10 @@ def test_an_amp_that_cannot_be_measured_any_more_is_missing(months, channels):
 
     months.bring("stdev_e", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert alarm.kind is Kind.MISSING
-    assert matches(alarm, channels, 33)
-    assert days_off(alarm, 90) == 0
+    assert is_alarm_of_channel(alarm, channels, 33)
+    assert onset_error_days(alarm, 90) == 0
 
 
 def test_a_bad_flat_is_attributed_to_its_exposure_and_detector(months, channels):
@@ -171,9 +176,9 @@ def test_a_bad_flat_is_attributed_to_its_exposure_and_detector(months, channels)
 
     months.bring("flat_scatter", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert (alarm.scope, alarm.kind, alarm.detector) == (Scope.DETECTOR, Kind.OUTLIER, channels.rows[32].detector)
-    assert alarm.exposure == day_obs_of_ordinal(FIRST.toordinal() + 75) * 100_000 + 1
+    assert alarm.exposure == day_obs_of_ordinal(FIRST_DAY.toordinal() + 75) * 100_000 + 1
 
 
 def test_one_bad_exposure_among_many_of_a_day_is_named(months, channels):
@@ -185,24 +190,24 @@ def test_one_bad_exposure_among_many_of_a_day_is_named(months, channels):
                 values[100, is_selected] *= 1.5
 
         rng = np.random.default_rng(seq_num)
-        quiet = METRIC["flat_scatter"]
+        quiet = METRIC_BY_NAME["flat_scatter"]
         values = simulate(
             quiet.__class__(**{**quiet.__dict__, "bad": 0.0}), N_DAYS, len(channels), np.random.default_rng(1)
         )
         values *= np.exp(0.002 * rng.standard_normal(values.shape))
         truth(values)
         load_arrays(
-            months.results.engine, "LSSTCam", channels, [quiet], lambda _, values=values: values, FIRST, seq_num=seq_num
+            months.results.engine, "LSSTCam", channels, [quiet], lambda _, values=values: values, FIRST_DAY, seq_num=seq_num
         )  # fmt: skip
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert (alarm.scope, alarm.kind) == (Scope.DETECTOR, Kind.OUTLIER)
-    assert alarm.exposure == day_obs_of_ordinal(FIRST.toordinal() + 100) * 100_000 + 5
+    assert alarm.exposure == day_obs_of_ordinal(FIRST_DAY.toordinal() + 100) * 100_000 + 5
 
 
 def test_a_whole_raft_is_one_alarm(tmp_path):
     channels = list_channels(load_camera("LSSTCam"), rafts=["R22", "R21", "R20", "R12", "R11"])
-    months = Months(tmp_path / "results.sqlite", channels)
+    months = SimulatedMonths(tmp_path / "results.sqlite", channels)
     raft = np.array([row.detector_name.startswith("R12") for row in channels.rows])
 
     def truth(values):
@@ -210,9 +215,9 @@ def test_a_whole_raft_is_one_alarm(tmp_path):
 
     months.bring("mean_e", truth)
     months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert (alarm.scope, alarm.raft, alarm.kind, alarm.n_channels) == (Scope.RAFT, "R12", Kind.STEP, 144)
-    assert days_off(alarm, 60) <= 1
+    assert onset_error_days(alarm, 60) <= 1
     months.results.close()
 
 
@@ -222,7 +227,7 @@ def test_searching_again_adds_no_alarm_and_keeps_acknowledgements(months):
 
     months.bring("mean_e", truth)
     assert len(months.search()) >= 1
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     store = months.watch.alarms
     with pytest.raises(AlarmError, match="reason"):
         store.acknowledge("LSSTCam", alarm.id, by="ann", reason="  ", now=NOW)
@@ -231,7 +236,7 @@ def test_searching_again_adds_no_alarm_and_keeps_acknowledgements(months):
     with pytest.raises(AcknowledgedAlreadyError, match="ann"):
         store.acknowledge("LSSTCam", alarm.id, by="bob", reason="me too", now=NOW)
     assert months.search() == []  # The second search finds nothing new.
-    load_arrays(months.results.engine, "LSSTCam", months.channels, [METRIC["mean_e"]],
+    load_arrays(months.results.engine, "LSSTCam", months.channels, [METRIC_BY_NAME["mean_e"]],
                 lambda _: np.zeros((1, 144)) + np.where(np.arange(144) == 100, 1.0, 0.0), date(2026, 11, 17))  # fmt: skip
     months.search()
     (again,) = months.alarms(metric="mean_e", last_day=alarm.onset_day)
@@ -241,66 +246,68 @@ def test_searching_again_adds_no_alarm_and_keeps_acknowledgements(months):
 
 def test_the_same_change_updates_its_alarm_each_day(months, channels):
     rng = np.random.default_rng(2)
-    metric = METRIC["mean_e"]
+    metric = METRIC_BY_NAME["mean_e"]
     quiet = metric.__class__(**{**metric.__dict__, "bad": 0.0})
     values = simulate(quiet, 60, len(channels), rng)
     values[50:, 20] += 1.0
-    load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _: values[:50], FIRST)
+    load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _: values[:50], FIRST_DAY)
     assert months.search() == []
     kinds = []
     for day in range(50, 60):
         load_arrays(
             months.results.engine, "LSSTCam", channels, [metric], lambda _, day=day: values[day : day + 1],
-            date.fromordinal(FIRST.toordinal() + day),
+            date.fromordinal(FIRST_DAY.toordinal() + day),
         )  # fmt: skip
         months.search()
         (alarm,) = months.alarms()
         kinds.append(alarm.kind)
-        assert days_off(alarm, 50) <= 1
+        assert onset_error_days(alarm, 50) <= 1
     assert kinds[0] is Kind.OUTLIER  # A single value may be an outlier.
     assert set(kinds[3:]) == {Kind.STEP}
-    assert alarm.raised_day == day_obs_of_ordinal(FIRST.toordinal() + 50)
+    assert alarm.raised_day == day_obs_of_ordinal(FIRST_DAY.toordinal() + 50)
 
 
 def test_an_alarm_stays_open_when_its_change_is_older_than_the_searched_half_year(months, channels):
-    metric = METRIC["flat_level_e"]
+    metric = METRIC_BY_NAME["flat_level_e"]
     values = simulate(replace(metric, bad=0.0), 215, len(channels), np.random.default_rng(1))
     values[30:] *= 0.9
     for days in (range(200), *(range(day, day + 1) for day in range(200, 215))):
-        first = date.fromordinal(FIRST.toordinal() + days[0])
+        first = date.fromordinal(FIRST_DAY.toordinal() + days[0])
         load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _, days=days: values[days], first)
         months.search()
-    assert days_off(only(months), 30) == 0
+    assert onset_error_days(get_only_alarm(months), 30) == 0
 
 
 def test_a_new_search_of_all_days_gives_each_bad_exposure_one_alarm(months, channels):
-    metric = METRIC["flat_scatter"]
+    metric = METRIC_BY_NAME["flat_scatter"]
     values = simulate(replace(metric, bad=0.0), 25, len(channels), np.random.default_rng(1))
     values[20:22] *= [[1.06], [1.08]]
     for days in (range(20), range(20, 21), range(21, 25)):
-        first = date.fromordinal(FIRST.toordinal() + days[0])
+        first = date.fromordinal(FIRST_DAY.toordinal() + days[0])
         load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _, days=days: values[days], first)
         months.search()
     with months.results.engine.begin() as connection:
-        mark_unsearched(connection, {item.series for item in months.alarms()}, day_obs_of_ordinal(FIRST.toordinal()))
+        mark_unsearched(
+            connection, {item.series for item in months.alarms()}, day_obs_of_ordinal(FIRST_DAY.toordinal())
+        )
     months.search()
     assert [item.exposure for item in months.alarms()] == [20260810_00001, 20260809_00001]
 
 
 def test_a_slow_drift_that_first_looks_like_a_step_stays_one_alarm(months, channels):
-    metric = METRIC["mean_e"]
+    metric = METRIC_BY_NAME["mean_e"]
     quiet = metric.__class__(**{**metric.__dict__, "bad": 0.0})
     values = simulate(quiet, 150, len(channels), np.random.default_rng(4))
     values[:, 20] += 0.006 * np.maximum(np.arange(150) - 40, 0)
-    load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _: values[:60], FIRST)
+    load_arrays(months.results.engine, "LSSTCam", channels, [metric], lambda _: values[:60], FIRST_DAY)
     months.search()
     for begin in range(60, 150, 6):
         load_arrays(
             months.results.engine, "LSSTCam", channels, [metric], lambda _, begin=begin: values[begin : begin + 6],
-            date.fromordinal(FIRST.toordinal() + begin),
+            date.fromordinal(FIRST_DAY.toordinal() + begin),
         )  # fmt: skip
         months.search()
-    alarm = only(months)
+    alarm = get_only_alarm(months)
     assert alarm.kind is Kind.DRIFT
-    assert matches(alarm, channels, 20)
-    assert days_off(alarm, 40) <= 5
+    assert is_alarm_of_channel(alarm, channels, 20)
+    assert onset_error_days(alarm, 40) <= 5
