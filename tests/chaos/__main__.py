@@ -61,7 +61,7 @@ def main() -> int:
 
 
 def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
-    """Play a night; return 0 if everything is accounted for."""
+    """Run the night that the arguments describe, and write its report. Return 0 if every raw is accounted for."""
     camera = adopt_camera_with(arguments.detectors, ROOT / "build" / "cameras", environment)
     try:
         scale = Scale(
@@ -76,12 +76,12 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
             disordered=arguments.raws,
         )
     except ValidationError as error:
-        first = error.errors()[0]
-        print(f"--{first['loc'][0]}: {first['msg']}", file=sys.stderr)
+        first_error = error.errors()[0]
+        print(f"--{first_error['loc'][0]}: {first_error['msg']}", file=sys.stderr)
         return 2
     schedule = make_schedule(arguments.seed, scale)
-    text = json.dumps(describe(schedule))
-    print(text, flush=True)
+    schedule_json = json.dumps(describe(schedule))
+    print(schedule_json, flush=True)
     if arguments.schedule_only:
         return 0
     folder: Path = arguments.folder.absolute()  # Symbolic links will point into it.
@@ -92,7 +92,7 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
         shutil.rmtree(folder)
     folder.mkdir(parents=True, exist_ok=True)
     (folder / MARKER).touch()
-    (folder / "schedule.json").write_text(text)
+    (folder / "schedule.json").write_text(schedule_json)
     if arguments.light:
         use_light_pipelines(folder / "pipelines", environment)
     with serve_postgres() if arguments.postgres else contextlib.nullcontext("") as url:

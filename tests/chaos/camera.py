@@ -27,7 +27,7 @@ UNREADABLE_S = 6.0
 
 
 class ChaosCamera:
-    """Takes the exposures of a night, one scene after the other.
+    """Delivers the raws of a night, one exposure after another, with the delivery faults of the schedule.
 
     Parameters
     ----------
@@ -41,17 +41,17 @@ class ChaosCamera:
         self.delivered = Delivered()
         self._simulator = NightSimulator(plan, directory_sink(raws), n_threads=1)
         self._exposures = {exposure.seq_num: exposure for exposure in self._simulator.exposures}
-        self._names = self._simulator.camera.by_name
+        self._detectors_by_name = self._simulator.camera.by_name
         self._root = raws
         self._write = directory_sink(raws)
         self.disk = threading.Lock()
         """Held while the folder of raws is unavailable."""
-        self.first_s: dict[int, float] = {}
+        self.first_raw_at_s: dict[int, float] = {}
         """The time at which each exposure's first readable raw appeared, on the monotonic clock [s]."""
         self.replaced: set[tuple[int, int]] = set()
         """Exposures and detectors that were taken again."""
         self._stopped = stopped
-        self._later: list[Callable[[], None]] = []
+        self._delayed_actions: list[Callable[[], None]] = []
 
     @property
     def exposures(self) -> list[PlannedExposure]:
@@ -65,10 +65,10 @@ class ChaosCamera:
                 return
             path = self.path_of(key)
             path.parent.mkdir(parents=True, exist_ok=True)
-            hidden = path.with_name(f".{path.name}")
-            hidden.write_bytes(content)
-            hidden.chmod(0)
-            hidden.rename(path)  # The raw is never readable under its own name.
+            hidden_path = path.with_name(f".{path.name}")
+            hidden_path.write_bytes(content)
+            hidden_path.chmod(0)
+            hidden_path.rename(path)  # The raw is never readable under its own name.
 
     def path_of(self, key: str) -> Path:
         """Return where a raw is written."""
@@ -86,7 +86,7 @@ class ChaosCamera:
 
     def take(self, scene: Scene) -> None:
         """Deliver a scene's exposure, and then the delayed raws of the previous one."""
-        held_back, self._later = self._later, []
+        held_back, self._delayed_actions = self._delayed_actions, []
         exposure = self._exposures[scene.seq_num]
         (sidecar_key, sidecar), *raws = self._simulator.raws(exposure)
         random.Random(scene.shuffle).shuffle(raws)
@@ -100,7 +100,7 @@ class ChaosCamera:
             name = parse_raw_name(key)
             assert name is not None
             assert name.detector_name is not None
-            detector = self._names[name.detector_name].id
+            detector = self._detectors_by_name[name.detector_name].id
             self._deliver(exposure.exposure_id, detector, key, data, scene.disorder.get(detector))
         if scene.sidecar_last:
             self._put(sidecar_key, sidecar)
@@ -109,9 +109,9 @@ class ChaosCamera:
 
     def finish(self) -> None:
         """Deliver all delayed raws."""
-        for deliver in self._later:
+        for deliver in self._delayed_actions:
             deliver()
-        self._later = []
+        self._delayed_actions = []
 
     def close(self) -> None:
         """Stop rendering."""
@@ -124,16 +124,16 @@ class ChaosCamera:
             self.delivered.raws.setdefault(exposure_id, {})[detector] = delivery
             self._put(key, content, is_readable=disorder is not Disorder.UNREADABLE)
             if is_whole and disorder is not Disorder.UNREADABLE:
-                self.first_s.setdefault(exposure_id, time.monotonic())
+                self.first_raw_at_s.setdefault(exposure_id, time.monotonic())
 
         match disorder:
             case Disorder.LATE:
                 self.delivered.n_late += 1
-                self._later.append(lambda: put(data))
+                self._delayed_actions.append(lambda: put(data))
             case Disorder.TWICE:
                 self.delivered.n_duplicates += 1
                 put(data)
-                self._later.append(lambda: put(data))
+                self._delayed_actions.append(lambda: put(data))
                 put(data)
             case Disorder.COPIED:
                 self.delivered.n_duplicates += 1
@@ -146,21 +146,21 @@ class ChaosCamera:
             case Disorder.MENDED:
                 self.delivered.n_completed_later += 1
                 put(data[: len(data) * 2 // 3], is_whole=False)
-                self._later.append(lambda: put(data))
+                self._delayed_actions.append(lambda: put(data))
             case Disorder.MOVED:
                 self.delivered.n_moved += 1
                 put(data)
-                self._later.append(lambda: self._move(key))
+                self._delayed_actions.append(lambda: self._move(key))
             case Disorder.REPLACED:
                 self.delivered.n_replaced += 1
                 self.replaced.add((exposure_id, detector))
                 put(data)
-                self._later.append(lambda: put(take_again(data)))
+                self._delayed_actions.append(lambda: put(take_again(data)))
             case Disorder.UNREADABLE:
                 self.delivered.n_unreadable += 1
                 put(data)
                 until_s = time.monotonic() + UNREADABLE_S
-                self._later.append(lambda: self._make_readable(exposure_id, key, until_s))
+                self._delayed_actions.append(lambda: self._make_readable(exposure_id, key, until_s))
             case None:
                 put(data)
 
@@ -171,11 +171,11 @@ class ChaosCamera:
             folder.mkdir(parents=True, exist_ok=True)
             path.rename(folder / path.name)
 
-    def _make_readable(self, exposure_id: int, key: str, from_s: float) -> None:
-        self._stopped.wait(max(from_s - time.monotonic(), 0.0))
+    def _make_readable(self, exposure_id: int, key: str, readable_at_s: float) -> None:
+        self._stopped.wait(max(readable_at_s - time.monotonic(), 0.0))
         with self.disk:
             self.path_of(key).chmod(0o644)
-        self.first_s.setdefault(exposure_id, time.monotonic())
+        self.first_raw_at_s.setdefault(exposure_id, time.monotonic())
 
 
 def take_again(data: bytes) -> bytes:

@@ -34,14 +34,14 @@ class InjectedFault:
 class Injector:
     """Injects faults one after another, and resumes the processes that it froze."""
 
-    def __init__(self, supervisor: Supervisor, life: SiteEvents) -> None:
-        self.committed: list[InjectedFault] = []
+    def __init__(self, supervisor: Supervisor, site_events: SiteEvents) -> None:
+        self.injected: list[InjectedFault] = []
         self._supervisor = supervisor
-        self._life = life
-        self._thaws: list[threading.Timer] = []
-        self._never = threading.Event()
+        self._site_events = site_events
+        self._resume_timers: list[threading.Timer] = []
+        self._never_set = threading.Event()
 
-    def commit(self, fault: Fault) -> None:
+    def inject(self, fault: Fault) -> None:
         """Inject a fault as soon as its target process runs.
 
         Raises
@@ -50,15 +50,15 @@ class Injector:
             If the process does not run in time, which means that it was not restarted.
         """
         if isinstance(fault.kind, EventKind):
-            self.committed.append(InjectedFault(fault, datetime.now(UTC), 0))
-            self._life.commit(fault)
+            self.injected.append(InjectedFault(fault, datetime.now(UTC), 0))
+            self._site_events.inject(fault)
             return
         if fault.target == RESULTS:
-            self.committed.append(InjectedFault(fault, datetime.now(UTC), 0))
-            self._silence_results(fault.for_s)
+            self.injected.append(InjectedFault(fault, datetime.now(UTC), 0))
+            self._hang_results_store(fault.for_s)
             return
         pid = self._supervisor.wait_for_process(fault.target, timeout_s=START_TIMEOUT_S)
-        self.committed.append(InjectedFault(fault, datetime.now(UTC), pid))
+        self.injected.append(InjectedFault(fault, datetime.now(UTC), pid))
         match fault.kind:
             case FaultKind.KILL:
                 processes.signal_process(pid, signal.SIGKILL)
@@ -75,18 +75,18 @@ class Injector:
             case FaultKind.SILENCE:
                 processes.freeze(pid, fault.for_s).join()
             case FaultKind.FREEZE:
-                self._thaws.append(processes.freeze(pid, fault.for_s))
+                self._resume_timers.append(processes.freeze(pid, fault.for_s))
         if fault.kind in {FaultKind.KILL, FaultKind.KILL_ALL, FaultKind.OUTAGE}:
             # The process must be gone before the next fault looks for it.
             self._supervisor.wait_for_end(fault.target, pid, timeout_s=START_TIMEOUT_S)
 
     def finish(self) -> None:
         """Wait until all frozen processes are resumed and all site events have ended."""
-        self._life.finish()
-        for thaw in self._thaws:
-            thaw.join()
+        self._site_events.finish()
+        for timer in self._resume_timers:
+            timer.join()
 
-    def _silence_results(self, for_s: float) -> None:
+    def _hang_results_store(self, for_s: float) -> None:
         url = self._supervisor.settings.results
         with contextlib.ExitStack() as silence:
             if url.startswith("postgresql"):
@@ -94,18 +94,18 @@ class Injector:
             else:
                 writer = silence.enter_context(contextlib.closing(sqlite3.connect(url, timeout=START_TIMEOUT_S)))
                 writer.execute("BEGIN IMMEDIATE")
-            self._never.wait(for_s)
+            self._never_set.wait(for_s)
 
     def _cut_power(self, fault: Fault, pid: int) -> None:
         folder = self._supervisor.data / fault.target / "appendonlydir"
-        synced = _read_log_size(folder)
-        self._never.wait(SYNC_S)
+        synced_bytes = _read_log_size(folder)
+        self._never_set.wait(SYNC_S)
         self._supervisor.delay_restart(fault.target, fault.for_s)
         processes.signal_process(pid, signal.SIGKILL)
         self._supervisor.wait_for_end(fault.target, pid, timeout_s=START_TIMEOUT_S)
         # The delayed restart leaves enough time to truncate the log.
-        unsynced = max(_read_log_size(folder) - synced, 0)
-        processes.truncate_append_only_file(folder, lost_bytes=min(fault.lost_bytes, unsynced))
+        unsynced_bytes = max(_read_log_size(folder) - synced_bytes, 0)
+        processes.truncate_append_only_file(folder, lost_bytes=min(fault.lost_bytes, unsynced_bytes))
 
 
 def _read_log_size(folder: Path) -> int:

@@ -39,14 +39,14 @@ CAMERA = "TestCam205"
 CAMERAS = {205: CAMERA, 45: "MiddleCam45", 9: "SmallCam9", 1: "SmallCam1"}
 """The cameras by their number of CCDs. The small ones are subsets of the large one."""
 
-ONLY = {"MiddleCam45": "[R12, R21, R22, R23, R32]", "SmallCam9": "R22", "SmallCam1": "R22_S11"}
+RAFT_OR_CCD_SELECTIONS = {"MiddleCam45": "[R12, R21, R22, R23, R32]", "SmallCam9": "R22", "SmallCam1": "R22_S11"}
 DAY_OBS = 20261120
-SERVER = "RAPID_REDIS_SERVER"
+SERVER_VARIABLE = "RAPID_REDIS_SERVER"
 MAX_OPEN = 2.5
 """Maximum number of exposures in progress, which keeps the backlog small on any machine."""
 
-START_S = 120.0
-STALL_S = 180.0
+START_TIMEOUT_S = 120.0
+STALL_TIMEOUT_S = 180.0
 """A night without progress for this time has failed [s]."""
 
 EXPIRY_MS = 11 * 86_400_000
@@ -63,7 +63,7 @@ class ChaosNight:
         An empty folder for all files of the night.
     max_open
         The camera pauses while this many exposures are in progress.
-    patience_s
+    max_pause_s
         Maximum duration of such a pause [s].
     """
 
@@ -72,7 +72,7 @@ class ChaosNight:
     folder: Path
     camera_name: str = CAMERA
     max_open: float = MAX_OPEN
-    patience_s: float = 20.0
+    max_pause_s: float = 20.0
     _stopped: threading.Event = field(default_factory=threading.Event)
     _problems: list[str] = field(default_factory=list)
     _interruptions: list[Interruption] = field(default_factory=list)
@@ -101,11 +101,11 @@ class ChaosNight:
             backoff_s=0.05,
             max_backoff_s=0.05,
         )
-        self.supervisor.on_restart = self._note_end
+        self.supervisor.on_restart = self._record_gather_interruption
         self.clock = ServerClock(self.folder)
-        self.life = SiteEvents(self.supervisor, self.raws, self.camera.disk, self.clock)
-        self.injector = Injector(self.supervisor, self.life)
-        self.posted_s: dict[int, float] = {}
+        self.site_events = SiteEvents(self.supervisor, self.raws, self.camera.disk, self.clock)
+        self.injector = Injector(self.supervisor, self.site_events)
+        self.enqueued_at_s: dict[int, float] = {}
         """The time at which each exposure was seen in the job queue, on the monotonic clock [s]."""
 
     def _settings(self) -> RoleSettings:
@@ -128,7 +128,7 @@ class ChaosNight:
         """Play the night and return its report."""
         start = time.monotonic()
         run_without_root_access(self._start)
-        follower = BoardFollower(self.supervisor.redis_url, self.camera_name, on_event=self._note_post)
+        follower = BoardFollower(self.supervisor.redis_url, self.camera_name, on_event=self._record_enqueue_time)
         follower.start()
         results = open_results(self.settings.results)
         products = DirectoryStore(Path(self.settings.products))
@@ -137,12 +137,12 @@ class ChaosNight:
             state_checker = RawStateChecker(
                 self.camera_name, self.camera.delivered, results, products, board, interruptions=self._interruptions
             )
-            while self.scale.events and not board.status().leader and time.monotonic() - start < START_S:
+            while self.scale.events and not board.status().leader and time.monotonic() - start < START_TIMEOUT_S:
                 follower.wait_for_event(0.2)  # Site events start only once the system works.
             self._play_scenes(follower)
             self._wait_until_settled(state_checker, follower, results)
             self._problems += truncate_problems(state_checker.unaccounted())
-            may_have_lost_writes = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.committed)
+            may_have_lost_writes = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.injected)
             self._problems += truncate_problems(
                 state_checker.find_batch_problems(may_have_lost_writes=may_have_lost_writes)
             )
@@ -150,7 +150,9 @@ class ChaosNight:
                 p for p in state_checker.find_summary_problems() if not self._was_taken_again(p)
             )
             self._problems += self._check_quarantine(results)
-            self._problems += [f"two heads led at once, under token {token}" for token in self.life.shared_leads()]
+            self._problems += [
+                f"two heads led at once, under token {token}" for token in self.site_events.find_shared_fencing_tokens()
+            ]
             until_s = self._wait_for_plots(state_checker, follower)
             self._problems += truncate_problems(state_checker.find_product_problems(until_s=until_s))
             report = self._report(follower, board, results, state_checker, time.monotonic() - start)
@@ -170,18 +172,18 @@ class ChaosNight:
         if LIBRARY is None or not self.scale.events:
             self.supervisor.start()
             return
-        before = os.environ.get(SERVER)
-        os.environ[SERVER] = str(self.clock.wrap_server())
+        previous_value = os.environ.get(SERVER_VARIABLE)
+        os.environ[SERVER_VARIABLE] = str(self.clock.wrap_server())
         try:
             self.supervisor.start()
         finally:
-            os.environ.pop(SERVER)
-            if before is not None:
-                os.environ[SERVER] = before
+            os.environ.pop(SERVER_VARIABLE)
+            if previous_value is not None:
+                os.environ[SERVER_VARIABLE] = previous_value
 
-    def _note_post(self, event: Event) -> None:
+    def _record_enqueue_time(self, event: Event) -> None:
         if event.kind is EventKind.EXPOSURE_POSTED and event.exposure_id is not None:
-            self.posted_s.setdefault(event.exposure_id, time.monotonic())
+            self.enqueued_at_s.setdefault(event.exposure_id, time.monotonic())
 
     def _was_taken_again(self, problem: str) -> bool:
         """Return whether detectors vanished from a summary only because their raws were replaced."""
@@ -192,8 +194,8 @@ class ChaosNight:
         unusable = [raw for raw in results.quarantined(self.camera_name, limit=None) if raw.exposure is None]
         return (
             []
-            if len(unusable) == self.life.n_unusable
-            else [f"{len(unusable)} unusable files are in quarantine, but {self.life.n_unusable} arrived"]
+            if len(unusable) == self.site_events.n_unusable
+            else [f"{len(unusable)} unusable files are in quarantine, but {self.site_events.n_unusable} arrived"]
         )
 
     def _find_outdated_results(self, results: ResultsStore) -> Iterator[str]:
@@ -202,29 +204,30 @@ class ChaosNight:
             delivery = self.camera.delivered.raws[exposure][detector]
             for result in results.results(exposure, camera=self.camera_name):
                 if result.detector == detector and result.provenance.raw_sha256 != delivery.sha256:
-                    yield f"exposure {exposure} detector {detector} has a result of its first take"
+                    yield f"exposure {exposure} detector {detector} has a result of a raw that has been replaced"
 
     def _play_scenes(self, follower: BoardFollower) -> None:
         """Deliver the exposure of each scene while its faults are injected."""
         for scene in self.schedule.scenes:
-            taking = threading.Thread(
+            camera_thread = threading.Thread(
                 target=self._run_recording_errors, args=(lambda scene=scene: self.camera.take(scene),)
             )
-            taking.start()
+            camera_thread.start()
             for fault in scene.faults:
                 if self._stopped.wait(fault.after_s):
                     break
-                self._run_recording_errors(lambda fault=fault: self.injector.commit(fault))
-            taking.join()
+                self._run_recording_errors(lambda fault=fault: self.injector.inject(fault))
+            camera_thread.join()
             if self._stopped.is_set():
                 return
             follower.wait_until(
-                lambda: self._n_open(follower) < self.max_open * len(self.scale.detectors), timeout_s=self.patience_s
+                lambda: self._count_open_raws(follower) < self.max_open * len(self.scale.detectors),
+                timeout_s=self.max_pause_s,
             )
         self.camera.finish()
         self.injector.finish()
 
-    def _n_open(self, follower: BoardFollower) -> int:
+    def _count_open_raws(self, follower: BoardFollower) -> int:
         """Return the number of delivered raws that are neither finished nor failed."""
         delivered = self.camera.delivered
         return delivered.n_raws - delivered.n_truncated - len(follower.history.settled)
@@ -240,7 +243,7 @@ class ChaosNight:
         self, state_checker: RawStateChecker, follower: BoardFollower, results: ResultsStore
     ) -> None:
         """Wait until all work has ended. If progress stops first, record the unfinished work as problems."""
-        moved_at, before = time.monotonic(), -1
+        last_progress_s, previous_n_events = time.monotonic(), -1
         while True:
             with contextlib.suppress(RapidError):
                 # The head notices repaired and replaced raws with a delay.
@@ -251,15 +254,15 @@ class ChaosNight:
                 )
                 if not (is_open or self._check_quarantine(results)):
                     return
-            now = sum(follower.history.kinds.values())
-            if now != before:
-                moved_at, before = time.monotonic(), now
-            if time.monotonic() - moved_at > STALL_S or self._stopped.is_set():
+            n_events = sum(follower.history.kinds.values())
+            if n_events != previous_n_events:
+                last_progress_s, previous_n_events = time.monotonic(), n_events
+            if time.monotonic() - last_progress_s > STALL_TIMEOUT_S or self._stopped.is_set():
                 self._problems += truncate_problems([*state_checker.unsettled(), *self._find_outdated_results(results)])
                 return
             follower.wait_for_event(1.0)
 
-    def _note_end(self, name: str, _status: int) -> None:
+    def _record_gather_interruption(self, name: str, _status: int) -> None:
         if name.startswith("gather"):
             self._interruptions.append(Interruption(now_s := datetime.now(UTC).timestamp(), now_s))
 
@@ -279,7 +282,7 @@ class ChaosNight:
         state_checker: RawStateChecker,
         duration_s: float,
     ) -> Report:
-        delivered, committed = self.camera.delivered, self.injector.committed
+        delivered, injected = self.camera.delivered, self.injector.injected
         counters = board.status().counters
         fates = Counter(
             fate
@@ -289,8 +292,8 @@ class ChaosNight:
         )
         epoch = datetime.now(UTC) - timedelta(seconds=time.monotonic())
         waits = {
-            one: (epoch + timedelta(seconds=self.camera.first_s[one]), epoch + timedelta(seconds=at_s))
-            for one, at_s in self.posted_s.items()
+            one: (epoch + timedelta(seconds=self.camera.first_raw_at_s[one]), epoch + timedelta(seconds=at_s))
+            for one, at_s in self.enqueued_at_s.items()
         }
         with redis.Redis.from_url(self.supervisor.redis_url) as client:
             memory = int(client.info("memory")["used_memory_peak"])
@@ -306,14 +309,14 @@ class ChaosNight:
             replaced=delivered.n_replaced,
             unreadable=delivered.n_unreadable,
             linked=sum(scene.is_linked for scene in self.schedule.scenes),
-            events=sum(isinstance(event.fault.kind, SiteEventKind) for event in committed),
-            posting=Spread.of([at_s - self.camera.first_s[one] for one, at_s in self.posted_s.items()]),
-            slowest=slowest_posts(waits, committed, self.supervisor.data / "logs"),
+            events=sum(isinstance(event.fault.kind, SiteEventKind) for event in injected),
+            posting=Spread.of([at_s - self.camera.first_raw_at_s[one] for one, at_s in self.enqueued_at_s.items()]),
+            slowest=slowest_posts(waits, injected, self.supervisor.data / "logs"),
             duration_s=round(duration_s, 1),
-            faults=count_faults(committed),
-            kills=sum(event.fault.kind in KILLS for event in committed),
-            freezes=sum(event.fault.kind in {FaultKind.FREEZE, FaultKind.SILENCE} for event in committed),
-            outages=sum(event.fault.kind is FaultKind.OUTAGE for event in committed),
+            faults=count_faults(injected),
+            kills=sum(event.fault.kind in KILLS for event in injected),
+            freezes=sum(event.fault.kind in {FaultKind.FREEZE, FaultKind.SILENCE} for event in injected),
+            outages=sum(event.fault.kind is FaultKind.OUTAGE for event in injected),
             fates=dict(fates),
             summary_versions=sum(
                 len(results.summary_versions(self.camera_name, exposure)) for exposure in delivered.raws
@@ -322,7 +325,7 @@ class ChaosNight:
             jobs_redone=follower.history.n_redone,
             late_completions_refused=counters.get("refused", 0),
             dead_letters=counters.get("dead_letters", 0),
-            recovery=recoveries(committed, follower.history, self.supervisor.data / "logs"),
+            recovery=recoveries(injected, follower.history, self.supervisor.data / "logs"),
             memory_peak_bytes=memory,
         )
 
@@ -343,20 +346,20 @@ class ChaosNight:
 
 def check_remaining_key(client: redis.Redis, name: str, prefix: str) -> str | None:
     """Return the problem with a key that remains after everything has expired, or None if it may remain."""
-    own = name.removeprefix(prefix)
-    if own == name:  # Only the few keys of RubinTV's control page have no prefix.
+    short_name = name.removeprefix(prefix)
+    if short_name == name:  # Only the few keys of RubinTV's control page have no prefix.
         is_readback = name.startswith("RUBINTV_CONTROL_") and name.endswith((READBACK, "_HEARD_BY_STATE"))
         return None if is_readback else f"key {name} is not of our instrument"
-    spec = keys.find_key(own)
+    spec = keys.find_key(short_name)
     if spec is None:
-        return f"key {own} is in no table"
+        return f"key {short_name} is in no table"
     if 0 < int(client.pttl(name)) <= 60_000:
         return None  # It expires in real time, which was not advanced.
     if spec.expiry == keys.WAKE_EXPIRY:
-        return f"key {own} does not expire"
+        return f"key {short_name} does not expire"
     if stays(spec) or (spec.type == "stream" and client.xlen(name) == 0):  # An empty stream keeps its consumer group.
         return None
-    return f"key {own} should have gone: {spec.expiry}"
+    return f"key {short_name} should have gone: {spec.expiry}"
 
 
 def stays(spec: keys.KeySpec) -> bool:
@@ -367,10 +370,10 @@ def stays(spec: keys.KeySpec) -> bool:
 def adopt_camera_with(n_detectors: int, folder: Path, environment: Environment) -> str:
     """Make a camera with this number of CCDs known to this process and its children, and return its name."""
     name = CAMERAS[n_detectors]
-    if name in ONLY:
+    if name in RAFT_OR_CCD_SELECTIONS:
         folder.mkdir(parents=True, exist_ok=True)
         path = folder / f"{name}.yaml"
-        path.write_text(f"name: {name}\nbase: {CAMERA}\nonly: {ONLY[name]}\ncode: SC\n")
+        path.write_text(f"name: {name}\nbase: {CAMERA}\nonly: {RAFT_OR_CCD_SELECTIONS[name]}\ncode: SC\n")
         environment.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))
         load_and_register_camera(str(path))
     return name

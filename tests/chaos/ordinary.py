@@ -25,18 +25,18 @@ from tests.support.raws import make_raw
 LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 """The library of Debian's package `faketime`, which sets the clock of a single process."""
 
-STEP_S = 3600
-PASSWORD = "changed"
-SECOND_LOG = "second-head.log"
-_LEADS = re.compile(r'"token": (\d+), "event": "head leads"')
-RETRY_S = 20.0
+CLOCK_STEP_S = 3600
+CHANGED_PASSWORD = "changed"
+SECOND_HEAD_LOG = "second-head.log"
+_ELECTION_LOG_PATTERN = re.compile(r'"token": (\d+), "event": "head leads"')
+RETRY_TIMEOUT_S = 20.0
 
 
 class ServerClock:
     """The clock of the Redis server, which can be set without changing that of the machine."""
 
     def __init__(self, folder: Path) -> None:
-        self._ahead = folder / "ahead"
+        self._offset_file = folder / "ahead"
         self._folder = folder
 
     def wrap_server(self) -> Path:
@@ -44,7 +44,7 @@ class ServerClock:
         self.set_ahead(0)
         variables = {
             "LD_PRELOAD": LIBRARY,
-            "FAKETIME_TIMESTAMP_FILE": self._ahead,
+            "FAKETIME_TIMESTAMP_FILE": self._offset_file,
             "FAKETIME_NO_CACHE": 1,
             "FAKETIME_DONT_FAKE_MONOTONIC": 1,
         }
@@ -56,9 +56,9 @@ class ServerClock:
 
     def set_ahead(self, seconds: int) -> None:
         """Set the clock ahead of the machine's by this number of seconds."""
-        new = self._ahead.with_suffix(".new")
+        new = self._offset_file.with_suffix(".new")
         new.write_text(f"{seconds:+d}")
-        new.replace(self._ahead)
+        new.replace(self._offset_file)
 
 
 class SiteEvents:
@@ -81,7 +81,7 @@ class SiteEvents:
         self._clock = clock
         self._timers: dict[EventKind, threading.Timer] = {}
 
-    def commit(self, event: Fault) -> None:
+    def inject(self, event: Fault) -> None:
         """Start an event. One that has a duration ends by itself."""
         kind = EventKind(event.kind)
         if kind in self._timers:
@@ -115,11 +115,13 @@ class SiteEvents:
                     self._timers[kind] = timer = threading.Timer(event.for_s, end)
                     timer.start()
 
-    def shared_leads(self) -> set[str]:
+    def find_shared_fencing_tokens(self) -> set[str]:
         """Return the fencing tokens under which both a head and its duplicate were the leader."""
         first, second = set[str](), set[str]()
         for log in (self._supervisor.data / "logs").glob("*head*.log"):
-            (second if log.name == SECOND_LOG else first).update(_LEADS.findall(log.read_text(errors="replace")))
+            (second if log.name == SECOND_HEAD_LOG else first).update(
+                _ELECTION_LOG_PATTERN.findall(log.read_text(errors="replace"))
+            )
         return first & second
 
     def finish(self) -> None:
@@ -132,16 +134,16 @@ class SiteEvents:
         self._disk.acquire()
         self._raws.rename(elsewhere)
 
-        def come_back() -> None:
+        def restore() -> None:
             elsewhere.rename(self._raws)
             self._disk.release()
 
-        return come_back
+        return restore
 
     def _set_clock(self) -> Callable[[], None] | None:
         if LIBRARY is None:
             return None
-        self._clock.set_ahead(STEP_S)
+        self._clock.set_ahead(CLOCK_STEP_S)
         return lambda: self._clock.set_ahead(0)
 
     def _start_head(self) -> Callable[[], None]:
@@ -149,7 +151,7 @@ class SiteEvents:
         role = next(role for role in self._supervisor._roles if role.name.startswith("head"))
         environment = self._supervisor._environment(role)
         del environment[PIPE_VARIABLE]
-        with (self._supervisor.data / "logs" / SECOND_LOG).open("a") as log:
+        with (self._supervisor.data / "logs" / SECOND_HEAD_LOG).open("a") as log:
             head = subprocess.Popen(
                 [sys.executable, "-m", "rapid", "head"],
                 env=environment,
@@ -165,34 +167,36 @@ class SiteEvents:
         return kill
 
     def _fill_memory(self) -> Callable[[], None]:
-        return self._refuse(("CONFIG", "SET", "maxmemory", "1"), ("CONFIG", "SET", "maxmemory", "0"))
+        return self._make_redis_refuse(("CONFIG", "SET", "maxmemory", "1"), ("CONFIG", "SET", "maxmemory", "0"))
 
     def _make_replica(self) -> Callable[[], None]:
         primary = socket.create_server(("127.0.0.1", 0))  # It never answers, so no data is replicated.
-        end = self._refuse(("REPLICAOF", "127.0.0.1", primary.getsockname()[1]), ("REPLICAOF", "NO", "ONE"))
+        end = self._make_redis_refuse(("REPLICAOF", "127.0.0.1", primary.getsockname()[1]), ("REPLICAOF", "NO", "ONE"))
 
-        def come_back() -> None:
+        def restore() -> None:
             end()
             primary.close()
 
-        return come_back
+        return restore
 
     def _change_password(self) -> Callable[[], None]:
-        changed = ("ACL", "SETUSER", "default", "resetpass", f">{PASSWORD}")
-        return self._refuse(changed, ("ACL", "SETUSER", "default", "nopass"), ("CLIENT", "KILL", "TYPE", "normal"))
+        changed = ("ACL", "SETUSER", "default", "resetpass", f">{CHANGED_PASSWORD}")
+        return self._make_redis_refuse(
+            changed, ("ACL", "SETUSER", "default", "nopass"), ("CLIENT", "KILL", "TYPE", "normal")
+        )
 
-    def _refuse(
-        self, begin: tuple[object, ...], end: tuple[object, ...], *also: tuple[object, ...]
+    def _make_redis_refuse(
+        self, begin: tuple[object, ...], end: tuple[object, ...], *extra_commands: tuple[object, ...]
     ) -> Callable[[], None]:
         """Send commands that make Redis refuse requests, and return a function that undoes them."""
-        self._send(begin, *also)
+        self._send(begin, *extra_commands)
         return lambda: self._send(end)
 
     def _send(self, *commands: tuple[object, ...]) -> None:
         """Send commands to Redis, even if its password has been changed or it has been restarted."""
-        waited = threading.Event()
-        for _ in range(int(RETRY_S / 0.2)):
-            for password in (None, PASSWORD):
+        never_set = threading.Event()
+        for _ in range(int(RETRY_TIMEOUT_S / 0.2)):
+            for password in (None, CHANGED_PASSWORD):
                 with (
                     contextlib.suppress(redis.RedisError),
                     redis.Redis.from_url(self._supervisor.redis_url, password=password, socket_timeout=5.0) as client,
@@ -201,13 +205,13 @@ class SiteEvents:
                     for command in commands:
                         connection.execute_command(*command)
                     return
-            waited.wait(0.2)
+            never_set.wait(0.2)
         raise TimeoutError(f"Redis does not accept {commands[0]}")
 
 
 def run_without_root_access(action: Callable[[], None]) -> None:
     """Call a function in a thread whose child processes must obey file permissions, even under root."""
-    failed: list[BaseException] = []
+    errors: list[BaseException] = []
 
     def run() -> None:
         try:
@@ -215,13 +219,13 @@ def run_without_root_access(action: Callable[[], None]) -> None:
                 drop_rights()
             action()
         except BaseException as error:  # noqa: BLE001 - raised again below
-            failed.append(error)
+            errors.append(error)
 
     thread = threading.Thread(target=run)
     thread.start()
     thread.join()
-    if failed:
-        raise failed[0]
+    if errors:
+        raise errors[0]
 
 
 def drop_rights() -> None:
@@ -229,5 +233,5 @@ def drop_rights() -> None:
     import ctypes
 
     bounding_set_drop, dac_override, dac_read_search = 24, 1, 2
-    for right in (dac_override, dac_read_search):
-        ctypes.CDLL(None).prctl(bounding_set_drop, right, 0, 0, 0)
+    for capability in (dac_override, dac_read_search):
+        ctypes.CDLL(None).prctl(bounding_set_drop, capability, 0, 0, 0)

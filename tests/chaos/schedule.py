@@ -100,10 +100,10 @@ class Disorder(StrEnum):
     """It is truncated, and the complete file replaces it later."""
 
     MOVED = "moved"
-    """Moved to another folder once its exposure is there."""
+    """It is moved to another folder after the next exposure has arrived."""
 
     REPLACED = "replaced"
-    """Taken again: another raw comes under its name later."""
+    """A different raw replaces it later under the same name."""
 
     UNREADABLE = "unreadable"
     """It becomes readable only later."""
@@ -207,9 +207,9 @@ def make_schedule(seed: int, scale: Scale) -> Schedule:
                 is_linked=scale.events > 0 and rng.random() < 0.3,
                 sidecar_last=rng.random() < 0.3,
                 disorder=_draw_disorder(rng, scale),
-                faults=tuple(own),
+                faults=tuple(scene_faults),
             )
-            for seq_num, own in zip(order, per_scene, strict=True)
+            for seq_num, scene_faults in zip(order, per_scene, strict=True)
         ),
     )
 
@@ -220,8 +220,8 @@ def _draw_kill(rng: random.Random, scale: Scale) -> Fault:
     if draw < 0.05:
         return Fault(after_s=after_s, kind=FaultKind.KILL, target=VALKEY)
     if draw < 0.08:
-        lost = rng.randrange(LOST_BYTES)
-        return Fault(after_s=after_s, kind=FaultKind.POWER_CUT, target=VALKEY, for_s=0.5, lost_bytes=lost)
+        lost_bytes = rng.randrange(LOST_BYTES)
+        return Fault(after_s=after_s, kind=FaultKind.POWER_CUT, target=VALKEY, for_s=0.5, lost_bytes=lost_bytes)
     if draw < 0.45:
         kind = rng.choice([FaultKind.KILL, FaultKind.KILL_ALL])
         return Fault(after_s=after_s, kind=kind, target=f"worker-{rng.randrange(scale.workers)}")

@@ -20,7 +20,7 @@ from pydantic import BaseModel, ConfigDict, Field, TypeAdapter
 from replay.checking.golden_nights import story_names
 
 ROOT = Path(__file__).resolve().parents[2]
-LIST = Path(__file__).with_name("mutants.yaml")
+MUTANTS_FILE = Path(__file__).with_name("mutants.yaml")
 SOURCES = ("rapid", "payloads", "replay", "pyproject.toml")
 NIGHT_TIMEOUT_S = 420.0
 DOES_NOT_RUN = "does not run"
@@ -79,7 +79,7 @@ class Outcome:
 
 def read_mutants() -> list[Mutant]:
     """Return the mutants, and check that each change matches its file exactly once."""
-    mutants = TypeAdapter(list[Mutant]).validate_python(yaml.safe_load(LIST.read_text(encoding="utf-8")))
+    mutants = TypeAdapter(list[Mutant]).validate_python(yaml.safe_load(MUTANTS_FILE.read_text(encoding="utf-8")))
     for mutant in mutants:
         for change in (mutant, *mutant.also):
             n = (ROOT / change.file).read_text(encoding="utf-8").count(change.find)
@@ -88,7 +88,7 @@ def read_mutants() -> list[Mutant]:
     return mutants
 
 
-def build(tree: Path, mutant: Mutant | None) -> None:
+def copy_and_mutate(tree: Path, mutant: Mutant | None) -> None:
     """Copy the source to ``tree``, and apply the mutant if there is one."""
     for name in SOURCES:
         source = ROOT / name
@@ -147,7 +147,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="rapid-mutants-") as scratch:
         trees = Path(scratch)
         if not arguments.no_control:
-            build(trees / "control", None)
+            copy_and_mutate(trees / "control", None)
             for night in sorted({night for mutant in mutants for night in mutant.nights}):
                 outcome = replay_with_retry(trees / "control", night, 180.0)
                 print(f"{'control':44} {night:16} {outcome.why or 'passed'} ({outcome.seconds:.0f} s)", flush=True)
@@ -156,7 +156,7 @@ def main() -> int:
                     return 2
         for index, mutant in enumerate(mutants):
             tree = trees / str(index)
-            build(tree, mutant)
+            copy_and_mutate(tree, mutant)
             others = [night for night in story_names() if night not in mutant.nights] if arguments.thorough else []
             for night in [*mutant.nights, *others]:
                 outcome = replay_with_retry(tree, night, arguments.stall)

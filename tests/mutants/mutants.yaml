@@ -1,16 +1,17 @@
-# Deliberately broken builds: each a small change of one file, and why a night must notice. `make mutants` runs them.
-# nights: in the order in which they are asked; all others after them.
+# Deliberate bugs for `make mutants`. Each is a small change of the source that a replayed night must detect.
+# why: the consequence of the bug. I1 to I9 are the invariants in docs/explanation/architecture.md.
+# nights: the nights that are replayed, in this order. With --thorough, all others follow.
 - name: completion is a counter
   file: rapid/board/dispatch/lua/20_jobs.lua
   find: "settled = settled + redis.call('SREM', P .. 'unsettled:' .. batch, unpack(detectors, from, math.min(from + 999, #detectors)))"
   replace: "settled = settled + #redis.call('SPOP', P .. 'unsettled:' .. batch, #detectors)"
-  why: I4. What is quarantined or given up is no longer told from what is done.
+  why: I4. Quarantined and failed detectors are no longer distinguished from finished ones.
   nights: [late_detectors, worker_massacre]
 - name: no fencing
   file: rapid/board/dispatch/lua/20_jobs.lua
   find: "if token == args[i + 1] and state == 'held' then"
   replace: "if state then"
-  also:  # a worker that thaws asks, too, before it keeps its result
+  also:  # A worker that was frozen also checks its lease before it stores its result.
     - file: rapid/board/dispatch/lua/20_jobs.lua
       find: |2
             if f[1] and state == 'held' and holder == id and token == args[i + 1] then
@@ -18,37 +19,37 @@
       replace: |2
             if true then
               redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1] or 2000), 'L' .. args[i])
-  why: I3. A zombie completes a job that was given to another.
+  why: I3. A worker whose lease has expired completes a job that was reassigned.
   nights: [worker_massacre]
 - name: no re-gather
   file: rapid/board/dispatch/lua/00_base.lua
   find: "elseif redis.call('SCARD', c.P .. 'finished:' .. batch) ~= tonumber(f[3]) or (complete and f[10] == '1') or f[11] == '1' then"
   replace: "elseif false then"
-  why: I4. What comes after the summary is never shown.
+  why: I4. Results that arrive after the summary are never shown.
   nights: [late_detectors]
 - name: gathered twice
   file: rapid/board/dispatch/lua/40_gathers.lua
   find: "local version = redis.call('HINCRBY', key, 'version', 1)"
   replace: "local version = redis.call('HINCRBY', key, 'version', 1)\n  if version == 1 then gather_at(c, batch, c.now) return version end"
-  why: I4. A gather fires once each.
+  why: I4. An exposure is gathered again although nothing has changed.
   nights: [clean]
 - name: a dead worker's jobs stay with it
   file: rapid/board/dispatch/lua/20_jobs.lua
   find: "if held ~= 'held' or holder ~= id then"
   replace: "if true then"
-  why: I7. Leases run out and nothing comes back.
+  why: I7. Leases expire, but their jobs do not return to the queue.
   nights: [worker_massacre]
 - name: a raw that was set aside and mended stays so
   file: rapid/head/fan_out.py
   find: "if uri in self._quarantine.errors_by_uri and not await self._quarantine.release(uri, raw):"
   replace: "if False:"
-  why: I1. A raw has two fates, a result and a quarantine that is over.
+  why: I1. A repaired raw has a result and is still listed as quarantined.
   nights: [late_detectors]
 - name: control counts for the exposure in progress
   file: rapid/head/fan_out.py
   find: "if exposure.choice is None:"
   replace: "if True:"
-  also:  # what was chosen first, the board keeps
+  also:  # The job queue also keeps the control state that was chosen first.
     - file: rapid/board/dispatch/lua/30_batches.lua
       find: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])"
       replace: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])\n  redis.call('HSET', key, 'spec', args[2])"
@@ -64,7 +65,7 @@
   file: rapid/head/role.py
   find: "Redis was restarted: comparing all raws again\", token=fencing_token)"
   replace: "Redis was restarted\", token=fencing_token)\n                return True"
-  why: I2. What was posted last is gone with the server's last writes.
+  why: I2. The jobs that were enqueued last are lost with the server's last writes.
   nights: [redis_outage]
 - name: nothing is shed
   file: rapid/head/decide.py
@@ -82,5 +83,5 @@
   file: payloads/plugin.py
   find: 'return 1.0 if self.unit == "electron" else'
   replace: 'return 1.1 if self.unit == "electron" else'
-  why: Numbers are those of the sky that was put in.
+  why: The measured fluxes and sky levels must match the simulated ones.
   nights: [clean]

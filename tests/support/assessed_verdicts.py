@@ -29,7 +29,7 @@ MIN_LEADING_FRACTION = 0.05
 """Minimum fraction of the PSF's area for a cause to be named first. The verdict's threshold is a measured 7 %."""
 MIN_EFFECT_RATIO = 0.8
 """Minimum ratio between the effects of two causes for either to be accepted."""
-FATAL = {CauseKind.COVER_CLOSED, CauseKind.WRONG_FIELD, CauseKind.WRONG_FILTER}
+FATAL_CAUSES = {CauseKind.COVER_CLOSED, CauseKind.WRONG_FIELD, CauseKind.WRONG_FILTER}
 
 
 @dataclass
@@ -39,7 +39,7 @@ class Assessed:
     Attributes
     ----------
     accepted
-        Causes that are right as the main one; empty for a good exposure.
+        The causes that count as a correct main cause. Empty for a good exposure.
     """
 
     case: FaultyExposure
@@ -70,11 +70,11 @@ class Assessed:
 
     @property
     def focus_error_um(self) -> float | None:
-        """How far a named focus offset is off; None if none is named."""
+        """The error of the focus offset that the verdict gives [um], or None if it gives none."""
         for cause in self.verdict.causes:
             if cause.kind is CauseKind.FOCUS and isinstance(value := cause.evidence[0].value, int | float):
-                true = self.case.exposure.causes.focus_offset_um
-                return abs(value - (true if "hexapod" in cause.advice else abs(true)))
+                true_offset_um = self.case.exposure.causes.focus_offset_um
+                return abs(value - (true_offset_um if "hexapod" in cause.advice else abs(true_offset_um)))
         return None
 
     @property
@@ -98,9 +98,9 @@ class Assessed:
         return true_shape(exposure.model_copy(update={"causes": moved}), every=2)[0] / true_shape(exposure, every=2)[0]
 
 
-def make_exposure_summary(case: FaultyExposure, found: Iterable[Measured]) -> Any:
-    """Return what a gather would make of the measurements."""
-    exposure, rows = case.exposure, {item.detector: item.metrics for item in found}
+def make_exposure_summary(case: FaultyExposure, measurements: Iterable[Measured]) -> Any:
+    """Return the summary that a gather would make of the measurements."""
+    exposure, rows = case.exposure, {item.detector: item.metrics for item in measurements}
     airmass = 1.0 / math.sin(math.radians(exposure.elevation_deg))
     band = find_band(None, exposure.physical_filter)
     info = {
@@ -136,8 +136,8 @@ def _remove_telescope_blur(exposure: PlannedExposure) -> PlannedExposure:
     return exposure
 
 
-def _widening(case: FaultyExposure, limit: float) -> dict[CauseKind, float]:
-    """Return what each cause adds to the images' area; the atmosphere only where it alone is too much."""
+def _fwhm_contributions(case: FaultyExposure, limit: float) -> dict[CauseKind, float]:
+    """Return what each cause adds to the squared FWHM. The atmosphere counts if it exceeds the limit or is alone."""
     exposure = case.exposure
     width = true_shape(exposure, every=4)[0]
     added = {
@@ -151,15 +151,15 @@ def _widening(case: FaultyExposure, limit: float) -> dict[CauseKind, float]:
     return added
 
 
-def _effects(case: FaultyExposure, name: Require, limit: float) -> dict[CauseKind, float]:
+def _effect_sizes(case: FaultyExposure, name: Require, limit: float) -> dict[CauseKind, float]:
     """Return the size of the causes that explain a missed requirement, in any unit."""
     causes, camera = case.exposure.causes, small_lsstcam()
     if name is Require.IMAGE_QUALITY:
-        return _widening(case, limit)
+        return _fwhm_contributions(case, limit)
     if name is Require.ELLIPTICITY:
-        whole = true_shape(case.exposure, every=4)[1]
+        total_ellipticity = true_shape(case.exposure, every=4)[1]
         return {
-            kind: whole - true_shape(without(case.exposure, kind), every=4)[1]
+            kind: total_ellipticity - true_shape(without(case.exposure, kind), every=4)[1]
             for kind in case.injected
             if kind in WIDTH_KINDS
         }
@@ -173,18 +173,18 @@ def _effects(case: FaultyExposure, name: Require, limit: float) -> dict[CauseKin
     return {kind: 1.0 for kind in case.injected if name in kind.spec.explains}
 
 
-def assess(case: FaultyExposure, found: list[Measured]) -> Assessed:
+def assess(case: FaultyExposure, measurements: list[Measured]) -> Assessed:
     """Judge an exposure, and work out the correct grade and causes."""
     exposure, camera = case.exposure, small_lsstcam()
-    summary = make_exposure_summary(case, found)
-    verdict = judge(summary, camera, found)
+    summary = make_exposure_summary(case, measurements)
+    verdict = judge(summary, camera, measurements)
     assert verdict is not None
     requirements = load_requirements()
     required = requirements.select_with_limits(Purpose(camera="LSSTCam", image_type="science", band="r"))
     width, elongation = true_shape(exposure)
-    zenith = standardise_fwhm(width, airmass=summary.info["airmass"], band="r")
+    zenith_fwhm = standardise_fwhm(width, airmass=summary.info["airmass"], band="r")
     causes = exposure.causes
-    bad = (
+    bad_detectors = (
         set(causes.dead_amps)
         | set(causes.noisy_amps)
         | set(causes.jumping_amps)
@@ -198,13 +198,13 @@ def assess(case: FaultyExposure, found: list[Measured]) -> Assessed:
     stray = np.median([stray_light_at(causes, camera, d) for d in camera.detectors])
     sky = causes.light_factor * exposure.level_e / exposure.exposure_time_s + float(stray)
     values = {
-        Require.IMAGE_QUALITY: zenith,
+        Require.IMAGE_QUALITY: zenith_fwhm,
         Require.ELLIPTICITY: elongation,
         Require.TRANSPARENCY: float(np.median(light)),
         Require.SKY: sky / requirements.dark_sky_e_s["LSSTCam"]["r"],
-        Require.USABLE: 1.0 - len(bad) / len(camera.detectors),
+        Require.USABLE: 1.0 - len(bad_detectors) / len(camera.detectors),
     }
-    fatal = FATAL.intersection(case.injected)
+    fatal = FATAL_CAUSES.intersection(case.injected)
     # The limit on the sky follows the moon.
     limits = {name: entry.limit for name, entry in required.items()}
     limits |= {Require(check.requirement): check.limit for check in verdict.checks if check.requirement == Require.SKY}
@@ -216,15 +216,15 @@ def assess(case: FaultyExposure, found: list[Measured]) -> Assessed:
     if not fatal and worst > 1.0:
         for name, miss in misses.items():
             if miss > 1.0:
-                effects = _effects(case, name, float(required[name].limit or 1) * width / float(zenith or 1))
+                effects = _effect_sizes(case, name, float(required[name].limit or 1) * width / float(zenith_fwhm or 1))
                 largest = max(effects.values(), default=0.0)
                 accepted |= {kind for kind, size in effects.items() if size > MIN_EFFECT_RATIO * largest}
     if accepted and not fatal:
-        # The largest loss leads, which need not belong to the worst miss.
-        widening = _widening(case, math.inf)
+        # The verdict names the largest loss first, which need not belong to the requirement that is missed most.
+        widening = _fwhm_contributions(case, math.inf)
         accepted |= {kind for kind in WIDTH_KINDS if widening.get(kind, 0.0) > MIN_LEADING_FRACTION * width**2}
         accepted |= {CauseKind.STRAY_LIGHT, CauseKind.LIGHT_MISSING} & set(case.injected)
         if not (case.mount or case.guider) and accepted & {CauseKind.TRACKING, CauseKind.WIND_SHAKE}:
             accepted = accepted - {CauseKind.TRACKING, CauseKind.WIND_SHAKE} | {CauseKind.MOTION}
-    near = not fatal and abs(worst - 1.0) < NEAR_LIMIT_FRACTION
-    return Assessed(case, verdict, judgement, accepted, near, misses)
+    is_near_limit = not fatal and abs(worst - 1.0) < NEAR_LIMIT_FRACTION
+    return Assessed(case, verdict, judgement, accepted, is_near_limit, misses)

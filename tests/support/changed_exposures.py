@@ -16,15 +16,15 @@ from tests.support.faulty_exposures import DARK_SKY_E_S, FLOOR_ARCSEC, STARS, Fa
 from tests.support.small_field import Measured, SmallField, small_lsstcam
 from tests.support.verdict_series import Series
 
-MIDDLE = ("R11", "R12", "R13", "R21", "R22", "R23", "R31", "R32", "R33")
+CENTRAL_RAFTS = ("R11", "R12", "R13", "R21", "R22", "R23", "R31", "R32", "R33")
 UNTOUCHED_FRACTION = 0.3
 DEFOCUSED_FRACTION = 0.1
-"""Part of the changed exposures in which the camera is out of focus in place of the first change."""
-N_BEFORE = 7
+"""Fraction of the changed exposures in which defocus replaces the first pixel change."""
+N_BASELINE_EXPOSURES = 7
 """Number of untouched exposures from which the baselines are learned."""
-ORDER = ("veil", "cloud", "double", "trail", "blur", "dim", "glow", "saturated", "unread")
-LEFT_BY_HEADER = {"pointing": 0.0, "exposure_time": 0.25}
-"""The fraction of the effective exposure time that a wrong header leaves: another field, or half the light."""
+CHANGE_ORDER = ("veil", "cloud", "double", "trail", "blur", "dim", "glow", "saturated", "unread")
+DEPTH_WITH_WRONG_HEADER = {"pointing": 0.0, "exposure_time": 0.25}
+"""The fraction of the effective exposure time that remains with a wrong header: another field, or half the light."""
 
 
 @dataclass
@@ -51,17 +51,17 @@ class ChangedExposure:
         return "+".join(filter(None, (*(change.kind for change in self.changes), defocus, self.header))) or "untouched"
 
     def before(self, index: int) -> PlannedExposure:
-        """Return one of the untouched exposures before it."""
+        """Return one of the untouched exposures that precede this one."""
         seq_num = 90_000 + index
-        facts = {"exposure_id": self.exposure.day_obs * 100_000 + seq_num, "seq_num": seq_num, "e1": 0.0, "e2": 0.0}
+        fields = {"exposure_id": self.exposure.day_obs * 100_000 + seq_num, "seq_num": seq_num, "e1": 0.0, "e2": 0.0}
         nominal = min((0.55, 0.7, 0.9), key=lambda seeing: abs(seeing - self.exposure.seeing_arcsec))
         return with_causes(self.exposure, wrong_field=False, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)).model_copy(
-            update=facts | {"seeing_arcsec": nominal}
+            update=fields | {"seeing_arcsec": nominal}
         )
 
     @property
     def in_header(self) -> PlannedExposure:
-        """The exposure as its header tells it."""
+        """The exposure as its header describes it."""
         if self.header == "exposure_time":
             return self.exposure.model_copy(update={"exposure_time_s": 2 * self.exposure.exposure_time_s})
         return self.exposure
@@ -86,22 +86,24 @@ class Outcome:
         return self.what.name == "untouched" and not self.verdict.is_plain
 
 
-def _detectors(n: int) -> tuple[int, ...]:
-    every = small_lsstcam().detectors
+def _select_detectors(n: int) -> tuple[int, ...]:
+    all_detectors = small_lsstcam().detectors
     if n == 1:
-        return tuple(d.id for d in every if d.raft == "R22")
-    return tuple(d.id for d in every if n > len(MIDDLE) or (d.raft in MIDDLE and d.slot == "S11"))
+        return tuple(d.id for d in all_detectors if d.raft == "R22")
+    return tuple(d.id for d in all_detectors if n > len(CENTRAL_RAFTS) or (d.raft in CENTRAL_RAFTS and d.slot == "S11"))
 
 
 def draw_changed_exposure(seed: int) -> ChangedExposure:
     """Return the exposure of a seed."""
     rng = np.random.default_rng([20270101, seed])
-    numbers = _detectors(int(rng.choice((1, 9, 25), p=(0.5, 0.35, 0.15))))
+    detector_ids = _select_detectors(int(rng.choice((1, 9, 25), p=(0.5, 0.35, 0.15))))
     n = 0 if rng.random() < UNTOUCHED_FRACTION else int(rng.choice((1, 2), p=(0.7, 0.3)))
-    header = str(rng.choice(list(LEFT_BY_HEADER))) if n and rng.random() < 0.1 else ""
+    header = str(rng.choice(list(DEPTH_WITH_WRONG_HEADER))) if n and rng.random() < 0.1 else ""
     # Changes of the stars come before those of the sky, whose level they need.
-    changes = tuple(sorted((draw_change(rng) for _ in range(n - bool(header))), key=lambda one: ORDER.index(one.kind)))
-    exposure = _plan(numbers, seed, rng)
+    changes = tuple(
+        sorted((draw_change(rng) for _ in range(n - bool(header))), key=lambda item: CHANGE_ORDER.index(item.kind))
+    )
+    exposure = _plan(detector_ids, seed, rng)
     has_catalogue, focus_um = bool(rng.random() < 0.5), 0.0
     if changes and rng.random() < DEFOCUSED_FRACTION:
         changes, focus_um = changes[1:], float(rng.choice((-1, 1)) * rng.uniform(15, 120))
@@ -111,7 +113,9 @@ def draw_changed_exposure(seed: int) -> ChangedExposure:
 
 def make_untouched(n_detectors: int) -> ChangedExposure:
     """Return an exposure without faults, with a catalogue."""
-    return ChangedExposure(0, _plan(_detectors(n_detectors), 1, np.random.default_rng(6)), (), "", has_catalogue=True)
+    return ChangedExposure(
+        0, _plan(_select_detectors(n_detectors), 1, np.random.default_rng(6)), (), "", has_catalogue=True
+    )
 
 
 def with_causes(exposure: PlannedExposure, **causes: Any) -> PlannedExposure:
@@ -119,8 +123,8 @@ def with_causes(exposure: PlannedExposure, **causes: Any) -> PlannedExposure:
     return exposure.model_copy(update={"causes": exposure.causes.model_copy(update=causes)})
 
 
-def _plan(numbers: tuple[int, ...], seed: int, rng: np.random.Generator) -> PlannedExposure:
-    """Return an exposure in one of a few skies, so that the exposures before it have to be taken once only."""
+def _plan(detector_ids: tuple[int, ...], seed: int, rng: np.random.Generator) -> PlannedExposure:
+    """Plan an exposure under one of a few sky conditions, so that the preceding exposures can be reused."""
     seeing, sky = float(rng.choice((0.55, 0.7, 0.9))), float(rng.choice((0.9, 1.5)))
     plan = NightPlan.model_validate(
         {
@@ -129,7 +133,7 @@ def _plan(numbers: tuple[int, ...], seed: int, rng: np.random.Generator) -> Plan
             "seed": 1,
             "first_seq_num": 1 + seed % 80_000,
             "stars_per_detector": STARS,
-            "detectors": sorted(numbers),
+            "detectors": sorted(detector_ids),
             "blocks": [
                 {
                     "kind": "science",
@@ -161,65 +165,72 @@ class Telescope:
     sky: SmallField
     _series: dict[str, Series] = field(default_factory=dict)
 
-    def measure(self, what: ChangedExposure) -> tuple[list[Measured], float]:
+    def measure(self, changed_exposure: ChangedExposure) -> tuple[list[Measured], float]:
         """Take an exposure; return its measurements and the fraction of its effective exposure time that is left."""
-        coordinates = FieldCoordinates(tuple(self.sky.camera.by_id[number] for number in what.exposure.detectors))
+        coordinates = FieldCoordinates(
+            tuple(self.sky.camera.by_id[number] for number in changed_exposure.exposure.detectors)
+        )
         left = []
 
         def change(stack: np.ndarray, stars: StarTruth | None, detector: Detector) -> np.ndarray:
-            changed, depth = change_raw(stack, stars, detector, what.changes, coordinates)
+            changed, depth = change_raw(stack, stars, detector, changed_exposure.changes, coordinates)
             left.append(depth)
             return changed
 
         rows = self.sky.measure(
-            what.exposure,
-            change=change if what.changes else None,
-            header=what.in_header,
-            has_catalogue=what.has_catalogue,
-            camera=with_detectors(self.sky.camera, what.exposure.detectors),
+            changed_exposure.exposure,
+            change=change if changed_exposure.changes else None,
+            header=changed_exposure.in_header,
+            has_catalogue=changed_exposure.has_catalogue,
+            camera=with_detectors(self.sky.camera, changed_exposure.exposure.detectors),
         )
-        of_pixels = np.array(left).prod(axis=1).mean(axis=(1, 2)) if left else 1.0
-        of_optics = [_left_by_optics(what.exposure, self.sky.camera, detector) for detector in coordinates.detectors]
-        return rows, float(np.mean(of_pixels * np.array(of_optics))) * LEFT_BY_HEADER.get(what.header, 1.0)
+        pixel_depth = np.array(left).prod(axis=1).mean(axis=(1, 2)) if left else 1.0
+        optics_depth = [
+            _relative_depth_from_optics(changed_exposure.exposure, self.sky.camera, detector)
+            for detector in coordinates.detectors
+        ]
+        return rows, float(np.mean(pixel_depth * np.array(optics_depth))) * DEPTH_WITH_WRONG_HEADER.get(
+            changed_exposure.header, 1.0
+        )
 
-    def take(self, what: ChangedExposure) -> Taken:
+    def take(self, changed_exposure: ChangedExposure) -> Taken:
         """Take an exposure, and the untouched ones before it."""
-        camera = with_detectors(self.sky.camera, what.exposure.detectors)
-        key = what.before(0).model_dump_json(include={"detectors", "seeing_arcsec", "level_e"}) + str(
-            what.has_catalogue
+        camera = with_detectors(self.sky.camera, changed_exposure.exposure.detectors)
+        key = changed_exposure.before(0).model_dump_json(include={"detectors", "seeing_arcsec", "level_e"}) + str(
+            changed_exposure.has_catalogue
         )
         if key not in self._series:
             self._series[key] = Series(camera, self.sky.folder / f"series{len(self._series)}.sqlite")
-            for earlier in map(what.before, range(N_BEFORE)):
-                rows = self.sky.measure(earlier, has_catalogue=what.has_catalogue, camera=camera)
+            for earlier in map(changed_exposure.before, range(N_BASELINE_EXPOSURES)):
+                rows = self.sky.measure(earlier, has_catalogue=changed_exposure.has_catalogue, camera=camera)
                 self._series[key].add(summarise(FaultyExposure(earlier, ()), rows, camera), rows)
-        rows, left = self.measure(what)
+        rows, left = self.measure(changed_exposure)
         return Taken(rows, self._series[key], left)
 
 
-def _left_by_optics(exposure: PlannedExposure, camera: Camera, detector: Detector) -> float:
+def _relative_depth_from_optics(exposure: PlannedExposure, camera: Camera, detector: Detector) -> float:
     """Return the noise-equivalent area of the PSF without defocus and drift, relative to that with them."""
     if not exposure.causes.focus_offset_um and not any(exposure.causes.drift_arcsec):
         return 1.0
     blurred, sharp = (
-        in_pixels(render_psf(one, camera, detector))
-        for one in (exposure, with_causes(exposure, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)))
+        in_pixels(render_psf(item, camera, detector))
+        for item in (exposure, with_causes(exposure, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)))
     )
     return float((blurred**2).sum() / (sharp**2).sum())
 
 
-def judge_changed_exposure(what: ChangedExposure, taken: Taken) -> Outcome:
+def judge_changed_exposure(changed_exposure: ChangedExposure, taken: Taken) -> Outcome:
     """Judge an exposure as a gather does."""
     verdict = taken.series.try_next(
-        summarise(FaultyExposure(what.in_header, ()), taken.rows, taken.series.camera), taken.rows
+        summarise(FaultyExposure(changed_exposure.in_header, ()), taken.rows, taken.series.camera), taken.rows
     )
-    return Outcome(what, verdict, 1.0 - taken.left)
+    return Outcome(changed_exposure, verdict, 1.0 - taken.left)
 
 
 def summarise(exposure: FaultyExposure, rows: list[Measured], camera: Camera) -> Any:
     """Return the summary of an exposure of a camera that has only some of the detectors."""
     summary = make_exposure_summary(exposure, rows)
-    summary.detectors = {number: one for number, one in summary.detectors.items() if number in camera.by_id}
+    summary.detectors = {number: item for number, item in summary.detectors.items() if number in camera.by_id}
     return summary
 
 

@@ -1,8 +1,8 @@
 """Random changes to the pixels of raws, of any strength and position, for which no rule was written.
 
-A change acts on the light that was detected, or on the counts that were read, in a random part of the field. What is lost
-follows from the change itself, as the usual effective exposure time: 1 - part of the area x light^2 x (width without it /
-width)^2.
+A change acts on the detected light or on the counts, in a random region of the field. The true loss of effective exposure
+time follows from the change itself: the relative depth is transmission^2 x (original FWHM / changed FWHM)^2, averaged
+over the field.
 """
 
 import math
@@ -20,7 +20,7 @@ from replay.simulated.star_image import OVERSAMPLING
 
 Image = NDArray[np.float32]
 Region = Callable[[Image, Image], Image]
-"""Returns how much of a change acts, from 0 to 1, at places in the field from -1 to 1."""
+"""Returns the weight of a change, from 0 to 1, at field coordinates from -1 to 1."""
 
 
 @dataclass(frozen=True)
@@ -34,10 +34,10 @@ class Change:
     region
         Where it acts.
     strength
-        Light that is left; light added, in units of the sky; part of the stars that is gone; width of the blur [px];
-        light in the halo.
+        The transmission (dim, cloud), the added light in units of the sky (glow), the fraction of stars removed (veil),
+        the Gaussian sigma in pixels (blur), or the fraction of the flux in the second image (double) or halo (dew).
     shift_px
-        For doubles and trails; the reach of a halo.
+        The offset of a double image, the length and direction of a trail, or the radius of a halo.
     """
 
     kind: str
@@ -57,27 +57,27 @@ class Change:
         return 1.0 - weight * (1.0 - self.sharpness(star))
 
     def sharpness(self, star: Image) -> float:
-        """Square of the stars' width relative to that with the change's kernel, by the area that counts for noise."""
+        """Return the noise-equivalent area of a star, relative to that after convolution with the change's kernel."""
         star = np.pad(star, len(self.kernel()) // 2)
         return float((cv2.filter2D(star, -1, self.kernel()) ** 2).sum() / (star**2).sum())
 
     def kernel(self) -> Image:
-        """Return the image of a point."""
-        reach = 1 + math.ceil(max(abs(self.shift_px[0]), abs(self.shift_px[1]), 3 * self.strength))
-        kernel = np.zeros((2 * reach + 1, 2 * reach + 1), np.float32)
+        """Return the convolution kernel of the change."""
+        radius = 1 + math.ceil(max(abs(self.shift_px[0]), abs(self.shift_px[1]), 3 * self.strength))
+        kernel = np.zeros((2 * radius + 1, 2 * radius + 1), np.float32)
         if self.kind == "blur":
-            kernel[reach, reach] = 1.0
+            kernel[radius, radius] = 1.0
             return cv2.GaussianBlur(kernel, (0, 0), self.strength)
         if self.kind == "dew":
-            kernel[reach, reach] = 1.0
-            return (1.0 - self.strength) * kernel + self.strength * cv2.GaussianBlur(kernel, (0, 0), reach / 3)
+            kernel[radius, radius] = 1.0
+            return (1.0 - self.strength) * kernel + self.strength * cv2.GaussianBlur(kernel, (0, 0), radius / 3)
         if self.kind == "double":
-            kernel[reach, reach] = 1.0 - self.strength
-            kernel[reach + round(self.shift_px[1]), reach + round(self.shift_px[0])] += self.strength
+            kernel[radius, radius] = 1.0 - self.strength
+            kernel[radius + round(self.shift_px[1]), radius + round(self.shift_px[0])] += self.strength
             return kernel
-        n = 2 * reach + 1
+        n = 2 * radius + 1
         for along in np.linspace(-0.5, 0.5, n):
-            kernel[round(reach + along * self.shift_px[1]), round(reach + along * self.shift_px[0])] += 1.0 / n
+            kernel[round(radius + along * self.shift_px[1]), round(radius + along * self.shift_px[0])] += 1.0 / n
         return kernel
 
 
@@ -86,7 +86,7 @@ def draw_region(rng: np.random.Generator) -> Region:
     kind = rng.choice(("all", "side", "disc", "band"), p=(0.3, 0.35, 0.2, 0.15))
     angle, edge = rng.uniform(0, 2 * math.pi), float(rng.choice((0.005, 0.05, 0.3)))
     cos, sin = math.cos(angle), math.sin(angle)
-    at, reach = rng.uniform(-0.7, 0.7), rng.uniform(0.3, 0.9)
+    at, radius = rng.uniform(-0.7, 0.7), rng.uniform(0.3, 0.9)
 
     def soft(inside: Image) -> Image:
         return np.clip(0.5 + inside / edge, 0.0, 1.0).astype(np.float32)
@@ -94,8 +94,8 @@ def draw_region(rng: np.random.Generator) -> Region:
     regions: dict[str, Region] = {
         "all": lambda u, v: np.ones_like(u + v),
         "side": lambda u, v: soft(cos * u + sin * v - at),
-        "disc": lambda u, v: soft(reach - np.hypot(u - 0.5 * cos, v - 0.5 * sin)),
-        "band": lambda u, v: soft(0.4 * reach - np.abs(cos * u + sin * v - at)),
+        "disc": lambda u, v: soft(radius - np.hypot(u - 0.5 * cos, v - 0.5 * sin)),
+        "band": lambda u, v: soft(0.4 * radius - np.abs(cos * u + sin * v - at)),
     }
     return regions[str(kind)]
 
@@ -123,7 +123,7 @@ def draw_change(rng: np.random.Generator) -> Change:
 
 @dataclass
 class FieldCoordinates:
-    """Places of pixels in the field of some CCDs, from -1 to 1."""
+    """The coordinates of pixels in the field of some CCDs, normalised to the range from -1 to 1."""
 
     detectors: tuple[Detector, ...]
     reach_mm: float = field(init=False)
@@ -137,7 +137,7 @@ class FieldCoordinates:
             self.reach_mm = max(self.detectors[0].focal_plane_size_mm) / 2
 
     def of(self, detector: Detector) -> tuple[Image, Image]:
-        """Return u and v of a detector's pixels; quarter turns are left out, because places are random."""
+        """Return the coordinates u and v of a detector's pixels. Its rotation is ignored, because regions are random."""
         x_mm, y_mm = (0.0, 0.0) if len(self.detectors) == 1 else (detector.x_mm, detector.y_mm)
         x = x_mm + detector.pixel_mm * (np.arange(detector.width) - detector.width / 2)
         y = y_mm + detector.pixel_mm * (np.arange(detector.height) - detector.height / 2)
@@ -156,9 +156,9 @@ def change_raw(
     bias = [np.median(stack[n, : amp.data.y1, amp.data.x1 + 4 :]) for n, amp in enumerate(detector.amps)]
     image = np.zeros((detector.height, detector.width), np.float32)
     for counts, amp, level in zip(stack, detector.amps, bias, strict=True):
-        image[_box(amp)] = _turned((counts[_data(amp)] - level) * amp.gain, amp)
+        image[_trimmed_slices(amp)] = _flip_amp((counts[_data_slices(amp)] - level) * amp.gain, amp)
     star = in_pixels(stars.image)
-    depths, railed = [], np.zeros(image.shape, dtype=bool)
+    depths, saturated = [], np.zeros(image.shape, dtype=bool)
     unread = np.zeros(image.shape, dtype=bool)
     sky = float(np.median(image))
     for change in changes:
@@ -167,64 +167,66 @@ def change_raw(
         depths.append(change.relative_depth(weight[2::4, 2::4], star))
         noise = np.zeros_like(image)
         if change.kind == "dim":
-            left = 1.0 - weight * (1.0 - change.strength)
-            noise = np.sqrt(np.maximum(image, 0) * (left - left**2))
-            image = image * left
+            transmission = 1.0 - weight * (1.0 - change.strength)
+            noise = np.sqrt(np.maximum(image, 0) * (transmission - transmission**2))
+            image = image * transmission
         elif change.kind == "cloud":
-            left = 1.0 - weight * (1.0 - change.strength)
-            noise, image = np.sqrt(sky * (1.0 - left**2)), sky + (image - sky) * left
+            transmission = 1.0 - weight * (1.0 - change.strength)
+            noise, image = np.sqrt(sky * (1.0 - transmission**2)), sky + (image - sky) * transmission
         elif change.kind == "glow":
             added = weight * change.strength * sky
             noise, image = np.sqrt(added), image + added
         elif change.kind == "veil":
-            depths[-1] *= 1.0 - _hide(image, stars, weight, change.strength, sky, rng)
+            depths[-1] *= 1.0 - _remove_stars(image, stars, weight, change.strength, sky, rng)
         elif change.kind == "unread":
             unread |= weight > 0.5
         elif change.kind == "saturated":
-            railed |= weight > 0.5
+            saturated |= weight > 0.5
         elif change.kind in {"double", "trail", "blur", "dew"}:
             kernel = change.kernel()
-            moved = cv2.filter2D(image, -1, kernel)
+            convolved = cv2.filter2D(image, -1, kernel)
             noise = weight * np.sqrt(max(sky, 0.0) * (1.0 - float((kernel**2).sum())))
-            image = image * (1 - weight) + moved * weight
+            image = image * (1 - weight) + convolved * weight
         if noise.any():
             image = image + noise * rng.standard_normal(image.shape, dtype=np.float32)
     changed = stack.copy()
     for n, (amp, level) in enumerate(zip(detector.amps, bias, strict=True)):
-        counts = np.rint(_turned(image[_box(amp)], amp) / amp.gain + level)
+        counts = np.rint(_flip_amp(image[_trimmed_slices(amp)], amp) / amp.gain + level)
         counts = np.clip(counts, 0, (1 << 18) - 1).astype(np.int32)
-        counts[_turned(railed[_box(amp)], amp)] = (1 << 18) - 1
-        counts[_turned(unread[_box(amp)], amp)] = 0
-        changed[n][_data(amp)] = counts
+        counts[_flip_amp(saturated[_trimmed_slices(amp)], amp)] = (1 << 18) - 1
+        counts[_flip_amp(unread[_trimmed_slices(amp)], amp)] = 0
+        changed[n][_data_slices(amp)] = counts
     return changed, depths
 
 
 def in_pixels(star: Image) -> Image:
-    """Return a star of fine pixels in those of the CCD."""
+    """Bin an oversampled star image to the pixels of the CCD."""
     return cv2.resize(star, None, fx=1 / OVERSAMPLING, fy=1 / OVERSAMPLING, interpolation=cv2.INTER_AREA)
 
 
-def _box(amp: Any) -> tuple[slice, slice]:
+def _trimmed_slices(amp: Any) -> tuple[slice, slice]:
     return slice(amp.trimmed.y0, amp.trimmed.y1), slice(amp.trimmed.x0, amp.trimmed.x1)
 
 
-def _data(amp: Any) -> tuple[slice, slice]:
+def _data_slices(amp: Any) -> tuple[slice, slice]:
     return slice(amp.data.y0, amp.data.y1), slice(amp.data.x0, amp.data.x1)
 
 
-def _turned(pixels: NDArray[Any], amp: Any) -> NDArray[Any]:
-    """Return an amp's pixels in the order of the detector, or back."""
+def _flip_amp(pixels: NDArray[Any], amp: Any) -> NDArray[Any]:
+    """Flip an amplifier's pixels between readout order and detector orientation."""
     pixels = pixels[:, ::-1] if amp.flip_x else pixels
     return pixels[::-1] if amp.flip_y else pixels
 
 
-def _hide(image: Image, stars: StarTruth, weight: Image, part: float, sky: float, rng: np.random.Generator) -> float:
-    """Replace some stars by sky, in place; return their part of all."""
+def _remove_stars(
+    image: Image, stars: StarTruth, weight: Image, fraction: float, sky: float, rng: np.random.Generator
+) -> float:
+    """Replace some stars by sky, in place, and return the fraction of stars that were removed."""
     height, width = image.shape
     is_hidden = np.zeros(len(stars.x), dtype=bool)
     for x, y in zip(np.rint(stars.x).astype(int), np.rint(stars.y).astype(int), strict=True):
         inside = 0 <= x < width and 0 <= y < height
-        if inside and rng.random() < part * weight[y, x]:
+        if inside and rng.random() < fraction * weight[y, x]:
             rows, columns = slice(max(y - 14, 0), y + 15), slice(max(x - 14, 0), x + 15)
             image[rows, columns] = rng.normal(sky, math.sqrt(max(sky, 1.0)), image[rows, columns].shape)
             is_hidden |= (np.abs(stars.x - x) < 14) & (np.abs(stars.y - y) < 14)
@@ -234,5 +236,5 @@ def _hide(image: Image, stars: StarTruth, weight: Image, part: float, sky: float
 def with_detectors(camera: Camera, numbers: tuple[int, ...]) -> Camera:
     """Return the camera with some of its detectors only."""
     kept = tuple(d for d in camera.detectors if d.id in numbers)
-    facts = {name: getattr(camera, name) for name in type(camera).model_fields}
-    return type(camera)(**facts | {"detectors": kept, "witness_detector": kept[0].id})
+    fields = {name: getattr(camera, name) for name in type(camera).model_fields}
+    return type(camera)(**fields | {"detectors": kept, "witness_detector": kept[0].id})

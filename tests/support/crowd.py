@@ -21,7 +21,7 @@ from tests.support.season import NIGHT, fill_season
 
 TOKEN = "the-observers-token"
 REQUEST = {"select": {"group": {"group_id": "never"}}, "deadline_s": 1800}
-OBSERVER = {
+OBSERVER_CALLS = {
     "page Now": ("GET", "/now", None),
     "picture": ("GET", "/products/LSSTCam/mosaic.v1.jpg", None),
     "change of control": ("PATCH", "/api/control", {"pattern": "all"}),
@@ -64,16 +64,16 @@ class Crowd:
             writer.write(f"{method} {path} HTTP/1.0\r\n{headers}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
             yield reader
 
-    async def call(self, who: str, method: str, path: str, document: object = None) -> bytes | None:
+    async def call(self, caller: str, method: str, path: str, document: object = None) -> bytes | None:
         """Return the body of an answer; None for an error."""
         async with self.open(method, path, document) as reader:
             head, _, body = (await reader.read()).partition(b"\r\n\r\n")
         status = int(head.split()[1])
-        self.statuses[who][status] += 1
+        self.statuses[caller][status] += 1
         return body if status < 300 else None
 
-    async def insist(self, who: str, path: str) -> bytes:
-        while (body := await self.call(who, "GET", path)) is None:
+    async def get_with_retries(self, caller: str, path: str) -> bytes:
+        while (body := await self.call(caller, "GET", path)) is None:
             await pause(2.0)
         return body
 
@@ -87,15 +87,17 @@ class Crowd:
                 async for line in stream:
                     if line.startswith(b"event: reset"):
                         for path in ("/api/now", "/api/alerts", f"/api/nights/{NIGHT}"):
-                            await self.insist("page", path)
+                            await self.get_with_retries("page", path)
                         self.n_reloaded += 1
 
     async def script(self, address: str) -> None:
-        self.answers[json.loads(await self.insist("script", f"{address}?wait_s=300"))["request"]["state"]] += 1
+        self.answers[
+            json.loads(await self.get_with_retries("script", f"{address}?wait_s=300"))["request"]["state"]
+        ] += 1
 
     async def observe(self, phase: str, n_rounds: int = 1) -> None:
         for _ in range(n_rounds):
-            for name, call in OBSERVER.items():
+            for name, call in OBSERVER_CALLS.items():
                 begin_s, cpu_s = time.monotonic(), time.clock_gettime(self._display_clock)
                 await self.call("observer", *call)
                 self.seconds[phase, name].append(time.monotonic() - begin_s)
@@ -104,9 +106,9 @@ class Crowd:
 
     async def play(self, n_pages: int, n_scripts: int) -> None:
         display = psutil.Process(self.roles.processes()["display"])
-        await self.insist("probe", "/readyz")
-        address = json.loads(await self.call("observer", *OBSERVER["new request"]))["self_url"]
-        await self.insist("probe", f"{address}?wait_s=120&after_version=0")  # the head runs
+        await self.get_with_retries("probe", "/readyz")
+        address = json.loads(await self.call("observer", *OBSERVER_CALLS["new request"]))["self_url"]
+        await self.get_with_retries("probe", f"{address}?wait_s=120&after_version=0")  # wait until the head runs
         await self.observe("alone", 9)
         async with (
             background_tasks(*(self.script(address) for _ in range(n_scripts))) as scripts,
@@ -117,8 +119,8 @@ class Crowd:
             await self.observe("in the crowd", 9)
             cpu_s = sum(display.cpu_times()[:2])
             self.roles.delay_restart("valkey", 6.0)
-            psutil.Process(board := self.roles.processes()["valkey"]).kill()
-            await asyncio.to_thread(self.roles.wait_for_process, "valkey", timeout_s=120, other_than=board)
+            psutil.Process(valkey_pid := self.roles.processes()["valkey"]).kill()
+            await asyncio.to_thread(self.roles.wait_for_process, "valkey", timeout_s=120, other_than=valkey_pid)
             while self.n_reloaded < n_pages:
                 await self.observe("while all reload")
             self.reload_cpu_s = sum(display.cpu_times()[:2]) - cpu_s

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from rapid.publish.delivery import Delivery
 from rapid.stores.results.changes import DeliveryLedger
 
-LONG_S = 60.0
+TIMEOUT_S = 60.0
 
 
 @asynccontextmanager
@@ -21,14 +21,14 @@ async def delivering(delivery: Delivery):
     finally:
         searching.cancel()
         stop.set()
-        await asyncio.wait_for(asyncio.gather(running, searching, return_exceptions=True), LONG_S)
+        await asyncio.wait_for(asyncio.gather(running, searching, return_exceptions=True), TIMEOUT_S)
 
 
 async def until_delivered(delivery: Delivery, results) -> None:
     """Wait until the ledger shows that every item was delivered or given up."""
-    ledger, (place, camera) = DeliveryLedger(results.engine), delivery.here
-    async with asyncio.timeout(LONG_S):
-        while ledger.due(place, camera, limit=1, calibs=delivery.has_calibs):
+    ledger, (destination, camera) = DeliveryLedger(results.engine), delivery.here
+    async with asyncio.timeout(TIMEOUT_S):
+        while ledger.due(destination, camera, limit=1, calibs=delivery.has_calibs):
             delivery.search_now()
             await asyncio.to_thread(threading.Event().wait, 0.01)
 

@@ -19,7 +19,7 @@ from tests.support.small_field import small_lsstcam
 
 STARS = 60
 FLOOR_ARCSEC = 0.02
-"""No telescope stands quite still."""
+"""The minimum image motion of a telescope [arcsec]."""
 DARK_SKY_E_S = 21.0
 DARK = {
     "moon_separation_deg": 90.0,
@@ -61,13 +61,13 @@ class FaultyExposure:
     sun_and_moon: dict[str, float] = field(default_factory=lambda: dict(DARK))
 
 
-def _vector(rng: np.random.Generator, low: float, high: float) -> tuple[float, float]:
-    """Return a vector of random direction, its length even in the logarithm."""
+def _draw_vector(rng: np.random.Generator, low: float, high: float) -> tuple[float, float]:
+    """Return a vector with a random direction and a log-uniform length."""
     length, angle = math.exp(rng.uniform(math.log(low), math.log(high))), rng.uniform(0, 2 * math.pi)
     return length * math.cos(angle), length * math.sin(angle)
 
 
-def _amps(rng: np.random.Generator) -> dict[int, tuple[str, ...]]:
+def _draw_faulty_amps(rng: np.random.Generator) -> dict[int, tuple[str, ...]]:
     """Return a random fraction of the amplifiers, up to two thirds. They fail by whole CCDs, as with a faulty board."""
     detectors = small_lsstcam().detectors
     n = max(1, round(len(detectors) * rng.uniform(0.02, 0.6)))
@@ -75,17 +75,17 @@ def _amps(rng: np.random.Generator) -> dict[int, tuple[str, ...]]:
     return {detectors[index].id: tuple(amp.name for amp in detectors[index].amps) for index in chosen}
 
 
-def _cause(kind: CauseKind, rng: np.random.Generator, block: dict[str, Any], causes: dict[str, Any]) -> None:
+def _inject_cause(kind: CauseKind, rng: np.random.Generator, block: dict[str, Any], causes: dict[str, Any]) -> None:
     """Put a cause of random strength into the plan."""
     if kind is CauseKind.FOCUS:
         causes["focus_offset_um"] = float(rng.choice((-1, 1)) * rng.uniform(10, 140))
     elif kind is CauseKind.TILT:
-        causes["focus_tilt_um_per_deg"] = _vector(rng, 15, 100)
+        causes["focus_tilt_um_per_deg"] = _draw_vector(rng, 15, 100)
     elif kind is CauseKind.ABERRATIONS:
-        coma = _vector(rng, 0.1, 1.2)
+        coma = _draw_vector(rng, 0.1, 1.2)
         block["zernikes_um"] = (*coma, float(rng.normal(0, 1.2)))
     elif kind is CauseKind.TRACKING:
-        causes["drift_arcsec"] = _vector(rng, 0.3, 3.0)
+        causes["drift_arcsec"] = _draw_vector(rng, 0.3, 3.0)
     elif kind is CauseKind.WIND_SHAKE:
         major = float(math.exp(rng.uniform(math.log(0.08), math.log(0.8))))
         causes["shake_arcsec"] = (major * float(rng.uniform(0, 0.4)), major)
@@ -101,11 +101,11 @@ def _cause(kind: CauseKind, rng: np.random.Generator, block: dict[str, Any], cau
     elif kind is CauseKind.COVER_CLOSED:
         causes["cover_closed"] = True
     elif kind is CauseKind.DEAD_AMPS:
-        causes["dead_amps"] = _amps(rng)
+        causes["dead_amps"] = _draw_faulty_amps(rng)
     elif kind is CauseKind.NOISY_AMPS:
-        causes["noisy_amps"] = _amps(rng)
+        causes["noisy_amps"] = _draw_faulty_amps(rng)
     elif kind is CauseKind.UNSTABLE_BIAS:
-        causes["jumping_amps"] = _amps(rng)
+        causes["jumping_amps"] = _draw_faulty_amps(rng)
     elif kind is CauseKind.WRONG_FILTER:
         causes["light_factor"] = float(rng.uniform(1.6, 4.0))
     elif kind is CauseKind.LIGHT_MISSING:
@@ -113,10 +113,10 @@ def _cause(kind: CauseKind, rng: np.random.Generator, block: dict[str, Any], cau
     elif kind in {CauseKind.MOON, CauseKind.TWILIGHT}:
         block["sky_e_s"] = DARK_SKY_E_S * float(math.exp(rng.uniform(math.log(3), math.log(25))))
     elif kind is CauseKind.MISSING_DETECTORS:
-        block["missing"] = {0: tuple(_amps(rng))}
+        block["missing"] = {0: tuple(_draw_faulty_amps(rng))}
 
 
-DRAWN = (
+INJECTABLE_CAUSES = (
     *WIDTH_KINDS,
     CauseKind.CLOUDS,
     CauseKind.PATCHY_CLOUDS,
@@ -144,7 +144,7 @@ def draw(seed: int) -> FaultyExposure:
     """Return the exposure of a seed."""
     rng = np.random.default_rng([20261120, seed])
     n = int(rng.choice((0, 1, 2), p=(0.25, 0.45, 0.3)))
-    kinds = [DRAWN[index] for index in rng.permutation(len(DRAWN))[:n]]
+    kinds = [INJECTABLE_CAUSES[index] for index in rng.permutation(len(INJECTABLE_CAUSES))[:n]]
     if any(kind in HARD_FAILURES for kind in kinds) or any(len(alike & set(kinds)) > 1 for alike in INDISTINGUISHABLE):
         kinds = kinds[:1]
     seeing = float(np.clip(0.72 * math.exp(rng.normal(0, 0.22)), 0.45, 2.0))
@@ -157,7 +157,7 @@ def draw(seed: int) -> FaultyExposure:
     }
     causes: dict[str, Any] = {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)}
     for kind in kinds:
-        _cause(kind, rng, block, causes)
+        _inject_cause(kind, rng, block, causes)
     if CauseKind.ABERRATIONS in kinds and seed % 4 < 2:  # a bent mirror: trefoil and astigmatism
         causes["mirror_um"] = {j: 0.4 * um for j, um in zip((9, 10, 5), block.pop("zernikes_um"), strict=True)}
     plan = NightPlan.model_validate(
@@ -177,12 +177,17 @@ def draw(seed: int) -> FaultyExposure:
     mount = mount_numbers(exposure.causes, rng) if rng.random() < 0.5 else {}
     guider = guider_numbers(exposure.causes) if rng.random() < 0.4 else {}
     return FaultyExposure(
-        exposure, tuple(kinds), monitor, mount, guider, _heavens(kinds, rng, sky_ratio=block["sky_e_s"] / DARK_SKY_E_S)
+        exposure,
+        tuple(kinds),
+        monitor,
+        mount,
+        guider,
+        _draw_sun_and_moon(kinds, rng, sky_ratio=block["sky_e_s"] / DARK_SKY_E_S),
     )
 
 
-def _heavens(kinds: list[CauseKind], rng: np.random.Generator, *, sky_ratio: float) -> dict[str, float]:
-    """Return moon and sun: up, or not far enough down, if they are the trouble. Only a moon that can light the sky so is drawn."""
+def _draw_sun_and_moon(kinds: list[CauseKind], rng: np.random.Generator, *, sky_ratio: float) -> dict[str, float]:
+    """Return positions of the moon and sun that match the injected causes and explain the brightness of the sky."""
     if CauseKind.TWILIGHT in kinds:
         return DARK | {"sun_altitude_deg": float(rng.uniform(-14, -8))}
     if CauseKind.MOON not in kinds:
@@ -210,29 +215,30 @@ def _heavens(kinds: list[CauseKind], rng: np.random.Generator, *, sky_ratio: flo
 
 
 def guider_numbers(causes: Causes) -> dict[str, float]:
-    """Return what the guide stars say: they see a drift of the sky, too."""
+    """Return the metrics of the guide stars, which show both shake and drift."""
     jitter = [math.hypot(shake, GUIDE_STAR_JITTER_ARCSEC) for shake in causes.shake_arcsec]
-    drift2 = sum(length**2 for length in causes.drift_arcsec) / 12.0
+    drift_variance = sum(length**2 for length in causes.drift_arcsec) / 12.0
     return {
         "guider_jitter_x_arcsec_median": jitter[0],
         "guider_jitter_y_arcsec_median": jitter[1],
-        "guider_motion_fwhm_arcsec_median": SIGMA_TO_FWHM * math.sqrt((drift2 + jitter[0] ** 2 + jitter[1] ** 2) / 2),
+        "guider_motion_fwhm_arcsec_median": SIGMA_TO_FWHM
+        * math.sqrt((drift_variance + jitter[0] ** 2 + jitter[1] ** 2) / 2),
     }
 
 
 def mount_numbers(causes: Causes, rng: np.random.Generator) -> dict[str, float]:
-    """Return what the encoders say of a shaking mount; a drift of the sky they do not see."""
+    """Return the metrics of the mount's encoders, which show shake but not drift."""
     time_s = np.arange(0, 30, 0.05)
     elevation_deg = 62.0
     motions = []
     for shake in (causes.shake_arcsec[0] / math.cos(math.radians(elevation_deg)), causes.shake_arcsec[1]):
-        swing = sum(np.sin(2 * np.pi * f * time_s + rng.uniform(0, 6.3)) for f in rng.uniform(1, 6, 4))
+        oscillation = sum(np.sin(2 * np.pi * f * time_s + rng.uniform(0, 6.3)) for f in rng.uniform(1, 6, 4))
         demand = np.full(len(time_s), elevation_deg)
-        motions.append(axis_motion(time_s, demand + shake / 3600 * swing / swing.std(), demand))
-    found = mount_motion(motions[0], motions[1], None, elevation_deg=elevation_deg)
+        motions.append(axis_motion(time_s, demand + shake / 3600 * oscillation / oscillation.std(), demand))
+    motion = mount_motion(motions[0], motions[1], None, elevation_deg=elevation_deg)
     return {
-        "mount_motion_image_degradation_arcsec": found.image_rms_arcsec,
-        "mount_motion_fwhm_arcsec": found.fwhm_arcsec,
+        "mount_motion_image_degradation_arcsec": motion.image_rms_arcsec,
+        "mount_motion_fwhm_arcsec": motion.fwhm_arcsec,
         "mount_azimuth_rms_arcsec": motions[0].rms_arcsec,
         "mount_elevation_rms_arcsec": motions[1].rms_arcsec,
     }
@@ -241,11 +247,11 @@ def mount_numbers(causes: Causes, rng: np.random.Generator) -> dict[str, float]:
 def true_star(exposure: PlannedExposure, camera: Camera, detector: Detector) -> Stars:
     """Return the moments of a star's image without noise, in the focal plane's axes."""
     size = 48
-    fine = render_psf(exposure, camera, detector, size_px=size)
-    image = np.pad(fine.reshape(size, OVERSAMPLING, size, OVERSAMPLING).sum((1, 3)) * np.float32(1e6), size // 2)
-    at = np.array([size - 0.5])
+    oversampled = render_psf(exposure, camera, detector, size_px=size)
+    image = np.pad(oversampled.reshape(size, OVERSAMPLING, size, OVERSAMPLING).sum((1, 3)) * np.float32(1e6), size // 2)
+    centre = np.array([size - 0.5])
     return measure_moments(
-        image, None, at, at, half_size_px=size // 2, guess_sigma_px=3.0, level=np.zeros(1), pixel_noise=1.0
+        image, None, centre, centre, half_size_px=size // 2, guess_sigma_px=3.0, level=np.zeros(1), pixel_noise=1.0
     )
 
 

@@ -6,38 +6,38 @@ from dataclasses import dataclass, replace
 from payloads.verdict.verdict import Judgement, Verdict
 from tests.support.changed_exposures import ChangedExposure, Outcome, with_causes
 
-TRANSIENT = {"double", "trail", "unread"}
-"""Accidents of one exposure, which another one does not have."""
-CORRECTS = {
+TRANSIENT_CHANGES = {"double", "trail", "unread"}
+"""Changes that affect only one exposure, and are gone in the next."""
+CHANGES_REMOVED_BY_ACTION = {
     "dark_part": {"dim"},
     "light_missing": {"dim", "cloud", "exposure_time"},
     "cover_closed": {"dim"},
     "clouds": {"cloud"},
     "patchy_clouds": {"cloud"},
-    "no_stars": {"cloud", "blur", "defocus", *TRANSIENT},
-    "faded_stars": {"veil", "cloud", "blur", *TRANSIENT},
-    "stars_missing": {"veil", "cloud", *TRANSIENT},
-    **dict.fromkeys(("read_out_failed", "double_stars", "dead_amps"), TRANSIENT),
+    "no_stars": {"cloud", "blur", "defocus", *TRANSIENT_CHANGES},
+    "faded_stars": {"veil", "cloud", "blur", *TRANSIENT_CHANGES},
+    "stars_missing": {"veil", "cloud", *TRANSIENT_CHANGES},
+    **dict.fromkeys(("read_out_failed", "double_stars", "dead_amps"), TRANSIENT_CHANGES),
     **{kind: {"glow", "saturated"} for kind in ("stray_light", "bright_sky", "overexposed")},
     **{kind: {"double", "trail", "pointing"} for kind in ("tracking", "motion", "wrong_field")},
     **{kind: {"blur", "defocus"} for kind in ("focus", "tilt", "aberrations")},
-    "blur": {"blur", "defocus", *TRANSIENT},
+    "blur": {"blur", "defocus", *TRANSIENT_CHANGES},
 }
 """The changes that the action for a cause removes. All other changes stay as they are."""
 
 
-RANKS = {Judgement.GOOD: 0, Judgement.USABLE: 1, Judgement.CANNOT_TELL: 2, Judgement.BAD: 2}
-SAME_LOSS = 0.005
+GRADE_RANKS = {Judgement.GOOD: 0, Judgement.USABLE: 1, Judgement.CANNOT_TELL: 2, Judgement.BAD: 2}
+LOSS_TOLERANCE = 0.005
 """Change of the lost effective exposure time that is neither better nor worse."""
 
 
 def follow_advice(outcome: Outcome) -> ChangedExposure | None:
-    """Return the next exposure, with its own noise, after the first advice was done to the letter; None without advice."""
+    """Return the next exposure after the first advice was followed exactly, or None if there is no advice."""
     what = outcome.what
     cause = next((cause for cause in outcome.verdict.causes_to_correct if cause.advice), None)
     if cause is None:
         return None
-    corrected = set() if cause.variant == "move" else CORRECTS.get(cause.kind, set())
+    corrected = set() if cause.variant == "move" else CHANGES_REMOVED_BY_ACTION.get(cause.kind, set())
     header = "" if what.header in corrected else what.header
     focus_um = 0.0 if "defocus" in corrected else what.exposure.causes.focus_offset_um
     if move := re.search(r"hexapod by ([+-]\d+)", outcome.verdict.advice.replace("−", "-")):
@@ -59,27 +59,28 @@ class Followed:
     def is_better(self) -> bool:
         """Whether the next exposure has more effective exposure time, or less extra light, and is judged better too."""
         has_less_glow = self.next.what.name.count("glow") < self.first.what.name.count("glow")
-        gained = has_less_glow or self.next.lost < self.first.lost - SAME_LOSS
+        gained = has_less_glow or self.next.lost < self.first.lost - LOSS_TOLERANCE
         return gained and _is_judged_better(self.next.verdict, self.first.verdict)
 
     @property
     def is_worse(self) -> bool:
         """Whether the next exposure has less effective exposure time."""
-        return self.next.lost > self.first.lost + SAME_LOSS
+        return self.next.lost > self.first.lost + LOSS_TOLERANCE
 
 
-def _is_judged_better(then: Verdict, first: Verdict) -> bool:
+def _is_judged_better(second: Verdict, first: Verdict) -> bool:
     """Whether the grade is better, or is the same while the cause that was named first is no longer reported."""
-    if RANKS[then.judgement] != RANKS[first.judgement]:
-        return RANKS[then.judgement] < RANKS[first.judgement]
-    named = next(cause for cause in first.causes_to_correct if cause.advice)
+    if GRADE_RANKS[second.judgement] != GRADE_RANKS[first.judgement]:
+        return GRADE_RANKS[second.judgement] < GRADE_RANKS[first.judgement]
+    first_cause = next(cause for cause in first.causes_to_correct if cause.advice)
     return all(
-        cause.kind is not named.kind or (cause.cost or 1.0) < (named.cost or 1.0) for cause in then.causes_to_correct
+        cause.kind is not first_cause.kind or (cause.cost or 1.0) < (first_cause.cost or 1.0)
+        for cause in second.causes_to_correct
     )
 
 
 def scores(outcomes: list[Outcome], followed: list[Followed]) -> dict[str, tuple[int, int]]:
-    """Return how many exposures keep each promise, and of how many."""
+    """Return, for each quality criterion, the number of exposures that meet it and the number that were tested."""
     poor = [outcome for outcome in outcomes if outcome.lost > 0.1]
     untouched = [outcome for outcome in outcomes if outcome.what.name == "untouched"]
     return {

@@ -39,7 +39,7 @@ def make_guider_raw(
     Parameters
     ----------
     more
-        Keys of the primary header, in place of those of a night in November 2026.
+        Keywords of the primary header that replace or extend the default ones.
     """
     header = fits.Header()
     header["INSTRUME"] = "LSSTCam"
@@ -57,10 +57,10 @@ def make_guider_raw(
     for key, value in more.items():
         header[key] = value
     hdus = fits.HDUList([fits.PrimaryHDU(header=header)])
-    for place, stamp in enumerate(stamps):
+    for index, stamp in enumerate(stamps):
         hdu = fits.CompImageHDU(stamp, name="IMAGE", compression_type="RICE_1")
         if said:
-            hdu.header["STMPTMJD"] = 61000.0 + place * step_s / 86400.0
+            hdu.header["STMPTMJD"] = 61000.0 + index * step_s / 86400.0
         hdus.append(hdu)
     buffer = io.BytesIO()
     hdus.writeto(buffer)

@@ -78,22 +78,22 @@ def plan_night(
     rng = np.random.default_rng([20270102, seed])
     planned = []
     for index, item in enumerate(night):
-        what = ChangedExposure(seed, item.exposure, (), "", has_catalogue=is_survey)
+        changed = ChangedExposure(seed, item.exposure, (), "", has_catalogue=is_survey)
         has_fault = index >= N_FIRST_CLEAN and rng.random() < FAULT_FRACTION
-        planned.append((item, _add_fault(what, rng) if has_fault else what))
+        planned.append((item, _add_fault(changed, rng) if has_fault else changed))
     return planned
 
 
-def _add_fault(what: ChangedExposure, rng: np.random.Generator) -> ChangedExposure:
+def _add_fault(changed: ChangedExposure, rng: np.random.Generator) -> ChangedExposure:
     choice = rng.random()
     if choice < 0.2:
         offset_um = float(rng.choice((-1, 1)) * rng.uniform(15, 120))
-        return replace(what, exposure=with_causes(what.exposure, focus_offset_um=offset_um))
+        return replace(changed, exposure=with_causes(changed.exposure, focus_offset_um=offset_um))
     if choice < 0.35:
         length, angle = rng.uniform(0.5, 2.5), rng.uniform(0, math.pi)
         drift = (float(length * math.cos(angle)), float(length * math.sin(angle)))
-        return replace(what, exposure=with_causes(what.exposure, drift_arcsec=drift))
-    return replace(what, changes=(draw_change(rng),))
+        return replace(changed, exposure=with_causes(changed.exposure, drift_arcsec=drift))
+    return replace(changed, changes=(draw_change(rng),))
 
 
 def judge_night(
@@ -104,7 +104,9 @@ def judge_night(
 ) -> list[JudgedExposure]:
     """Measure and judge the exposures of a night in order. The faulty ones stay in the history."""
     series, judged = Series(make_camera(camera), database), []
-    for planned, what in night:
-        rows, left = measure(what)
-        judged.append(JudgedExposure(what, series.add(summarise(planned, rows, series.camera), rows), 1.0 - left))
+    for planned, changed in night:
+        rows, relative_depth = measure(changed)
+        judged.append(
+            JudgedExposure(changed, series.add(summarise(planned, rows, series.camera), rows), 1.0 - relative_depth)
+        )
     return judged

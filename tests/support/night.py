@@ -31,8 +31,8 @@ def adopt_small_camera(folder: Path, monkeypatch: pytest.MonkeyPatch, *, only: s
 
 def make_plan(blocks: list[dict], **changes) -> NightPlan:
     """Return a plan of the small camera."""
-    facts = {"camera": "SmallCam9", "day_obs": 20261120, "seed": 5, "stars_per_detector": 25, "blocks": blocks}
-    return NightPlan.model_validate(facts | changes)
+    fields = {"camera": "SmallCam9", "day_obs": 20261120, "seed": 5, "stars_per_detector": 25, "blocks": blocks}
+    return NightPlan.model_validate(fields | changes)
 
 
 def take_all(plan: NightPlan, raws: Path, *, keep: Callable[[str], bool] = lambda _key: True) -> list[int]:

@@ -21,7 +21,7 @@ CAME = {
 
 
 def take_back(results: ResultsStore, revision: str) -> None:
-    """Remove what came after a migration; the other rows stay."""
+    """Drop the tables and columns that were added after a migration. All other data stays."""
     with results.engine.begin() as connection:
         for _, names in sorted(((since, names) for since, names in CAME.items() if since > revision), reverse=True):
             for name in names:

@@ -25,7 +25,7 @@ def _template(n_segments: int, width: int) -> bytes:
     header["FILTER"] = "r_57"
     hdus = fits.HDUList([fits.PrimaryHDU(header=header)])
     pixels = np.random.default_rng(1).integers(0, 60_000, (40, width)).astype(np.int32)
-    hdus.extend(fits.ImageHDU(pixels, name=f"Segment{place:02d}") for place in range(n_segments))
+    hdus.extend(fits.ImageHDU(pixels, name=f"Segment{index:02d}") for index in range(n_segments))
     hdus[0].header["EXTEND"] = True
     buffer = io.BytesIO()
     hdus.writeto(buffer)

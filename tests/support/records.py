@@ -17,7 +17,7 @@ WHEN = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
 def make_result(seq_num: int = 1, detector: int = 94, **changes) -> DetectorResult:
     day_obs = changes.pop("day_obs", 20261120)
     pipeline = changes.get("pipeline", "quicklook")
-    facts = {
+    fields = {
         "camera": "LSSTCam",
         "exposure": day_obs * 100_000 + seq_num,
         "day_obs": day_obs,
@@ -39,12 +39,12 @@ def make_result(seq_num: int = 1, detector: int = 94, **changes) -> DetectorResu
         ),
         "finished_at": WHEN + timedelta(seconds=seq_num),
     }
-    return DetectorResult(**{**facts, **changes})
+    return DetectorResult(**{**fields, **changes})
 
 
 def make_summary(seq_num: int = 1, version: int = 1, **changes) -> ExposureSummary:
     day_obs = changes.pop("day_obs", 20261120)
-    facts = {
+    fields = {
         "camera": "LSSTCam",
         "exposure": day_obs * 100_000 + seq_num,
         "day_obs": day_obs,
@@ -60,4 +60,4 @@ def make_summary(seq_num: int = 1, version: int = 1, **changes) -> ExposureSumma
         "metrics": {"psf_fwhm_arcsec_median": 0.8},
         "gathered_at": WHEN + timedelta(seconds=seq_num),
     }
-    return ExposureSummary(**{**facts, **changes})
+    return ExposureSummary(**{**fields, **changes})

@@ -1,4 +1,4 @@
-"""A results store with many nights, made in seconds: the database copies the first one."""
+"""Fill a results store with many nights in seconds, by copying one night within the database."""
 
 from datetime import date, timedelta
 
@@ -31,7 +31,7 @@ QUERIES = {
     "whole night": lambda store: list(iter_summaries(store, "LSSTCam", day_obs=NIGHT)),
     "a detector's night": lambda store: store.night_results("LSSTCam", NIGHT, detector=94),
 }
-"""The metrics that verdicts and pages query most often."""
+"""The queries that verdicts and pages run most often."""
 
 
 def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, n_numbers: int = 20) -> None:
@@ -59,8 +59,8 @@ def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, 
         for table, rows in night.items():
             connection.execute(table.insert(), rows)
             connection.exec_driver_sql(f"CREATE TEMPORARY TABLE one_night AS SELECT * FROM {table.name}")  # noqa: S608 - ours
-            for back in range(1, n_nights):
-                _copy_night(connection, table, int(f"{date(2026, 11, 20) - timedelta(back):%Y%m%d}"))
+            for days_back in range(1, n_nights):
+                _copy_night(connection, table, int(f"{date(2026, 11, 20) - timedelta(days_back):%Y%m%d}"))
             connection.exec_driver_sql("DROP TABLE one_night")
     if store.engine.dialect.name == "postgresql":
         with store.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:

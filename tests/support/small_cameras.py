@@ -36,13 +36,13 @@ def write_small_camera(
 ) -> list[Path]:
     """Write raws with one 16-bit image each, as an acquisition program does, and return their paths."""
     paths = []
-    for place in range(n):
+    for index in range(n):
         header = {
-            "INSTRUME": "SBIG STX-16803 3 CCD", **DIALECTS[dialect], "DATE-OBS": f"2026-11-20T22:1{place}:03", "EXPTIME": 60.0,
+            "INSTRUME": "SBIG STX-16803 3 CCD", **DIALECTS[dialect], "DATE-OBS": f"2026-11-20T22:1{index}:03", "EXPTIME": 60.0,
             "XPIXSZ": 9.0, "YPIXSZ": 9.0, "FOCALLEN": 2400.0, "APTDIA": 300.0, "FILTER": "r", "OBJECT": "M 31", "EGAIN": 1.3,
             "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
         }  # fmt: skip
-        image = np.clip(np.rint(make_sky(shape, seed=place) + 1000), 0, 65_535).astype(np.uint16)
-        paths.append(folder / f"M 31_{place:03d}.fits")
+        image = np.clip(np.rint(make_sky(shape, seed=index) + 1000), 0, 65_535).astype(np.uint16)
+        paths.append(folder / f"M 31_{index:03d}.fits")
         fits.PrimaryHDU(image, fits.Header(list(header.items()))).writeto(paths[-1])
     return paths

@@ -1,7 +1,7 @@
-"""The whole field of LSSTCam seen by few and small CCDs: real raws, measured by the real payloads, in a second an exposure.
+"""The whole field of LSSTCam, sampled by a few small CCDs. The real payloads measure an exposure in about a second.
 
-The camera is LSSTCam in all but the size and number of its CCDs, so that all that is known of LSSTCam holds: its places in the
-field, its optics, its clear-sky values.
+The camera differs from LSSTCam only in the size and number of its CCDs, so LSSTCam's field positions, optics and clear-sky
+values still apply.
 """
 
 from collections.abc import Callable
@@ -29,13 +29,13 @@ DATA_WIDTH, DATA_HEIGHT = 56, 224
 PRESCAN, OVERSCAN = 3, 20
 CLEAR_ZERO_POINT = 28.185
 """Zero point of a clear exposure on the axis; some light is in the wings of the stars."""
-CENTRES = ("S11",)
-EDGES = {"R01": "S00", "R03": "S02", "R41": "S20", "R43": "S22"}
+CENTRAL_SLOTS = ("S11",)
+EDGE_SLOTS = {"R01": "S00", "R03": "S02", "R41": "S20", "R43": "S22"}
 """CCDs at the edge of the field, by raft."""
 
 
-def _with(model, **changes):
-    """Return a changed copy; `model_copy` would keep what the original has worked out and cached."""
+def _copy_with(model, **changes):
+    """Return a changed copy. `model_copy` would keep the cached properties of the original."""
     return type(model)(**{name: getattr(model, name) for name in type(model).model_fields} | changes)
 
 
@@ -53,10 +53,10 @@ def _small_amp(amp: Amp, n_rows: int) -> Amp:
     )
 
 
-def _small(detector: Detector, amp_rows: int) -> Detector:
+def _small_detector(detector: Detector, amp_rows: int) -> Detector:
     amps = tuple(_small_amp(amp, amp_rows) for amp in detector.amps)
     width, height = (max(getattr(amp.trimmed, end) for amp in amps) for end in ("x1", "y1"))
-    return _with(detector, amps=amps, width=width, height=height)
+    return _copy_with(detector, amps=amps, width=width, height=height)
 
 
 @cache
@@ -64,11 +64,12 @@ def small_lsstcam(amp_rows: int = DATA_HEIGHT) -> Camera:
     """Return LSSTCam with 25 small CCDs: the middle of each raft, and four at the corners of the field."""
     camera = load_camera("LSSTCam")
     chosen = [
-        _small(detector, amp_rows)
+        _small_detector(detector, amp_rows)
         for detector in camera.detectors
-        if detector.id in camera.science_ids and (detector.slot in CENTRES or EDGES.get(detector.raft) == detector.slot)
+        if detector.id in camera.science_ids
+        and (detector.slot in CENTRAL_SLOTS or EDGE_SLOTS.get(detector.raft) == detector.slot)
     ]
-    return _with(camera, detectors=tuple(chosen), variants={}, witness_detector=94)
+    return _copy_with(camera, detectors=tuple(chosen), variants={}, witness_detector=94)
 
 
 Change = Callable[[np.ndarray, StarTruth | None, Detector], np.ndarray]
@@ -76,7 +77,7 @@ Change = Callable[[np.ndarray, StarTruth | None, Detector], np.ndarray]
 
 @dataclass(frozen=True)
 class Measured:
-    """What the payloads say of one CCD."""
+    """The measurements of the payloads on one CCD."""
 
     detector: int
     metrics: dict
@@ -91,7 +92,7 @@ class SmallField:
     Parameters
     ----------
     folder
-        For the reference catalogue.
+        The folder in which reference catalogues are written.
     """
 
     folder: Path
@@ -120,15 +121,15 @@ class SmallField:
             clear_mag = round(clear_mag + scene.band_offset_mag, 2)
         key = exposure.field_seed, exposure.stars_per_detector, clear_mag, band
         if key not in self._catalogues:
-            places, magnitudes = [], []
+            positions, magnitudes = [], []
             for detector in self.camera.detectors:
                 x, y, magnitude = catalogue(self.camera, detector, exposure.field_seed, exposure.stars_per_detector)
                 points = Pointing(exposure.ra_deg, exposure.dec_deg, 0.0, self.camera.parity).to_plane(
                     *pixels_to_field_angle(self.camera, detector, x, y)
                 )
-                places.append(unproject(points, centre_ra_deg=exposure.ra_deg, centre_dec_deg=exposure.dec_deg))
+                positions.append(unproject(points, centre_ra_deg=exposure.ra_deg, centre_dec_deg=exposure.dec_deg))
                 magnitudes.append(magnitude)
-            ra, dec = np.concatenate([np.stack(place) for place in places], axis=1)
+            ra, dec = np.concatenate([np.stack(position) for position in positions], axis=1)
             directory = self.folder / f"field{len(self._catalogues)}"
             mag = np.concatenate(magnitudes)
             write_catalogue(directory, ra, dec, {band: mag}, name="truth", system="AB", made_on=date(2026, 1, 1))
@@ -149,7 +150,7 @@ class SmallField:
         header: PlannedExposure | None = None,
         camera: Camera | None = None,
     ) -> list[Measured]:
-        """Take an exposure and return what is found on each CCD that was read out.
+        """Take an exposure and return the measurements of each CCD that was read out.
 
         Parameters
         ----------
@@ -160,7 +161,7 @@ class SmallField:
         camera
             The camera as the payloads know it, if it has only some of the CCDs: they store more stars of each.
         """
-        found = []
+        measurements = []
         quality = self.quality_of(exposure) if has_catalogue else self._without_catalogue
         for number in exposure.detectors:
             detector = self.camera.by_id[number]
@@ -168,11 +169,11 @@ class SmallField:
             if change is not None:
                 stack = change(stack, stars, detector)
             raw = raw_bytes(primary_header(header or exposure, self.camera, detector), stack, detector, compress=False)
-            found.append(self.measure_raw(RawInput(exposure.obs_id, raw), quality, camera or self.camera))
-        return found
+            measurements.append(self.measure_raw(RawInput(exposure.obs_id, raw), quality, camera or self.camera))
+        return measurements
 
     def measure_raw(self, raw: RawInput, quality: ImageQuality, camera: Camera) -> Measured:
-        """Return what is found on one CCD."""
+        """Run ISR and the image quality payload on one raw, and return the measurements."""
         frame, info = make_frame(raw, camera=camera)
         self._isr.run(frame)
         quality.run(frame)

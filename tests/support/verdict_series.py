@@ -34,7 +34,7 @@ class Series:
         return summary.verdict
 
     def try_next(self, exposure: Any, rows: Sequence[Any]) -> Verdict:
-        """Judge an exposure as the next one. Whatever is judged after it takes its place."""
+        """Judge an exposure as the next one, without adding it to the history."""
         verdict = self._judge(exposure, rows)[0].verdict
         self.results.close()
         return verdict

@@ -1,4 +1,4 @@
-"""The bookkeeping of a night sees what is wrong: a small night in order, and then one thing out of order."""
+"""The state checker finds no problem in a consistent night, and finds each inconsistency that a test adds."""
 
 import io
 from pathlib import Path
@@ -22,7 +22,7 @@ from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
 
 EXPOSURE = 2026112000001
-SHA = "1" * 64
+RAW_SHA256 = "1" * 64
 """Checksum of the raw in the provenance of `make_result`."""
 
 
@@ -34,7 +34,7 @@ class SmallNight:
         self.products = DirectoryStore(folder / "products")
         self.results = open_results(str(folder / "results.sqlite"))
         self.board = Board(url, "LSSTCam")
-        raws = {n: Delivery(f"/raws/{n}.fits", SHA, is_whole=True) for n in (0, 1)}
+        raws = {n: Delivery(f"/raws/{n}.fits", RAW_SHA256, is_whole=True) for n in (0, 1)}
         self.delivered = Delivered({EXPOSURE: raws})
         self.state_checker = RawStateChecker("LSSTCam", self.delivered, self.results, self.products, self.board)
         key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook")
@@ -50,34 +50,34 @@ class SmallNight:
         for _ in range(2):
             job = self.board.claim(WorkerSpec(worker_id="w"), timeout_s=5.0)
             assert job is not None
-            self.keep_result(job.detector)
+            self.store_result(job.detector)
             self.board.complete(job, {})
         gather = self.board.next_gather("g", timeout_s=5.0)
         assert gather is not None
-        self.keep_summary(version=1)
+        self.store_summary(version=1)
         self.board.complete_gather(gather, {})
 
-    def keep_result(self, detector: int) -> None:
+    def store_result(self, detector: int) -> None:
         key = f"{detector}.binned.fits"
         hdu = fits.PrimaryHDU(np.ones((4, 4), np.float32))
-        hdu.header["RAWSHA"] = SHA
+        hdu.header["RAWSHA"] = RAW_SHA256
         buffer = io.BytesIO()
         hdu.writeto(buffer)
         self.products.put(key, buffer.getvalue())
         self.results.put_result(make_result(1, detector, products={"binned": key}))
 
-    def keep_summary(self, *, version: int, n: int = 2) -> None:
+    def store_summary(self, *, version: int, n: int = 2) -> None:
         detectors = {k: DetectorStatus(state=DetectorState.FINISHED) for k in range(n)}
         self.results.put_summary(make_summary(1, version, detectors=detectors, n_finished=n, n_expected=n))
 
     def problems(self) -> list[str]:
-        books = self.state_checker
+        checker = self.state_checker
         return [
-            *books.unsettled(),
-            *books.unaccounted(),
-            *books.find_batch_problems(),
-            *books.find_summary_problems(),
-            *books.find_product_problems(),
+            *checker.unsettled(),
+            *checker.unaccounted(),
+            *checker.find_batch_problems(),
+            *checker.find_summary_problems(),
+            *checker.find_product_problems(),
         ]
 
 
@@ -95,7 +95,7 @@ def put_failure(night: SmallNight) -> None:
 
 
 def lose_raw(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", SHA, is_whole=True)
+    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", RAW_SHA256, is_whole=True)
 
 
 def change_raw(night: SmallNight) -> None:
@@ -103,19 +103,19 @@ def change_raw(night: SmallNight) -> None:
 
 
 def truncate_raw(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][1] = Delivery("/raws/1.fits", SHA, is_whole=False)
+    night.delivered.raws[EXPOSURE][1] = Delivery("/raws/1.fits", RAW_SHA256, is_whole=False)
 
 
-def expect_more(night: SmallNight) -> None:
-    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", SHA, is_whole=True)
+def expect_another_detector(night: SmallNight) -> None:
+    night.delivered.raws[EXPOSURE][2] = Delivery("/raws/2.fits", RAW_SHA256, is_whole=True)
     night.board.expect(BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), [0, 1, 2])
 
 
-def leave_half_a_file(night: SmallNight) -> None:
+def leave_partial_file(night: SmallNight) -> None:
     (night.products.root / ".put-abc").write_bytes(b"half")
 
 
-def cut_a_product(night: SmallNight) -> None:
+def truncate_product(night: SmallNight) -> None:
     path = night.products.root / "1.binned.fits"
     path.write_bytes(path.read_bytes()[:2900])
 
@@ -128,7 +128,7 @@ def leave_a_stray_file(night: SmallNight) -> None:
     night.products.put("9.binned.fits", b"nobody's")
 
 
-def draw_a_plot(night: SmallNight) -> None:
+def write_unreferenced_plot(night: SmallNight) -> None:
     night.products.put("psf_map.v1.json", b"{}")
 
 
@@ -148,33 +148,33 @@ def night(url, tmp_path):
     small.results.close()
 
 
-def test_a_night_in_order_has_no_problems(night):
+def test_a_consistent_night_has_no_problems(night):
     assert night.problems() == []
 
 
 @pytest.mark.parametrize(
-    ("harm", "complaint"),
+    ("corrupt", "expected_problem"),
     [
-        pytest.param(lose_raw, "no final state for detectors [2]", id="a raw that nothing became of"),
-        pytest.param(put_failure, "['finished', 'failed']", id="a raw with two fates"),
-        pytest.param(put_failure, "0 dead letters, but not as many failures", id="a failure the board does not know"),
-        pytest.param(truncate_raw, "delivered truncated: ['finished']", id="a result of a raw that was cut off"),
+        pytest.param(lose_raw, "no final state for detectors [2]", id="a raw without a final state"),
+        pytest.param(put_failure, "['finished', 'failed']", id="a raw with two final states"),
+        pytest.param(put_failure, "0 dead letters, but not as many failures", id="a failure unknown to Redis"),
+        pytest.param(truncate_raw, "delivered truncated: ['finished']", id="a result of a truncated raw"),
         pytest.param(change_raw, "result of another raw", id="a result of another raw"),
-        pytest.param(expect_more, "waits for detectors [2]", id="a detector that is not settled"),
-        pytest.param(lambda n: n.keep_summary(version=3), "versions [1, 3]", id="a version that was left out"),
-        pytest.param(lambda n: n.keep_summary(version=2, n=1), "detectors vanished", id="a summary that shrank"),
-        pytest.param(lambda n: n.results.put_result(make_result(1, 2)), "never came: [2]", id="a result of nothing"),
-        pytest.param(lambda n: n.keep_result(2), "differ about detectors [2]", id="a result the board does not count"),
-        pytest.param(cut_a_product, "1.binned.fits cannot be read", id="a product cut off"),
+        pytest.param(expect_another_detector, "waits for detectors [2]", id="a detector that is not settled"),
+        pytest.param(lambda n: n.store_summary(version=3), "versions [1, 3]", id="a version that was left out"),
+        pytest.param(lambda n: n.store_summary(version=2, n=1), "detectors vanished", id="a summary that shrank"),
+        pytest.param(lambda n: n.results.put_result(make_result(1, 2)), "never came: [2]", id="a result without a raw"),
+        pytest.param(lambda n: n.store_result(2), "differ about detectors [2]", id="a result unknown to Redis"),
+        pytest.param(truncate_product, "1.binned.fits cannot be read", id="a truncated product"),
         pytest.param(lose_a_product, "1.binned.fits cannot be read", id="a product that is gone"),
-        pytest.param(leave_half_a_file, "half-written", id="a file half-written"),
+        pytest.param(leave_partial_file, "half-written", id="a file half-written"),
         pytest.param(leave_a_stray_file, "belongs to no result", id="a product of no result"),
-        pytest.param(draw_a_plot, "no gather ended while it was made", id="a plot that no row names"),
+        pytest.param(write_unreferenced_plot, "no gather ended while it was made", id="an unreferenced plot"),
     ],
 )
-def test_what_is_out_of_order_is_a_problem(night, harm, complaint):
-    harm(night)
-    assert any(complaint in problem for problem in night.problems()), night.problems()
+def test_each_inconsistency_is_reported(night, corrupt, expected_problem):
+    corrupt(night)
+    assert any(expected_problem in problem for problem in night.problems()), night.problems()
 
 
 @pytest.mark.parametrize(
@@ -185,8 +185,8 @@ def test_what_is_out_of_order_is_a_problem(night, harm, complaint):
         pytest.param(10 * PLOT_TIMEOUT_S, False, id="a gather ended long after"),
     ],
 )
-def test_a_plot_without_a_row_is_excused_by_the_end_of_its_gather_alone(night, since_s, is_excused):
-    draw_a_plot(night)
+def test_an_unreferenced_plot_is_accepted_only_if_its_gather_was_interrupted(night, since_s, is_excused):
+    write_unreferenced_plot(night)
     at_s = (night.products.root / "psf_map.v1.json").stat().st_mtime + since_s
     night.state_checker = RawStateChecker(
         "LSSTCam",
@@ -199,7 +199,7 @@ def test_a_plot_without_a_row_is_excused_by_the_end_of_its_gather_alone(night, s
     assert (night.problems() == []) is is_excused
 
 
-def test_what_a_power_cut_took_from_the_count_is_excused_and_what_is_counted_twice_is_not(night):
+def test_after_a_power_cut_the_completion_count_may_be_too_low_but_not_too_high(night):
     assert list(night.state_checker.find_batch_problems(may_have_lost_writes=True)) == []
     with redis.Redis.from_url(night.url) as client:
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", -1)
@@ -213,38 +213,40 @@ def test_what_a_power_cut_took_from_the_count_is_excused_and_what_is_counted_twi
     ]
 
 
-def test_what_the_board_has_forgotten_is_asked_of_the_results_store(night):
-    forgetful = RawStateChecker("LSSTCam", night.delivered, night.results, night.products, night.board, memory_s=60.0)
-    assert list(forgetful.find_batch_problems()) == []
+def test_batches_that_expired_from_redis_are_looked_up_in_the_results_store(night):
+    short_memory_checker = RawStateChecker(
+        "LSSTCam", night.delivered, night.results, night.products, night.board, memory_s=60.0
+    )
+    assert list(short_memory_checker.find_batch_problems()) == []
     night.board.advance_clock(7 * 86_400_000)
     night.board.tick()
     assert night.board.recent(9) == []
     assert f"exposure {EXPOSURE} is not in the job queue" in list(night.state_checker.unsettled())
     assert list(night.state_checker.find_batch_problems()) == ["2 completions were counted, 0 detectors are finished"]
-    assert list(forgetful.unsettled()) == []
-    assert list(forgetful.find_batch_problems()) == []
+    assert list(short_memory_checker.unsettled()) == []
+    assert list(short_memory_checker.find_batch_problems()) == []
     with redis.Redis.from_url(night.url) as client:
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", 1)
-    assert list(forgetful.find_batch_problems()) == ["3 completions were counted, 2 detectors are finished"]
+    assert list(short_memory_checker.find_batch_problems()) == ["3 completions were counted, 2 detectors are finished"]
 
 
-def test_what_is_being_drawn_is_not_asked_for_its_row_yet(night):
-    draw_a_plot(night)
+def test_a_plot_newer_than_the_cutoff_need_not_be_referenced_yet(night):
+    write_unreferenced_plot(night)
     written_s = (night.products.root / "psf_map.v1.json").stat().st_mtime
     assert night.state_checker.find_unreferenced_plots(until_s=written_s) == []
     assert night.state_checker.find_unreferenced_plots(until_s=written_s + 1) == ["psf_map.v1.json"]
     assert list(night.state_checker.find_product_problems(until_s=written_s)) == []
 
 
-def test_an_afterburner_is_to_come_until_the_head_has_posted_it(night):
-    def to_come():
+def test_an_afterburner_is_pending_until_the_head_has_enqueued_it(night):
+    def list_pending():
         return list(find_pending_afterburners(night.board, night.results, load_camera("LSSTCam"), [quicklook]))
 
     quicklook = Pipeline(name="quicklook", version="1", description="Quick look", steps=[{"payload": "assemble"}])
-    assert to_come() == []
+    assert list_pending() == []
     quicklook = quicklook.model_copy(update={"afterburner": quicklook.steps})
-    assert to_come() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not in the job queue"]
+    assert list_pending() == [f"prompt.{EXPOSURE}.quicklook: its afterburner is not in the job queue"]
     key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook_after")
     raws = {0: "/raws/0.fits"}
     night.board.post(BatchSpec(key=key, camera="LSSTCam", image_type="science", expected=frozenset(raws), raws=raws))
-    assert to_come() == []
+    assert list_pending() == []

@@ -1,4 +1,4 @@
-"""A short night of faults, and the proof that its bookkeeping sees what is wrong."""
+"""Tests of the fault schedule, and short chaos nights in which every raw must be accounted for."""
 
 import pytest
 
@@ -9,16 +9,18 @@ from tests.chaos.schedule import Disorder, EventKind, FaultKind, Scale, describe
 from tests.support.fork_server import run_rapid
 from tests.support.light import use_light_pipelines
 
-SHORT = Scale(kills=20, exposures=4, detectors=list_detectors(CAMERA), workers=3, outages=0, gap_s=0.5, disordered=8)
+SHORT_NIGHT = Scale(
+    kills=20, exposures=4, detectors=list_detectors(CAMERA), workers=3, outages=0, gap_s=0.5, disordered=8
+)
 
 
-def test_the_same_seed_gives_the_same_night_and_another_one_another():
-    assert describe(make_schedule(7, SHORT)) == describe(make_schedule(7, SHORT))
-    assert describe(make_schedule(7, SHORT)) != describe(make_schedule(8, SHORT))
+def test_the_seed_determines_the_schedule():
+    assert describe(make_schedule(7, SHORT_NIGHT)) == describe(make_schedule(7, SHORT_NIGHT))
+    assert describe(make_schedule(7, SHORT_NIGHT)) != describe(make_schedule(8, SHORT_NIGHT))
 
 
 def test_a_night_has_the_faults_that_were_asked_for_and_ten_second_outages():
-    schedule = make_schedule(7, SHORT.model_copy(update={"kills": 300, "outages": 2, "exposures": 30}))
+    schedule = make_schedule(7, SHORT_NIGHT.model_copy(update={"kills": 300, "outages": 2, "exposures": 30}))
     kills = schedule.count(*KILLS) - schedule.count(FaultKind.OUTAGE)
     assert (kills, schedule.count(FaultKind.FREEZE), schedule.count(FaultKind.OUTAGE)) == (300, 100, 2)
     assert {fault.for_s for fault in schedule.faults if fault.kind is FaultKind.OUTAGE} == {10.0}
@@ -28,7 +30,7 @@ def test_a_night_has_the_faults_that_were_asked_for_and_ten_second_outages():
     assert [scene.seq_num for scene in schedule.scenes] != sorted(scene.seq_num for scene in schedule.scenes)
 
 
-def test_what_may_stay_on_an_idle_board_is_bounded_and_nothing_else():
+def test_only_bounded_keys_may_remain_in_an_idle_job_queue():
     staying = {spec.name for spec in keys.KEYS if stays(spec)}
     assert {"fence", "leader", "counters", "events", "affinity:POOL", "control_log"} <= staying
     assert not staying & {"batch:BATCH", "leases:BATCH", "dead", "dead:LETTER", "worker:WORKER", "timers", "gathers"}
@@ -36,7 +38,7 @@ def test_what_may_stay_on_an_idle_board_is_bounded_and_nothing_else():
 
 @pytest.mark.slow("nine kinds of events that last for seconds, and a head that starts anew")
 @pytest.mark.timeout(600)
-def test_a_short_night_of_ordinary_life_is_accounted_for(tmp_path, monkeypatch, cold_start):
+def test_a_short_night_of_site_events_is_accounted_for(tmp_path, monkeypatch, cold_start):
     # The roles must inherit the night's reduced rights, which those from the fork server would not.
     use_light_pipelines(tmp_path / "pipelines", monkeypatch)
     camera = adopt_camera_with(9, tmp_path / "cameras", monkeypatch)
@@ -47,8 +49,8 @@ def test_a_short_night_of_ordinary_life_is_accounted_for(tmp_path, monkeypatch, 
     assert {fault.kind for fault in schedule.faults} >= set(EventKind)
     assert {kind for scene in schedule.scenes for kind in scene.disorder.values()} == set(Disorder)
     assert any(scene.is_linked for scene in schedule.scenes)
-    # What happens to a raw later happens to one that is done.
-    report = ChaosNight(schedule, scale, tmp_path / "night", camera, max_open=0.5, patience_s=3.0).play()
+    # A low max_open makes the camera wait, so that raws are moved or replaced after they have been processed.
+    report = ChaosNight(schedule, scale, tmp_path / "night", camera, max_open=0.5, max_pause_s=3.0).play()
     print(report.text())
     assert report.problems == []
     assert report.events == 9
@@ -60,9 +62,9 @@ def test_a_short_night_of_ordinary_life_is_accounted_for(tmp_path, monkeypatch, 
 def test_a_short_night_of_faults_is_accounted_for(tmp_path, monkeypatch):
     run_rapid("--version")  # This starts the fork server before the night gives up rights that other tests need.
     use_light_pipelines(tmp_path / "pipelines", monkeypatch)
-    # Few detectors, more exposures: each fault meets work in hand, and most of the time goes into faults.
+    # With few detectors and several exposures, each fault hits running jobs, and processing takes little time.
     camera = adopt_camera_with(45, tmp_path / "cameras", monkeypatch)
-    scale = SHORT.model_copy(update={"detectors": list_detectors(camera)})
+    scale = SHORT_NIGHT.model_copy(update={"detectors": list_detectors(camera)})
     schedule = make_schedule(11, scale)  # a seed that has every kind of fault, a power cut among them
     assert {fault.kind for fault in schedule.faults} == set(FaultKind) - {FaultKind.OUTAGE, FaultKind.SILENCE}
     print(describe(schedule))

@@ -1,6 +1,6 @@
-"""An observatory as the manual supposes it: LSSTCam with few pixels, and its night of 2026-11-20.
+"""The observatory that the manual's examples assume: LSSTCam with few pixels, and its night of 2026-11-20.
 
-All pages tell of that night: exposures 1 to 9 are biases, 12 to 16 a focus sweep, 17 to 19 show the sky in r.
+All pages refer to that night: exposures 1 to 9 are biases, 12 to 16 a focus sweep, and 17 to 19 show the sky in r.
 """
 
 import glob
@@ -66,7 +66,7 @@ print(answer if isinstance(answer, (str, int)) else "\\n".join(map(str, answer o
 
 
 class Observatory(Installation):
-    """A running installation; commands and addresses of the manual lead to it."""
+    """A running installation to which the manual's commands and addresses are redirected."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -105,7 +105,7 @@ class Observatory(Installation):
         self.display = ""
 
     def settle(self, display: str) -> None:
-        """Put there what the manual takes for granted, once the installation runs."""
+        """Create the data that the manual assumes, once the installation is running."""
         self.display = display.rstrip("/")
         client = self.folder / "bin/redis-cli"
         client.write_text(REDIS_CLI.format(python=sys.executable, url=self.environment["RAPID_REDIS_URL"]))
@@ -163,7 +163,7 @@ class Observatory(Installation):
         results.close()
 
     def here(self, text: str) -> str:
-        """Return a text of the manual with its addresses and folders as they are here."""
+        """Return a text of the manual with its addresses and folders replaced by those of the test."""
         url = self.environment["RAPID_REDIS_URL"]
         text = re.sub(r"redis://localhost:6379/0|(?<=--redis )URL\b", url, text)
         text = re.sub(r"http://localhost:8080", self.display, text)
@@ -172,14 +172,14 @@ class Observatory(Installation):
         return FOLDERS.sub(lambda found: f"{self.machine}/{found[1]}/", text)
 
     def begin_session(self) -> None:
-        """Forget what the lines of an earlier block have set."""
+        """Reset the environment variables that the lines of an earlier block have set."""
         self._first = getattr(self, "_first", dict(self.environment))
         self.environment = dict(self._first)
         for written in self.desk.glob("*.yaml"):
             written.unlink()
 
     def run(self, line: str, *, timeout_s: float) -> subprocess.CompletedProcess[str]:
-        """Run a line as somebody types it at the desk; what it sets holds for the next.
+        """Run a line as a user would type it. Variables that it sets apply to the following lines.
 
         Raises
         ------
@@ -206,10 +206,10 @@ class Observatory(Installation):
         return done
 
     def _plain_command(self, line: str) -> list[str] | None:
-        """Return the words of a call of `rapid` that needs no shell: it is started in a tenth of the time."""
+        """Return the arguments of a `rapid` command that needs no shell, because that starts ten times faster."""
         bare = re.sub(r"'[^']*'|\"[^\"$]*\"|\s#.*", "", line)
         if re.search(r"[?$|<>&;`(]", bare) or ("*" in bare and re.search(r"['\"]", line)):
-            return None  # of stars, the shell knows which are quoted
+            return None  # only the shell knows which asterisks are quoted
         words = shlex.split(line, comments=True)
         if words[:1] != ["rapid"]:
             return None

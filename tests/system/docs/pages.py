@@ -1,11 +1,11 @@
-"""What the pages of the manual show: commands, snippets and requests, wherever they stand.
+"""Extract the commands, snippets and requests from the code blocks of the manual.
 
-A block is run as it stands. One that cannot be, because it needs a cluster, another machine or an observer, says so behind its
-language, where no reader sees it::
+A block is run unchanged. A block that needs a cluster, another machine or an observer has the marker ``elsewhere`` after
+its language, where readers do not see it::
 
     ```sh elsewhere
 
-Of its commands only the names and options are checked (`tests.unit.docs.test_documented_commands`); its Python is compiled.
+Only the names and options of its commands are checked (`tests.unit.docs.test_documented_commands`), and Python is compiled.
 
 Nothing is run that could reach beyond the test: `leads_elsewhere` knows the programs and addresses that may be used.
 """
@@ -27,7 +27,7 @@ _BLOCK = re.compile(
 
 @dataclass(frozen=True)
 class Block:
-    """A block of a page."""
+    """A code block of a page."""
 
     page: Path
     line: int
@@ -37,7 +37,7 @@ class Block:
 
     @property
     def name(self) -> str:
-        """Where it stands."""
+        """The location of the block in the manual."""
         return f"{self.page.relative_to(ROOT)}:{self.line}"
 
     @property
@@ -96,7 +96,7 @@ def blocks_of(page: Path) -> list[Block]:
 
 
 def commands_of(block: Block) -> list[tuple[int, str]]:
-    """Return the lines of a shell block, those that go on joined to one, with their numbers on the page."""
+    """Return the commands of a shell block with their line numbers. Continuation lines are joined."""
     found: list[tuple[int, str]] = []
     text, begin = "", 0
     for number, line in enumerate(block.text.splitlines(), block.line):

@@ -1,4 +1,4 @@
-"""Every snippet of the manual is right: Python runs, files are read by whatever reads them, JSON is JSON."""
+"""Every snippet of the manual is valid: Python runs, configuration files load, and JSON and TOML parse."""
 
 import json
 import textwrap
@@ -28,15 +28,20 @@ from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
 from tests.system.docs.pages import PAGES, Block, blocks_of, leads_elsewhere
 
-NEEDED = {"camera": "LSSTCam", "redis_url": "redis://localhost", "results_url": "sqlite://", "products_url": "products"}
+REQUIRED_SETTINGS = {
+    "camera": "LSSTCam",
+    "redis_url": "redis://localhost",
+    "results_url": "sqlite://",
+    "products_url": "products",
+}
 """Settings without which there is no display."""
 
-ALL = [block for page in PAGES for block in blocks_of(page)]
-PYTHON = [block for block in ALL if block.language == "python"]
-YAML = [block for block in ALL if block.language in {"yaml", "yml"} and "k8s/overlays" not in block.text]
+ALL_BLOCKS = [block for page in PAGES for block in blocks_of(page)]
+PYTHON = [block for block in ALL_BLOCKS if block.language == "python"]
+YAML = [block for block in ALL_BLOCKS if block.language in {"yaml", "yml"} and "k8s/overlays" not in block.text]
 """Without overlays for Kubernetes: tests/system/cluster gives them to kubectl."""
 
-OTHERS = {"json": json.loads, "toml": tomllib.loads}
+OTHER_PARSERS = {"json": json.loads, "toml": tomllib.loads}
 
 
 def _read_part_of_channels(path: Path) -> None:
@@ -62,7 +67,7 @@ READERS: dict[str, Callable[[Path], Any]] = {
     "alerts": load_alerts,
     "thresholds": load_thresholds,
     "headers of a camera": lambda path: HeaderKeys.model_validate(parse_yaml(path.read_text())["headers"]),
-    "settings of the display": lambda path: load_settings(DisplaySettings, NEEDED, file=path),
+    "settings of the display": lambda path: load_settings(DisplaySettings, REQUIRED_SETTINGS, file=path),
     "requirements": load_requirements,
     "RubinTV's channels": _read_part_of_channels,
     "rules for other files": load_rules,
@@ -76,7 +81,7 @@ READERS: dict[str, Callable[[Path], Any]] = {
 
 
 @pytest.mark.parametrize("block", YAML, ids=[block.name for block in YAML])
-def test_a_file_is_read_by_what_it_is_for(block: Block, tmp_path):
+def test_a_yaml_snippet_is_accepted_by_its_loader(block: Block, tmp_path):
     path = tmp_path / "snippet.yaml"
     path.write_text(block.text)
     refusals = []
@@ -89,11 +94,11 @@ def test_a_file_is_read_by_what_it_is_for(block: Block, tmp_path):
     pytest.fail(f"{block.name} is none of these:\n" + "\n".join(refusals))
 
 
-@pytest.mark.parametrize("language", OTHERS)
-def test_other_files_are_what_they_say(language):
-    for block in ALL:
+@pytest.mark.parametrize("language", OTHER_PARSERS)
+def test_json_and_toml_snippets_parse(language):
+    for block in ALL_BLOCKS:
         if block.language == language:
-            assert OTHERS[language](block.text) is not None, block.name
+            assert OTHER_PARSERS[language](block.text) is not None, block.name
 
 
 def compile_part(text: str, name: str) -> None:

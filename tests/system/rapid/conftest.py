@@ -1,4 +1,4 @@
-"""Real processes on a real Valkey, a small camera, and a way to wait for what they do."""
+"""Fixtures that run the roles of a small camera as real processes on a real Valkey, and wait for their events."""
 
 import os
 import signal
@@ -81,11 +81,11 @@ class Roles:
         pytest.fail(f"nothing of the kind within {timeout_s:.0f} s; heard {heard[-12:]}\n{logs}")
 
     def hear_from_the_beginning(self) -> None:
-        """Forget which events were heard: the server was emptied."""
+        """Read the event stream from its start again, after the server was emptied."""
         self._seen, self._heard = "0", []
 
     def wait_for_summary(self, exposure_id: int, *, n_finished: int = 9, timeout_s: float = 100.0) -> Event:
-        """Wait for the summary that shows so many detectors; on a slow machine partial ones come before it."""
+        """Wait for a summary with ``n_finished`` detectors. On a slow machine, partial ones come before it."""
         return self.wait_for(
             lambda e: (
                 e.kind is EventKind.SUMMARY_READY
@@ -104,7 +104,7 @@ class Roles:
 
 @pytest.fixture
 def detectors() -> str:
-    """Return what the camera has of its nine detectors; a module may have fewer."""
+    """Return the selection of the small camera's detectors. A test module may override it with fewer."""
     return "R22"
 
 

@@ -1,4 +1,4 @@
-"""A worker that really runs makes ready what an announced visit will need, and processes what comes all the same."""
+"""A real worker preloads the calibs of an announced visit, and still processes the raws that arrive."""
 
 import time
 from datetime import datetime
@@ -22,7 +22,7 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
             camera="SmallCam9",
             detector=detector,
             image=np.zeros((8, 8), np.float32),
-            # Small ones, of a day of the past: an exposure of tonight does not get them.
+            # These calibs are small and valid for a past day, so tonight's exposures do not use them.
             valid_from=datetime.fromisoformat("2020-01-01T00:00:00"),
             valid_to=datetime.fromisoformat("2020-01-03T00:00:00"),
             inputs=[1],
@@ -38,7 +38,7 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
 
     visits = [
         NextVisit(groupId="g", instrument="SmallCam9", filters="r_57", startTime=1577923200.0, detector=detector)
-        for detector in (90, 91)  # as a fan-out service tells
+        for detector in (90, 91)  # one message per detector, as a fan-out service sends them
     ]
     roles.wait_for(lambda event: event.kind.value == "worker_joined", timeout_s=180.0)
     assert not find_mapped()

@@ -1,4 +1,4 @@
-"""The Valkey server with the job queue is killed during the night, and a replica takes over (I1, I2)."""
+"""The Valkey server with the job queue is killed during the night. A replica takes over, and no raw is lost."""
 
 from contextlib import ExitStack
 from types import SimpleNamespace

@@ -51,7 +51,7 @@ class RunningNight:
     def down(self) -> set[str]:
         return {source["name"] for source in self.get("api/now").json()["sources"] if not source["is_up"]}
 
-    def wait_until_named(self, name: str, *, in_status: str = "") -> None:
+    def wait_until_reported(self, name: str, *, in_status: str = "") -> None:
         self.wait(f"{name} on the pages", lambda: name in self.down())
         self.wait("in the head's probe", lambda: name in self.http.get(f"http://127.0.0.1:{self.port}/readyz").text)
         command = [sys.executable, "-m", "rapid", "status", "--camera", "SmallCam9", "--redis", self.roles.redis_url]
@@ -84,7 +84,7 @@ def test_a_frozen_postgresql_is_named_and_does_not_delay_a_stop(tmp_path, monkey
     with serve_postgres() as url, running_night(tmp_path, monkeypatch, url) as night:
         with frozen(url):
             exposure_id = night.take(2)
-            night.wait_until_named("results store")
+            night.wait_until_reported("results store")
             assert night.get("readyz").status_code == 503
             head = night.roles.processes()["head"]
             psutil.Process(head).terminate()
@@ -97,13 +97,13 @@ def test_a_locked_sqlite_file_and_a_frozen_redis_are_named(tmp_path, monkeypatch
         with contextlib.closing(sqlite3.connect(tmp_path / "data/results.sqlite", timeout=60)) as other:
             other.execute("BEGIN IMMEDIATE")
             exposure_id = night.take(2)
-            night.wait_until_named("results store")
+            night.wait_until_reported("results store")
         night.wait_for_summary(exposure_id)
         board = psutil.Process(night.roles.processes()["valkey"])
         board.suspend()
         try:
             exposure_id = night.take(3)
-            night.wait_until_named("board", in_status="Redis")
+            night.wait_until_reported("board", in_status="Redis")
             assert night.get("readyz").status_code == 503
         finally:
             board.resume()
@@ -120,7 +120,7 @@ def test_hung_disks_of_raws_and_calibs_are_named_and_later_raws_are_found_by_lis
     ):
         with silent(raws_server, calibs_server):
             exposure_id = night.take(2)
-            night.wait_until_named("raws")
+            night.wait_until_reported("raws")
             night.wait("calibs on the pages", lambda: "calibs" in night.down())
         night.wait_for_summary(exposure_id)
         night.wait_for_summary(night.take(3))

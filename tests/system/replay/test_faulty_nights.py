@@ -137,7 +137,7 @@ def test_on_a_full_disk_no_result_is_kept_and_the_job_is_tried_again(bad_night):
     assert [line["event"] for line in read_log(folder, "worker-0")].count("worker ready") == 1
 
 
-def test_a_clock_that_jumps_ends_waits_and_not_jobs(bad_night):
+def test_a_clock_jump_expires_timeouts_but_does_not_abort_jobs(bad_night):
     _, _, system, by_exposure, versions, _ = bad_night
     history = system.follower.history
     began_ms = [begun[0][0] for (batch, _), begun in history.starts.items() if f".{THIRD}." in batch]
@@ -157,7 +157,7 @@ def s3():
         yield server
 
 
-def test_a_night_whose_bucket_is_out_of_reach_for_a_while_is_complete(s3, mini_camera, tmp_path):
+def test_a_night_with_a_bucket_outage_is_complete(s3, mini_camera, tmp_path):
     # Running jobs cannot read their raws during the outage. Raws written meanwhile are processed afterwards.
     faults = [
         fault_event(0, PayloadFault(behaviour="slow", for_s=0.3, exposures=(1,))),

@@ -35,7 +35,7 @@ def test_a_night_matches_its_story(name, tmp_path, monkeypatch):
 @pytest.mark.slow("a whole night through real processes")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", NAMES)
-def test_a_night_comes_out_as_it_did(name, tmp_path, monkeypatch):
+def test_a_night_reproduces_its_recorded_results(name, tmp_path, monkeypatch):
     for variable in ("RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH"):
         monkeypatch.setenv(variable, "")
     night = read_recording(NIGHTS / name)

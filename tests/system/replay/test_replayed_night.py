@@ -27,7 +27,7 @@ SETTINGS = {"gather_timeout_s": 60.0, "regather_timeout_s": 60.0, "build_calibs"
 
 @pytest.fixture(scope="module")
 def night(mini_camera):
-    """Two exposures; a detector of the second is not read out, one is cut off, one is switched off."""
+    """Two exposures. In the second, one detector is not read out, one raw is truncated, and one detector is excluded."""
     spec = {"select": {"exposures": [FIRST]}, "pipeline": "quicklook", "reuse": False, "label": "again"}
     recording = make_night(
         [{"kind": "science", "n": 2, "physical_filter": "r_57", "missing": {1: [90]}}],
@@ -58,7 +58,7 @@ def by_exposure(recording):
     return {summary.exposure: summary for summary in recording.summaries if summary.run == "prompt"}
 
 
-def test_the_night_comes_out_as_it_should(played, mini_camera):
+def test_the_night_has_the_expected_results(played, mini_camera):
     summaries = by_exposure(played)
     number = {name: mini_camera.by_name[name].id for name in ("R22_S01", "R22_S22")}
     assert summaries.keys() == {FIRST, SECOND}
@@ -71,7 +71,7 @@ def test_the_night_comes_out_as_it_should(played, mini_camera):
     assert all(summary.latency_s is not None for summary in summaries.values())
 
 
-def test_every_invariant_was_looked_at_and_holds(played):
+def test_every_invariant_was_checked_and_holds(played):
     assert set(played.manifest.invariants) == {f"I{n}" for n in range(1, 11)}
     assert {name: problems for name, problems in played.manifest.invariants.items() if problems} == {}
 

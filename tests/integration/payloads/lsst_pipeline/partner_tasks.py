@@ -4,8 +4,8 @@ from lsst.daf.butler import DataCoordinate
 from lsst.pipe import base as pipe_base
 from lsst.pipe.base import connectionTypes
 
-RAW = ("instrument", "exposure", "detector")
-PLAIN = {"storageClass": "StructuredDataDict", "doc": "Numbers."}
+RAW_DIMENSIONS = ("instrument", "exposure", "detector")
+DICT_STORAGE = {"storageClass": "StructuredDataDict", "doc": "Numbers."}
 
 
 class AddTask(pipe_base.PipelineTask):
@@ -20,8 +20,8 @@ class AddTask(pipe_base.PipelineTask):
 
 def make_task(source: str, output: str, dimensions: tuple[str, ...], base=pipe_base.PipelineTaskConnections) -> type:
     class Connections(base, dimensions=dimensions):
-        parts = connectionTypes.Input(name=source, dimensions=RAW, multiple=source != "raw", **PLAIN)
-        total = connectionTypes.Output(name=output, dimensions=dimensions, **PLAIN)
+        parts = connectionTypes.Input(name=source, dimensions=RAW_DIMENSIONS, multiple=source != "raw", **DICT_STORAGE)
+        total = connectionTypes.Output(name=output, dimensions=dimensions, **DICT_STORAGE)
 
     class Config(pipe_base.PipelineTaskConfig, pipelineConnections=Connections):
         pass
@@ -31,7 +31,7 @@ def make_task(source: str, output: str, dimensions: tuple[str, ...], base=pipe_b
     return type(output.title(), (AddTask,), {"ConfigClass": Config, "__module__": __name__})
 
 
-class BothHalves(pipe_base.PipelineTaskConnections, dimensions=RAW):
+class BothHalves(pipe_base.PipelineTaskConnections, dimensions=RAW_DIMENSIONS):
     def adjust_all_quanta(self, adjuster) -> None:
         for data_id in list(adjuster.iter_data_ids()):
             if data_id["detector"] == 192:
@@ -40,9 +40,9 @@ class BothHalves(pipe_base.PipelineTaskConnections, dimensions=RAW):
                 adjuster.remove_quantum(data_id)
 
 
-Single = make_task("raw", "single", RAW)
+Single = make_task("raw", "single", RAW_DIMENSIONS)
 Snaps = make_task("single", "snaps", ("instrument", "visit", "detector"))
 Pair = make_task("single", "pair", ("instrument", "group", "detector"))
-Corner = make_task("single", "corner", RAW, BothHalves)
+Corner = make_task("single", "corner", RAW_DIMENSIONS, BothHalves)
 Master = make_task("single", "master", ("instrument", "detector"))
 Field = make_task("single", "field", ("instrument", "group"))

@@ -16,13 +16,18 @@ from rapid.errors import PayloadError
 from tests.integration.payloads.lsst_pipeline.partner_tasks import RAW
 from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import make_frame
 
-NIGHT = 2026112000000
-HERE = {"instrument": "LSSTCam"}
+EXPOSURE_ID_BASE = 2026112000000
+INSTRUMENT_DATA_ID = {"instrument": "LSSTCam"}
 
 
 def make_corner_frame(seq_num: int, detector: int = 94, **fields) -> Frame:
     frame = make_frame(None)
-    own = {"exposure_id": NIGHT + seq_num, "seq_num": seq_num, "obs_id": f"MC_{seq_num}", "detector": detector}
+    own = {
+        "exposure_id": EXPOSURE_ID_BASE + seq_num,
+        "seq_num": seq_num,
+        "obs_id": f"MC_{seq_num}",
+        "detector": detector,
+    }
     frame.info, frame.detector = frame.info.model_copy(update=own | fields), frame.camera.by_id[detector]
     return frame
 
@@ -43,13 +48,15 @@ class Site:
 
     def define_snaps(self, *seq_nums: int) -> None:
         """Define visits as ``butler define-visits`` does: all snaps get the first one's id, and its own visit a leading 9."""
-        registry, first = self.butler.registry, NIGHT + seq_nums[0]
+        registry, first = self.butler.registry, EXPOSURE_ID_BASE + seq_nums[0]
         own = int(f"9{first}")
-        (visit,) = self.butler.query_dimension_records("visit", visit=first, **HERE)
+        (visit,) = self.butler.query_dimension_records("visit", visit=first, **INSTRUMENT_DATA_ID)
         registry.insertDimensionData("visit", visit.toDict() | {"id": own, "name": f"{visit.name}_first"})
-        registry.insertDimensionData("visit_detector_region", HERE | {"visit": own, "detector": 94})
-        for visit_id, exposure in [(own, first), *((first, NIGHT + later) for later in seq_nums[1:])]:
-            registry.insertDimensionData("visit_definition", HERE | {"visit": visit_id, "exposure": exposure})
+        registry.insertDimensionData("visit_detector_region", INSTRUMENT_DATA_ID | {"visit": own, "detector": 94})
+        for visit_id, exposure in [(own, first), *((first, EXPOSURE_ID_BASE + later) for later in seq_nums[1:])]:
+            registry.insertDimensionData(
+                "visit_definition", INSTRUMENT_DATA_ID | {"visit": visit_id, "exposure": exposure}
+            )
 
     def pipeline(self, *labels: str) -> str:
         tasks = {
@@ -75,19 +82,19 @@ def site(tmp_path):
         yield Site(tmp_path, butler)
 
 
-def told(metrics: dict, label: str) -> tuple:
+def counts_and_note(metrics: dict, label: str) -> tuple:
     return metrics["single_counts"], metrics.get(f"{label}_counts"), metrics["lsst_n_quanta"], metrics["lsst_note"]
 
 
 def test_the_second_exposure_of_a_pair_takes_over_the_work_of_the_first_or_does_it(site):
     for seq_num, counts in enumerate((1, 10, 100, 1000), start=1):
         site.ingest(donuts(seq_num, "intra" if seq_num % 2 else "extra"), counts)
-    assert told(site.run("pair", donuts(1, "intra"), output_run="out"), "pair") == (1, None, 1, None)
-    assert told(site.run("pair", donuts(2, "extra"), output_run="out"), "pair") == (10, 11, 2, None)
+    assert counts_and_note(site.run("pair", donuts(1, "intra"), output_run="out"), "pair") == (1, None, 1, None)
+    assert counts_and_note(site.run("pair", donuts(2, "extra"), output_run="out"), "pair") == (10, 11, 2, None)
     # Workers take the newest exposure first.
-    assert told(site.run("pair", donuts(4, "extra"), output_run="out"), "pair") == (1000, 1100, 3, None)
-    assert told(site.run("pair", donuts(3, "intra"), output_run="out"), "pair") == (100, None, 1, None)
-    assert told(site.run("pair", donuts(2, "extra")), "pair") == (10, 11, 3, None)
+    assert counts_and_note(site.run("pair", donuts(4, "extra"), output_run="out"), "pair") == (1000, 1100, 3, None)
+    assert counts_and_note(site.run("pair", donuts(3, "intra"), output_run="out"), "pair") == (100, None, 1, None)
+    assert counts_and_note(site.run("pair", donuts(2, "extra")), "pair") == (10, 11, 3, None)
 
     gather = RepositoryPipeline(str(site.folder), site.pipeline("field"), collections=["out"], overrides={})
     first, second = (
@@ -115,10 +122,10 @@ def test_half_a_pair_gets_its_own_tasks_and_names_what_is_missing(site):
     site.ingest(donuts(2, "extra"), 10)
     lacks = "the repository lacks {}, so these tasks did not run: add_pair"
     note = lacks.format("an earlier exposure of the group pair 1")
-    assert told(site.run("pair", donuts(2, "extra")), "pair") == (10, None, 1, note)
+    assert counts_and_note(site.run("pair", donuts(2, "extra")), "pair") == (10, None, 1, note)
     _insert_records(site.butler.registry, donuts(1, "intra"))
     note = lacks.format("the raw of exposure 2026112000001, detector 94")
-    assert told(site.run("pair", donuts(2, "extra")), "pair") == (10, None, 1, note)
+    assert counts_and_note(site.run("pair", donuts(2, "extra")), "pair") == (10, None, 1, note)
 
 
 def test_a_numbered_group_is_combined_with_its_last_exposure(site):
@@ -133,10 +140,20 @@ def test_the_extra_focal_half_of_a_corner_runs_the_tasks_of_both(site):
     note = (
         "the repository lacks the raw of exposure 2026112000001, detector 192, so these tasks did not run: add_corner"
     )
-    assert told(site.run("corner", make_corner_frame(1, 191)), "corner") == (1, None, 1, note)
+    assert counts_and_note(site.run("corner", make_corner_frame(1, 191)), "corner") == (1, None, 1, note)
     site.ingest(make_corner_frame(1, 192), 10)
-    assert told(site.run("corner", make_corner_frame(1, 192), output_run="out"), "corner") == (10, None, 1, None)
-    assert told(site.run("corner", make_corner_frame(1, 191), output_run="out"), "corner") == (1, 11, 2, None)
+    assert counts_and_note(site.run("corner", make_corner_frame(1, 192), output_run="out"), "corner") == (
+        10,
+        None,
+        1,
+        None,
+    )
+    assert counts_and_note(site.run("corner", make_corner_frame(1, 191), output_run="out"), "corner") == (
+        1,
+        11,
+        2,
+        None,
+    )
 
 
 def test_the_last_snap_runs_the_visit_of_all_and_the_others_their_own(site):
@@ -144,8 +161,8 @@ def test_the_last_snap_runs_the_visit_of_all_and_the_others_their_own(site):
         site.ingest(make_corner_frame(seq_num), 10**seq_num)
     site.define_snaps(1, 2)
     site.define_snaps(3, 4, 5)
-    assert told(site.run("snaps", make_corner_frame(1)), "snaps") == (10, 10, 2, None)
-    assert told(site.run("snaps", make_corner_frame(2)), "snaps") == (100, 110, 3, None)
+    assert counts_and_note(site.run("snaps", make_corner_frame(1)), "snaps") == (10, 10, 2, None)
+    assert counts_and_note(site.run("snaps", make_corner_frame(2)), "snaps") == (100, 110, 3, None)
     assert site.run("snaps", make_corner_frame(2), max_snaps=1)["snaps_counts"] == 100
     assert site.run("snaps", make_corner_frame(5))["snaps_counts"] == 100_000
     assert site.run("snaps", make_corner_frame(5), max_snaps=3)["snaps_counts"] == 111_000

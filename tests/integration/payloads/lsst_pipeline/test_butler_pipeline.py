@@ -24,7 +24,7 @@ from rapid.gather.visit_pipeline import VisitPipelineStep
 from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import PIPELINE, SKY, make_frame, make_image
 from tests.support.records import make_summary
 
-PLACE = ("instrument", "visit", "detector")
+DATA_ID_KEYS = ("instrument", "visit", "detector")
 
 OUTPUTS = "u/rapid/quick"
 AFTER_FAILURE = [
@@ -52,8 +52,8 @@ def repository(tmp_path_factory) -> str:
     root = str(tmp_path_factory.mktemp("butler") / "repo")
     Butler.makeRepo(root)
     with Butler.from_config(root, writeable=True, run="inputs") as butler:
-        image = DatasetType("quick_image", PLACE, "NumpyArray", universe=butler.dimensions)
-        header = DatasetType("quick_header", PLACE, "StructuredDataDict", universe=butler.dimensions)
+        image = DatasetType("quick_image", DATA_ID_KEYS, "NumpyArray", universe=butler.dimensions)
+        header = DatasetType("quick_header", DATA_ID_KEYS, "StructuredDataDict", universe=butler.dimensions)
         for kind in (image, header):
             butler.registry.registerDatasetType(kind)
         put_inputs(butler, make_frame(None))
@@ -62,7 +62,7 @@ def repository(tmp_path_factory) -> str:
 
 def put_inputs(butler: Butler, frame) -> None:
     data_id = _insert_records(butler.registry, frame)
-    place = {name: data_id[name] for name in PLACE}
+    place = {name: data_id[name] for name in DATA_ID_KEYS}
     butler.put(make_image(), "quick_image", place)
     butler.put({"OBJECT": "M 33"}, "quick_header", place)
 
@@ -269,7 +269,7 @@ def test_a_job_waits_for_inputs_that_are_being_ingested(repository, monkeypatch)
     assert frame.metrics["quick_summary_n"] == 2
 
 
-def test_a_weekly_that_is_too_old_is_named_at_the_start(repository, monkeypatch):
+def test_a_weekly_release_that_is_too_old_is_reported_at_the_start(repository, monkeypatch):
     monkeypatch.setitem(sys.modules, "lsst.pipe.base.quantum_graph", None)
     with pytest.raises(PayloadError, match="too old: w_2025_40 or newer"):
         payload(repository).warm_up()

@@ -1,7 +1,7 @@
-"""A small camera whose truth is known, and the real chain that looks at its raws.
+"""A small simulated camera with known true properties, and the real processing chain for its raws.
 
-Raws are rendered by `replay` (light, silicon and electronics in the order of physics), written as the camera writes
-them, Rice-compressed, and read, calibrated and measured by the pipelines of the installation.
+`replay` renders the raws (light, then sensor, then electronics) and writes them Rice-compressed, as the camera does. The
+installed pipelines then read, calibrate and measure them.
 """
 
 from dataclasses import dataclass, field
@@ -64,7 +64,7 @@ class Calibs:
 
 @dataclass
 class Observatory:
-    """Renders exposures of one CCD and runs the chain on them; builds what the chain needs from its own raws."""
+    """Renders exposures of one CCD and processes them, with calibs that are built from its own raws."""
 
     camera: Camera
     seed: int = 7
@@ -83,8 +83,8 @@ class Observatory:
         return self.renderer.get_truth(self.detector)
 
     def plan(self, *blocks: dict[str, Any], **changes: Any) -> list[PlannedExposure]:
-        facts = {"camera": "TruthCam", "day_obs": 20261120, "seed": self.seed, "detectors": (DETECTOR,)}
-        return NightPlan.model_validate(facts | {"blocks": blocks, "air": "von_karman"} | changes).exposures()
+        fields = {"camera": "TruthCam", "day_obs": 20261120, "seed": self.seed, "detectors": (DETECTOR,)}
+        return NightPlan.model_validate(fields | {"blocks": blocks, "air": "von_karman"} | changes).exposures()
 
     def take(self, exposure: PlannedExposure) -> tuple[bytes, StarTruth | None]:
         stack, stars = self.renderer.render(exposure, self.detector)
@@ -111,7 +111,7 @@ class Observatory:
         return runner.run(RawInput(exposure.obs_id, raw), pipeline=wanted, camera=self.camera), stars
 
     def project_spots(self, exposure: PlannedExposure, *, n_spots: int = 30, level_e: float = 60_000.0) -> bytes:
-        """Return a raw of a spot projector: no two amps have light at the same moment of the read-out."""
+        """Return a raw of a spot projector, in which no two amplifiers read a spot at the same moment."""
         rng = np.random.default_rng(exposure.seq_num)
         det, signal = self.detector, np.full((self.detector.height, self.detector.width), 20.0, np.float32)
         box, size = det.amps[0].data, 8
@@ -134,14 +134,14 @@ class Observatory:
 
     @cached_property
     def electronics(self) -> dict[str, CalibPlane]:
-        """What the laboratory would have measured: gains and noise, crosstalk, linearity."""
+        """The calibs that a laboratory would have measured: gains and noise, crosstalk, linearity."""
         names = [amp.name for amp in self.detector.amps]
         ptc = {
             name: {"gain": amp.gain, "read_noise": amp.read_noise}
             for name, amp in zip(names, self.truth.amps, strict=True)
         }
         levels = (2e3, 1e4, 3e4, 6e4, 1e5, 1.3e5)
-        # seen = e - a e^2; what to subtract from the seen level: -a e^2.
+        # The measured level is e - a e^2, so the table gives -a e^2 as the amount to subtract from it.
         linearity = {name: {str(e - NONLINEARITY * e * e): -NONLINEARITY * e * e for e in levels} for name in names}
         return {
             "ptc": CalibPlane("ptc-1", EMPTY, table=ptc),
@@ -168,7 +168,7 @@ class Observatory:
 
     @cached_property
     def calibs(self) -> Calibs:
-        """Bias, dark and flat built from raws, one upon the other, with the electronics' numbers."""
+        """The master bias, dark and flat, each built from raws with the preceding ones, and the electronics' calibs."""
         night, known = self.calibration_night, dict(self.electronics)
         known["bias"] = self.build(BuildBias, night[:N_BIAS], Calibs(**known))
         known["dark"] = self.build(BuildDark, night[N_BIAS : N_BIAS + N_DARK], Calibs(**known))
@@ -176,7 +176,7 @@ class Observatory:
         return Calibs(**known)
 
     def shade(self) -> np.ndarray:
-        """Return the mean light of every pixel as a part of that on the axis: the vignetting, without the pixels' own."""
+        """Return the vignetting: each pixel's illumination relative to the optical axis, without its own response."""
         det, (a, b) = self.detector, vignetting(self.camera)
         w_mm, h_mm = det.focal_plane_size_mm
         x = det.x_mm - w_mm / 2 + np.arange(det.width) * det.pixel_mm
@@ -186,7 +186,7 @@ class Observatory:
 
 
 def make_observatory(folder: Any, monkeypatch: Any) -> Observatory:
-    """Define the camera in a folder that every reader of this process searches."""
+    """Define the camera in a folder on the camera search path, and return its observatory."""
     (folder / "TruthCam.yaml").write_text(CAMERA)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(folder))
     return Observatory(load_camera("TruthCam"))

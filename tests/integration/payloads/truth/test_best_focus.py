@@ -1,6 +1,6 @@
 """Best focus is unbiased where a parabola through the FWHM is not: a thousand noisy sweeps of each kind.
 
-Beside each, what `numpy.polyfit` of the FWHM gives: the usual way, off by the asymmetry of the sweep about focus.
+For comparison, `numpy.polyfit` fits the usual parabola to the FWHM, which is biased if the sweep is asymmetric about focus.
 """
 
 import numpy as np

@@ -1,4 +1,4 @@
-"""What the simulated silicon and electronics did is found, and undone, by the chain built on its own raws."""
+"""Calibs built from simulated raws measure and remove the simulated signatures of the sensor and its electronics."""
 
 import numpy as np
 import pytest
@@ -72,7 +72,7 @@ def test_pulls_under_the_stars_are_standard_normal_too(observatory):
         near_ray |= np.roll(near_ray, 1, axis) | np.roll(near_ray, -1, axis)
     bright = (light > 300) & (frame.mask == 0) & ~near_ray
     assert bright.sum() > 2000
-    # With the true variance: one from the measured counts is smaller where the noise is negative.
+    # Use the true variance, because one from the measured counts is too small where the noise is negative.
     noise = np.sqrt(frame.variance + np.maximum(truth - frame.image, -0.9 * frame.variance))
     pulls = ((frame.image - truth) / noise)[bright]
     assert abs(np.median(pulls)) < 0.1
@@ -132,7 +132,7 @@ def test_the_combined_bias_has_the_slope_that_the_overscan_does_not_see(observat
         assert slope == pytest.approx(truth.bias_slope_adu * truth.gain, abs=0.35), amp.name
 
 
-def test_dark_current_is_that_of_the_silicon(observatory):
+def test_the_dark_current_matches_the_simulated_sensor(observatory):
     assert observatory.calibs is not None
     frame = observatory.builds["dark"]
     true = observatory.truth.dark_current_e_s
@@ -150,11 +150,11 @@ def test_hot_pixels_have_the_rate_they_were_given(observatory):
     exposure = observatory.plan({"kind": "dark", "n": 1, "exposure_time_s": 20.0}, first_seq_num=600)[0]
     run, _ = observatory.run(exposure, calibs=Calibs(**observatory.electronics))
     hot = np.unique(np.column_stack((truth.hot_y, truth.hot_x)), axis=0)
-    # Cosmic rays of twenty seconds count as hot in one exposure.
+    # In a single exposure, the cosmic rays of twenty seconds are counted as hot pixels.
     assert len(hot) * 0.95 <= run.result.metrics["n_hot_px"] <= len(hot) + 60
 
 
-def test_the_flat_is_the_light_that_was_lost_on_the_way(observatory):
+def test_the_flat_matches_the_simulated_illumination(observatory):
     flat = observatory.calibs.get("flat").image
     shade = observatory.shade()
     blocks = (flat / (shade / shade.mean()))[:1000, :1024].reshape(50, 20, 64, 16)

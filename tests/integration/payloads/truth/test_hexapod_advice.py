@@ -17,7 +17,7 @@ from tests.support.faulty_exposures import SIGMA_TO_FWHM, true_star
 from tests.support.features import judge_last, make_features
 from tests.support.small_field import small_lsstcam
 
-HIGHER = {
+HIGHER_ORDER_ABERRATIONS = {
     "kurtosis": "kurtosis",
     "coma_x": "coma1",
     "coma_y": "coma2",
@@ -36,7 +36,8 @@ def find_causes(n_ccds, air=Turbulence.KOLMOGOROV, *, has_hexapod=True, auxiliar
     stars = [true_star(exposure, camera, detector) for detector in detectors]
     x, y = focal_plane_to_field_angle(camera, [d.x_mm for d in detectors], [d.y_mm for d in detectors])
     columns = {
-        column: [star.named_higher_moments()[moment][0] for star in stars] for column, moment in HIGHER.items()
+        column: [star.named_higher_moments()[moment][0] for star in stars]
+        for column, moment in HIGHER_ORDER_ABERRATIONS.items()
     } | {
         "x_deg": x,
         "y_deg": y,

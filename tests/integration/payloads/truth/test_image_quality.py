@@ -1,4 +1,4 @@
-"""Stars rendered through the whole camera come out with the width, shape, light and place they were given."""
+"""The measured FWHM, ellipticity, flux and position of stars match those that were simulated through the camera."""
 
 from datetime import date
 
@@ -15,7 +15,7 @@ from replay.simulated.render import ZERO_POINT
 from replay.simulated.star_image import OVERSAMPLING
 from tests.integration.payloads.truth.observatory import FILTER
 
-SCALE = 0.2
+ARCSEC_PER_PX = 0.2
 SEEN = 0.973
 """Light of a star that an aperture can tell from the sky: the atmosphere's wings reach beyond any."""
 CASES = [
@@ -39,7 +39,7 @@ def adaptive_truth(stars):
     image, centre = np.zeros((121, 121), np.float32), np.array([60.0])
     kernels.add_sampled(image, centre, centre, np.array([1e5]), stars.image, OVERSAMPLING)
     found = galsim.hsm.FindAdaptiveMom(galsim.Image(image.astype(float)))
-    return 2.3548 * found.moments_sigma * SCALE, found.observed_shape.e1, found.observed_shape.e2
+    return 2.3548 * found.moments_sigma * ARCSEC_PER_PX, found.observed_shape.e1, found.observed_shape.e2
 
 
 @pytest.mark.parametrize(("seeing", "e1", "e2"), CASES)
@@ -56,14 +56,14 @@ def test_width_within_one_percent_and_ellipticity_within_five_thousandths(observ
         assert metrics["psf_e1"] == pytest.approx(true_e1, abs=0.005)
         assert metrics["psf_e2"] == pytest.approx(true_e2, abs=0.005)
         widths.append(metrics["psf_fwhm_arcsec"] / fwhm - 1)
-        direct.append(metrics["psf_fwhm_direct_arcsec"] / (stars.fwhm_px * SCALE) - 1)
+        direct.append(metrics["psf_fwhm_direct_arcsec"] / (stars.fwhm_px * ARCSEC_PER_PX) - 1)
     assert np.abs(widths).max() < 0.01
     assert np.abs(direct).max() < 0.01
     assert abs(np.mean(widths)) < 0.005
 
 
 def test_single_stars_scatter_as_their_signal_to_noise_says(observatory):
-    """At S/N 50 and more the error of e is about 2 over it, and nothing pulls the mean."""
+    """At a signal-to-noise ratio of 50 or more, the error of the ellipticity is about 2 / SNR, and the mean is unbiased."""
     pulls, shifts = [], []
     for seq_num in range(21, 25):
         exposure = expose(observatory, 0.9, e1=0.03, e2=0.04, seq_num=seq_num, n_stars=150)
@@ -80,7 +80,7 @@ def test_single_stars_scatter_as_their_signal_to_noise_says(observatory):
     assert abs(np.median(shifts)) < 0.004
 
 
-def test_sky_and_fluxes_are_those_that_fell_in(observatory):
+def test_sky_and_fluxes_match_the_simulated_ones(observatory):
     exposure = expose(observatory, 0.8, seq_num=31)
     run, stars = observatory.run(exposure, calibs=observatory.calibs)
     metrics, norm = run.result.metrics, observatory.shade().mean()
@@ -147,7 +147,7 @@ def test_a_focus_sweep_through_the_camera_ends_at_best_focus(observatory):
     )  # fmt: skip
     z, fwhm, true_fwhm = [], [], []
     for exposure in sweep:
-        # The same air for all: what a breath of seeing does to a sweep is for its error to say.
+        # All exposures have the same seeing. The effect of varying seeing is covered by the fit's error estimate.
         run, stars = observatory.run(exposure.model_copy(update={"seeing_arcsec": 0.8}), calibs=observatory.calibs)
         true_fwhm.append(adaptive_truth(stars)[0])
         z.append(run.info.focus_z_mm)

@@ -67,7 +67,7 @@ def test_one_ccd_is_enough_to_name_the_fault(telescope, name, has_catalogue):
 
 
 @pytest.mark.parametrize(("count", "remedy"), [(0, "read_out_failed.empty"), (2**18 - 1, "overexposed.field")])
-def test_a_raw_of_one_count_is_no_fault_of_amps_or_covers(telescope, count, remedy):
+def test_a_constant_raw_is_not_blamed_on_amplifiers_or_covers(telescope, count, remedy):
     what = make_untouched(1)
     rows = telescope.sky.measure(what.exposure, change=lambda stack, *_: np.full_like(stack, count))
     verdict = judge_changed_exposure(what, replace(telescope.take(what), rows=rows)).verdict

@@ -1,4 +1,4 @@
-"""The same input gives the peers' answers: cfitsio on bytes, ccdproc on pixels, photutils and sep on sky and sources."""
+"""Our results agree with established libraries: cfitsio for decoding, ccdproc for ISR, photutils and sep for sources."""
 
 import io
 import warnings
@@ -32,7 +32,7 @@ def science(observatory):
     return exposure, raw, stars
 
 
-def test_counts_are_cfitsios(observatory, science, tmp_path):
+def test_counts_match_cfitsio(observatory, science, tmp_path):
     _, raw, _ = science
     (tmp_path / "raw.fits.fz").write_bytes(raw)
     ours = SegmentReader().read(scan(raw), observatory.detector)
@@ -41,7 +41,7 @@ def test_counts_are_cfitsios(observatory, science, tmp_path):
             np.testing.assert_array_equal(pixels, hdus[f"SEGMENT{amp.name[1:]}"].read())
 
 
-def by_ccdproc(raw, amp, *, gain, calibs, dark_time_s):
+def calibrate_with_ccdproc(raw, amp, *, gain, calibs, dark_time_s):
     """Return an amp's calibrated pixels in the order of the read-out: overscan, trim, gain, bias, dark, flat."""
     with fits.open(io.BytesIO(raw), memmap=False) as hdus:
         ccd = CCDData(np.asarray(hdus[f"SEGMENT{amp.name[1:]}"].data, dtype=np.float64), unit="adu")
@@ -61,7 +61,7 @@ def by_ccdproc(raw, amp, *, gain, calibs, dark_time_s):
     return ccdproc.flat_correct(ccd, CCDData(planes["flat"], unit=""), norm_value=1.0).data
 
 
-def test_calibrated_pixels_are_ccdprocs(observatory, science):
+def test_calibrated_pixels_match_ccdproc(observatory, science):
     exposure, raw, _ = science
     known = {kind: observatory.calibs.get(kind) for kind in ("bias", "dark", "flat", "ptc")}
     frame, _ = make_frame(RawInput("science", raw), camera=observatory.camera)
@@ -70,7 +70,9 @@ def test_calibrated_pixels_are_ccdprocs(observatory, science):
     for amp, truth in zip(observatory.detector.amps, observatory.truth.amps, strict=True):
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # ccdproc's own
-            theirs = by_ccdproc(raw, amp, gain=truth.gain, calibs=Calibs(**known), dark_time_s=exposure.dark_time_s)
+            theirs = calibrate_with_ccdproc(
+                raw, amp, gain=truth.gain, calibs=Calibs(**known), dark_time_s=exposure.dark_time_s
+            )
         ours = frame.image[amp.trimmed.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
         mask = frame.mask[amp.trimmed.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
         off = np.abs(ours - theirs)[mask == 0]
@@ -89,7 +91,7 @@ def image(observatory, science):
     return frame
 
 
-def test_the_background_is_photutils_and_seps(image):
+def test_the_background_matches_photutils_and_sep(image):
     sky = measure_sky(image.image, image.mask, factor=1)
     bad = image.mask != 0
     with warnings.catch_warnings():
@@ -105,7 +107,7 @@ def test_the_background_is_photutils_and_seps(image):
     assert sky.noise == pytest.approx(theirs.background_rms_median, rel=0.03)
 
 
-def test_the_sources_are_photutils_and_seps(image, science):
+def test_the_sources_match_photutils_and_sep(image, science):
     _, _, stars = science
     sky = measure_sky(image.image, image.mask, factor=1)
     ours = detect_sources(sky, threshold_sigma=10.0)
@@ -120,7 +122,7 @@ def test_the_sources_are_photutils_and_seps(image, science):
     x_name, y_name = ("x_centroid", "y_centroid") if "x_centroid" in columns else ("xcentroid", "ycentroid")
     peers = {"sep": (seps["x"], seps["y"]), "photutils": (np.array(theirs[x_name]), np.array(theirs[y_name]))}
     for name, (x, y) in peers.items():
-        # Every clear star that a peer finds, we find, and the other way round, at the same place.
+        # We find every clear star that the other library finds, and vice versa, at the same position.
         clear = stars.flux_e > 25_000
         for sx, sy in zip(stars.x[clear], stars.y[clear], strict=True):
             if not (20 < sx < flat.shape[1] - 20 and 20 < sy < flat.shape[0] - 20):

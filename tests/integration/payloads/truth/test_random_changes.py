@@ -92,7 +92,7 @@ def test_optics_are_not_blamed_for_motion_in_a_part_of_the_field(seed, tmp_path)
     assert not {cause.kind for cause in verdict.causes} & {"focus", "tilt", "aberrations"}
 
 
-def test_stars_that_are_too_close_a_double_for_a_shape_are_no_cloud(observe):
+def test_close_double_images_without_a_measurable_shape_are_not_blamed_on_cloud(observe):
     close = Change("double", lambda u, v: np.ones_like(u + v), 0.5, (6.0, 0.0))
     verdict = observe(replace(make_untouched(1), changes=(close,))).verdict
     assert verdict.judgement is Judgement.BAD

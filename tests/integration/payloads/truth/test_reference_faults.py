@@ -1,7 +1,7 @@
-"""Faults that public code of the field has, one test each: none of them is ours.
+"""Regression tests for bugs that other public pipelines have, to show that this one does not have them.
 
-Each docstring says what the fault is. Those of steps that do not exist here (fitting photon transfer curves, judging
-linearity tables) are tested on what stands in their place.
+Each docstring describes the bug, not the correct behaviour. Bugs in steps that do not exist here (fitting photon transfer
+curves, verifying linearity tables) are tested on the steps that replace them.
 """
 
 import numpy as np
@@ -92,7 +92,7 @@ def test_an_ideal_flat_is_not_too_noisy_for_its_read_noise():
     assert np.mean(stdevs) > np.sqrt(1000.0)  # by the other rule this flat fails
 
 
-def test_the_scatter_of_levels_is_a_part_of_the_level():
+def test_the_scatter_of_levels_is_relative_to_the_level():
     """The scatter of an exposure's levels is compared with 0.05 without having been divided by the level."""
     steps = 1 + 0.02 * np.random.default_rng(6).normal(size=len(DET.amps))
     scatters = []
@@ -130,7 +130,7 @@ def test_a_bias_level_is_judged_by_the_error_of_its_mean():
     assert metrics["bias_mean_pull_max"] > 4
 
 
-def test_a_linearity_residual_is_a_part_of_the_level():
+def test_a_linearity_residual_is_relative_to_the_level():
     """The residual of a look-up table, a fraction, is compared with a limit in percent."""
     rng = np.random.default_rng(9)
     curve = 2e-7  # 2 % at 1e5 electron
@@ -155,7 +155,7 @@ def test_the_detectors_summary_counts_every_amp():
 
 
 @pytest.mark.parametrize("spelling", ["E2V-CCD250-260", "e2V-CCD250-260", "e2v-CCD250-260"])
-def test_the_maker_of_a_ccd_is_known_in_any_spelling(spelling):
+def test_the_ccd_vendor_is_recognised_in_any_spelling(spelling):
     """The slope of a gain is chosen by 'e2V' where headers write 'E2V', and is then not set at all."""
     assert identify_ccd_type({"LSST_NUM": spelling, "CCD_MANU": None}, {}) == "E2V"
 
@@ -173,12 +173,12 @@ def test_gains_of_faint_flats_have_the_read_noise_taken_off(tmp_path):
         scales = np.full(12, level)
         noise = np.full((12, len(DET.amps)), np.hypot(read_noise, np.sqrt(level)) / level)
         gains = measure_pair_gains(stack, layout, scales, noise)
-    # The whole read noise is more than the light's own: an error in it would be everything.
+    # The read noise exceeds the photon noise, so an error in its term would dominate the gain.
     assert np.median(gains) == pytest.approx(true_over_used, rel=0.06)
     assert read_noise**2 > level
 
 
-def test_the_last_row_is_a_row():
+def test_the_last_row_gets_its_overscan_correction():
     """The loop over the overscan's rows ends one before the last."""
     rng = np.random.default_rng(12)
     box = DET.amps[0].data
@@ -194,7 +194,7 @@ def test_the_last_row_is_a_row():
         assert np.median(row) == pytest.approx(500, abs=12), amp.name
 
 
-def test_best_focus_is_that_of_the_square_of_the_width():
+def test_best_focus_is_fitted_to_the_squared_fwhm():
     """Best focus is the vertex of a parabola through the widths, which are a hyperbola."""
     z = np.linspace(-300, 300, 9)
     fwhm = np.hypot(0.8, 0.0112 * (z - 80))

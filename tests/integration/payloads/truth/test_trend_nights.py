@@ -14,10 +14,10 @@ from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import primary_header
 
 N_NIGHTS = 14
-CHANGED = 11
+NIGHT_OF_CHANGE = 11
 """First night of the changes."""
 
-JUMPED, DEAD = "C12", "C05"
+JUMPING_AMP, DEAD_AMP = "C12", "C05"
 JUMP_ADU = 4
 
 
@@ -31,11 +31,11 @@ def nights(observatory, tmp_path):
     for night in range(N_NIGHTS):
         (exposure,) = observatory.plan({"kind": "bias", "n": 1}, day_obs=20261101 + night, seed=night)
         stack, _ = observatory.renderer.render(exposure, det)
-        if night >= CHANGED:
+        if night >= NIGHT_OF_CHANGE:
             # The imaging pixels change their level but the overscan does not, so the change is not subtracted.
-            box = det.amp_by_name[JUMPED].data
-            stack[names.index(JUMPED)][box.slices] += JUMP_ADU
-            stack[names.index(DEAD)] = 20_000
+            box = det.amp_by_name[JUMPING_AMP].data
+            stack[names.index(JUMPING_AMP)][box.slices] += JUMP_ADU
+            stack[names.index(DEAD_AMP)] = 20_000
         raw = raw_bytes(primary_header(exposure, observatory.camera, det), stack, det)
         results.put_result(runner.run(RawInput(exposure.obs_id, raw), camera=observatory.camera).result)
     yield results
@@ -46,14 +46,14 @@ def test_a_bias_jump_and_a_dead_amplifier_are_identified_and_dated(nights, obser
     TrendSearch(nights.engine).run(now=datetime(2026, 11, 15, tzinfo=UTC))
     watch = TrendSearch(nights.engine)
     alarms = [item for item in watch.alarms.alarms("TruthCam") if item.state is AlarmState.OPEN]
-    assert {item.onset_day for item in alarms} == {20261101 + CHANGED}
-    assert {item.amp for item in alarms} == {JUMPED, DEAD}
-    (jump,) = [item for item in alarms if (item.amp, item.metric) == (JUMPED, "mean_e")]
+    assert {item.onset_day for item in alarms} == {20261101 + NIGHT_OF_CHANGE}
+    assert {item.amp for item in alarms} == {JUMPING_AMP, DEAD_AMP}
+    (jump,) = [item for item in alarms if (item.amp, item.metric) == (JUMPING_AMP, "mean_e")]
     assert jump.kind is Kind.STEP
-    gain = observatory.detector.amp_by_name[JUMPED].gain
+    gain = observatory.detector.amp_by_name[JUMPING_AMP].gain
     assert jump.size == pytest.approx(JUMP_ADU * gain, rel=0.1)
-    dead = {item.metric: item.kind for item in alarms if item.amp == DEAD}
-    assert dead["stdev_e"] is Kind.DEAD
-    actual = watch.trends.history("TruthCam", "stdev_e", detector=94, amp=DEAD)
-    assert np.array(actual[0].amps[DEAD][CHANGED:]) == pytest.approx(0.0, abs=1e-6)
+    dead = {item.metric: item.kind for item in alarms if item.amp == DEAD_AMP}
+    assert dead["stdev_e"] is Kind.DEAD_AMP
+    actual = watch.trends.history("TruthCam", "stdev_e", detector=94, amp=DEAD_AMP)
+    assert np.array(actual[0].amps[DEAD_AMP][NIGHT_OF_CHANGE:]) == pytest.approx(0.0, abs=1e-6)
     assert actual[0].days[0] == 20261101

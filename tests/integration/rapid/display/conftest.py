@@ -90,7 +90,7 @@ def open_page(browser: Browser, serve: object) -> Iterator[Callable[..., Page]]:
         return page
 
     yield make
-    for page, ear, may_complain in opened:
+    for page, recorder, may_complain in opened:
         page.close()
-        assert ear.hosts <= {"127.0.0.1"}, f"the page talked to {ear.hosts}"
-        assert may_complain or not ear.errors, ear.errors
+        assert recorder.hosts <= {"127.0.0.1"}, f"the page talked to {recorder.hosts}"
+        assert may_complain or not recorder.errors, recorder.errors

@@ -10,7 +10,7 @@ from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, Stage
 from tests.support.records import make_result
 
 NOLL_INDICES = list(range(4, 23))
-BEST_MM = 0.02
+BEST_FOCUS_MM = 0.02
 
 
 def write_sample_night(stage: Stage) -> None:
@@ -20,8 +20,8 @@ def write_sample_night(stage: Stage) -> None:
         put(stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8, "psf_e_median": 0.04, "sky_level_e_median": 400.0})
         for detector in detectors:
             stage.results.put_result(stage.make_detector_result(detector, DAY_OBS * 100_000 + seq_num, "quicklook"))
-    for at, z_mm in enumerate((-0.06, -0.02, 0.02, 0.06, 0.10)):
-        write_sweep_point(stage, 3 + at, z_mm, has_fit=at >= 3)
+    for index, z_mm in enumerate((-0.06, -0.02, 0.02, 0.06, 0.10)):
+        write_sweep_point(stage, 3 + index, z_mm, has_fit=index >= 3)
     write_wavefront(stage, 8)
     for seq_num in (11, 12):
         write_bias(stage, seq_num, is_bad=seq_num == 12)
@@ -57,13 +57,13 @@ def put(
 
 def write_sweep_point(stage: Stage, seq_num: int, z_mm: float, *, has_fit: bool) -> None:
     metrics = {
-        "psf_fwhm_arcsec_median": (0.7**2 + (12.0 * (z_mm - BEST_MM)) ** 2) ** 0.5,
+        "psf_fwhm_arcsec_median": (0.7**2 + (12.0 * (z_mm - BEST_FOCUS_MM)) ** 2) ** 0.5,
         "psf_fwhm_arcsec_scatter": 0.02,
-        "psf_e1_median": 0.5 * (z_mm - BEST_MM),
+        "psf_e1_median": 0.5 * (z_mm - BEST_FOCUS_MM),
         "psf_e2_median": 0.001,
     }
     if has_fit:
-        metrics |= {"best_focus_mm": BEST_MM, "best_focus_error_mm": 0.0015, "best_fwhm_arcsec": 0.7}
+        metrics |= {"best_focus_mm": BEST_FOCUS_MM, "best_focus_error_mm": 0.0015, "best_fwhm_arcsec": 0.7}
     info = {"group_id": "sweep-1", "focus_z_mm": z_mm}
     put(stage, seq_num, image_type="focus", metrics=metrics, info=info)
 
@@ -119,7 +119,9 @@ def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
         info={"physical_filter": None},
     )
     for detector in detectors:
-        actual = verify(stage.camera, detector, DAY_OBS * 100_000 + seq_num, is_bad=is_bad and detector == detectors[0])
+        verification = verify(
+            stage.camera, detector, DAY_OBS * 100_000 + seq_num, is_bad=is_bad and detector == detectors[0]
+        )
         stage.results.put_result(
             make_result(
                 seq_num,
@@ -128,17 +130,17 @@ def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
                 detector_name=stage.camera.by_id[detector].name,
                 image_type="bias",
                 pipeline="bias",
-                metrics={"verify_outcome": actual.outcome.value},
+                metrics={"verify_outcome": verification.outcome.value},
                 amps={amp.name: {"read_noise_electron": 5.25} for amp in stage.camera.by_id[detector].amps},
-                verification=actual.model_dump(mode="json"),
+                verification=verification.model_dump(mode="json"),
             )
         )
 
 
 def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Verification:
     """Return a verification in which everything passes, or C03 fails and C04 was not measured."""
-    position = camera.by_id[detector]
-    outcomes = {amp.name: Outcome.PASS for amp in position.amps}
+    ccd = camera.by_id[detector]
+    outcomes = {amp.name: Outcome.PASS for amp in ccd.amps}
     if is_bad:
         outcomes |= {"C03": Outcome.FAIL, "C04": Outcome.NOT_MEASURED}
     amps = {
@@ -154,7 +156,7 @@ def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Ver
         subject=Subject.EXPOSURE,
         exposure=exposure,
         detector=detector,
-        detector_name=position.name,
+        detector_name=ccd.name,
         outcome=Outcome.FAIL if is_bad else Outcome.PASS,
         amps=amps,
         limits={"NOISE": Limits(unit="electron", error=Interval(high=9.0), reason="twice the specification")},

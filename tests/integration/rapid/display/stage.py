@@ -128,15 +128,15 @@ class Stage:
     ) -> DetectorResult:
         """Return the result that a worker would have produced."""
         seq_num = exposure_id % 100_000
-        position = self.camera.by_id[detector]
+        ccd = self.camera.by_id[detector]
         return make_result(
             seq_num,
             detector,
             camera=self.camera.name,
             pipeline=pipeline,
-            detector_name=position.name,
+            detector_name=ccd.name,
             metrics=dict(metrics(detector, seq_num)),
-            amps={amp.name: {"read_noise_electron": 5.25, "gain": 1.5} for amp in position.amps},
+            amps={amp.name: {"read_noise_electron": 5.25, "gain": 1.5} for amp in ccd.amps},
             timings={"read_header_s": 0.01, "isr_s": 0.2, "total_s": 0.5, "cpu_s": 0.4},
         )
 
@@ -162,8 +162,10 @@ class Stage:
     def make_summary(self, job: GatherJob) -> ExposureSummary:
         """Return what a gather would write."""
         metrics: dict[str, float] = {}
-        for key in {key for actual in job.results.values() for key in actual}:
-            values = [float(actual[key]) for actual in job.results.values() if key in actual]
+        for key in {key for detector_metrics in job.results.values() for key in detector_metrics}:
+            values = [
+                float(detector_metrics[key]) for detector_metrics in job.results.values() if key in detector_metrics
+            ]
             metrics |= {f"{key}_median": median(values), f"{key}_scatter": pstdev(values), f"{key}_total": sum(values)}
         if metrics:
             metrics["n_stars_median"] = (
@@ -194,10 +196,10 @@ class Stage:
         detectors = sorted(self.camera.science_ids)
         summaries = []
         for seq_num in range(first, first + n):
-            lost = {detectors[0]} if seq_num % 50 == 0 and len(detectors) > 1 else set()
+            failed_detectors = {detectors[0]} if seq_num % 50 == 0 and len(detectors) > 1 else set()
             states = {
                 number: DetectorStatus(state=DetectorState.FAILED, reason="no stars in the image")
-                if number in lost
+                if number in failed_detectors
                 else DetectorStatus(state=DetectorState.FINISHED)
                 for number in detectors
             }
@@ -211,10 +213,10 @@ class Stage:
                     pipeline="quicklook",
                     image_type="science",
                     version=1,
-                    reason=GatherReason.TIMEOUT if lost else GatherReason.COMPLETE,
-                    n_finished=len(detectors) - len(lost),
+                    reason=GatherReason.TIMEOUT if failed_detectors else GatherReason.COMPLETE,
+                    n_finished=len(detectors) - len(failed_detectors),
                     n_expected=len(detectors),
-                    is_complete=not lost,
+                    is_complete=not failed_detectors,
                     detectors=states,
                     metrics={f"{key}_median": value for key, value in values.items()},
                     info={**self.info(seq_num), "physical_filter": "r_57" if seq_num % 2 else "i_39"},

@@ -143,7 +143,7 @@ def test_changes_need_the_token_and_reading_does_not(ask, begin, request_server)
     assert ask("GET", "/v2", token="").status_code == 200
 
 
-BAD_ORDERS = [
+INVALID_CAMPAIGNS = [
     ({"run": "v2"}, "nights", "is required"),
     ({"nights": [DAY_OBS]}, "run", "needs a name"),
     ({"run": "v2", "nights": [20261341]}, "nights.0.first", "is not an observing day"),
@@ -159,7 +159,7 @@ BAD_ORDERS = [
 
 def test_an_invalid_campaign_is_rejected_with_its_field(ask, request_server):
     # All cases share one test, because each would otherwise have to set up its own night.
-    for order, field, expected_text in BAD_ORDERS:
+    for order, field, expected_text in INVALID_CAMPAIGNS:
         response = ask("POST", "", json=order)
         assert response.status_code == 422, response.text
         assert response.json()["error"]["field"] == field, order

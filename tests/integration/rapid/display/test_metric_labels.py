@@ -2,7 +2,7 @@
 
 from rapid.definitions.metrics import describe, metric_catalogue
 
-OF_ONE = ("{}", "{}_median", "{}_scatter", "{}_total", "n_detectors_{}", "{}_error", "{}_max_median")
+METRIC_NAME_TEMPLATES = ("{}", "{}_median", "{}_scatter", "{}_total", "n_detectors_{}", "{}_error", "{}_max_median")
 NOT_LISTED = (
     "cloud_flux_adu",
     "n_clouds",
@@ -13,7 +13,7 @@ NOT_LISTED = (
     "mount_azimuth_peak_arcsec",
     "lsst_a_b_cpu_s",
 )
-IN_THE_BROWSER = """async (names) => {
+LABELS_SCRIPT = """async (names) => {
   const { quantityOf } = await import("/static/js/shared/quantities.js");
   const camera = await (await fetch("/api/camera")).json();
   return names.map((name) => quantityOf(name, camera)).map((one) => [one.key, one.title, one.unit, one.decimals, one.nominal ?? null]);
@@ -22,8 +22,8 @@ IN_THE_BROWSER = """async (names) => {
 
 def test_pages_label_metrics_as_the_catalogue_does(url, open_page):
     listed = [name for name in metric_catalogue() if "*" not in name]
-    names = [form.format(name) for name in (*listed, *NOT_LISTED) for form in OF_ONE]
+    names = [form.format(name) for name in (*listed, *NOT_LISTED) for form in METRIC_NAME_TEMPLATES]
     said = [(name, describe(name)) for name in names]
     expected = [[name, fields.title, fields.symbol, fields.decimals, fields.around] for name, fields in said]
-    shown = open_page(f"{url}/").evaluate(IN_THE_BROWSER, names)
+    shown = open_page(f"{url}/").evaluate(LABELS_SCRIPT, names)
     assert [pair for pair in zip(shown, expected, strict=True) if pair[0] != pair[1]] == []

@@ -1,8 +1,8 @@
 """The real RubinTV, unmodified, on our bucket and Redis while a simulated night is processed.
 
 Needs a checkout of lsst-ts/rubintv with its pages built, and a Python with what it needs (see CONTRIBUTING.md).
-Run by itself, it is the demonstration: it plays the night, walks through every page,
-saves pictures of them, and then serves until it is stopped.
+As a program, it is a demonstration: it plays the night, visits every page, saves screenshots, and then serves until it is
+stopped.
 
     RUBINTV_CHECKOUT=/path/of/rubintv python -m tests.integration.rapid.publish.real_rubintv --pictures /tmp/pictures
 """
@@ -113,7 +113,7 @@ def python_of_rubintv() -> Path:
 
 
 def missing(*, with_pages: bool = True) -> str | None:
-    """Return why it cannot be run here, or None if it can; its parsers alone need no pages."""
+    """Return the reason why RubinTV cannot run here, or None if it can. Its parsers alone need no built pages."""
     checkout = checkout_folder()
     if not (checkout / "python" / "lsst" / "ts" / "rubintv").is_dir():
         return "RUBINTV_CHECKOUT names no checkout of lsst-ts/rubintv (see CONTRIBUTING.md)"
@@ -126,7 +126,7 @@ def missing(*, with_pages: bool = True) -> str | None:
 
 @contextlib.contextmanager
 def run_rubintv(folder: Path, *, n_workers: int = 2) -> Iterator[RealRubinTV]:
-    """Run a night, publish it, and RubinTV on top, until the block ends; the night is over when it begins."""
+    """Process and publish a night, and then serve RubinTV on its results within the context."""
     folder.mkdir(parents=True, exist_ok=True)
     raws = folder / "raws"
     raws.mkdir(exist_ok=True)

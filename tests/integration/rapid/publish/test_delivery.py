@@ -12,8 +12,8 @@ from tests.support.deliver import deliver
 from tests.support.records import make_summary
 from tests.support.waiting import wait_until
 
-N = 30
-SENDS = """
+N_EXPOSURES = 30
+SENDER_PROGRAM = """
 import asyncio, sys, threading
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.test_delivery import RecordingDestination
@@ -49,19 +49,19 @@ class RecordingDestination(ResultsDestination):
 def test_a_kill_loses_nothing_and_repeats_only_unrecorded_results(tmp_path):
     url = str(tmp_path / "results.sqlite")
     results = open_results(url)
-    for number in range(1, N + 1):
+    for number in range(1, N_EXPOSURES + 1):
         results.put_summary(make_summary(number))
     ledger = DeliveryLedger(results.engine)
-    with subprocess.Popen([sys.executable, "-c", SENDS, url], stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen([sys.executable, "-c", SENDER_PROGRAM, url], stdout=subprocess.PIPE, text=True) as process:
         first = [int(process.stdout.readline())]
-        wait_until(lambda: ledger.waiting("place", "LSSTCam")[0] <= N - 5)
+        wait_until(lambda: ledger.waiting("place", "LSSTCam")[0] <= N_EXPOSURES - 5)
         process.send_signal(signal.SIGKILL)
         first += map(int, process.stdout.read().split())
-    assert first[0] == N, "the newest first"
-    left = {due.exposure % 100_000 for due in ledger.due("place", "LSSTCam", limit=N)}
+    assert first[0] == N_EXPOSURES, "the newest first"
+    left = {due.exposure % 100_000 for due in ledger.due("place", "LSSTCam", limit=N_EXPOSURES)}
     rest: list[int] = []
     asyncio.run(deliver(Delivery(RecordingDestination(rest.append), results, camera="LSSTCam"), results))
-    assert {*first, *rest} == set(range(1, N + 1))
+    assert {*first, *rest} == set(range(1, N_EXPOSURES + 1))
     assert sorted(rest) == sorted(left)
     results.close()
 

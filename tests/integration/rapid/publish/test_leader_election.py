@@ -75,7 +75,7 @@ def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
 
 
 def test_nothing_is_sent_while_another_publisher_is_the_leader():
-    class Place:
+    class RecordingDestination:
         name = "place"
 
         def __init__(self):
@@ -95,7 +95,7 @@ def test_nothing_is_sent_while_another_publisher_is_the_leader():
             asked.set()
             return is_mine[0]
 
-        place, stop = Place(), asyncio.Event()
+        place, stop = RecordingDestination(), asyncio.Event()
         outbox = Outbox(place, may_send=may_send)
         outbox.offer(OutboxMessage("a", lambda: b"a"))
         task = asyncio.create_task(outbox.run(stop))
@@ -112,7 +112,7 @@ def test_nothing_is_sent_while_another_publisher_is_the_leader():
     asyncio.run(scenario())
 
 
-HANGS = """
+HANGING_BUCKET_PROGRAM = """
 import asyncio, threading
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
@@ -140,7 +140,9 @@ asyncio.run(main())
 
 
 def test_a_bucket_that_hangs_holds_up_neither_the_stop_nor_the_end_of_the_process():
-    finished = subprocess.run([sys.executable, "-c", HANGS], capture_output=True, text=True, timeout=300, check=True)
+    finished = subprocess.run(
+        [sys.executable, "-c", HANGING_BUCKET_PROGRAM], capture_output=True, text=True, timeout=300, check=True
+    )
     assert finished.stdout.splitlines()[-1] == "stopped"
 
 

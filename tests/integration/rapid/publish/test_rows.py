@@ -225,7 +225,7 @@ def test_rows_are_in_order_of_their_numbers():
     assert list(json.loads(night.document("lsstcam"))) == ["9", "12", "100"]
 
 
-WILD = st.recursive(
+ARBITRARY_VALUES = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.sampled_from(["\ud800", "x" * 5000]),
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=5), inner, max_size=3),
     max_leaves=6,
@@ -237,7 +237,9 @@ WILD = st.recursive(
     metrics=st.dictionaries(
         st.text(max_size=8) | st.just("psf_fwhm_arcsec_median"), st.floats() | st.text() | st.none()
     ),
-    info=st.dictionaries(st.sampled_from(["band", "physical_filter", "airmass", "object_name", "begin"]), WILD),
+    info=st.dictionaries(
+        st.sampled_from(["band", "physical_filter", "airmass", "object_name", "begin"]), ARBITRARY_VALUES
+    ),
 )
 def test_any_input_gives_a_drawable_row(metrics, info):
     night = PublishedNight(LSSTCAM, 20261120)

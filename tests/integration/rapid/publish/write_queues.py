@@ -4,8 +4,8 @@ Run it in a checkout of the commit whose formats are to be kept::
 
     .venv/bin/python -m tests.integration.rapid.publish.write_queues tests/integration/rapid/publish/data/COMMIT
 
-ConsDB, InfluxDB and Sasquatch have exposures 1 to 3, except that Sasquatch refused exposure 2. Then they are away, and
-exposures 4 and 5 wait.
+ConsDB, InfluxDB and Sasquatch have exposures 1 to 3, except that Sasquatch refused exposure 2. Then they become
+unavailable, and exposures 4 and 5 wait.
 """
 
 import argparse

@@ -23,7 +23,7 @@ def s3_server():
 
 @pytest.fixture(params=["sqlite", "postgresql"])
 def results_url(request, tmp_path: Path):
-    """A database of each kind: without tables, but for a test whose store has opened it."""
+    """The URL of a database of each kind. It has no tables unless the test's store has opened it."""
     if request.param == "sqlite":
         return str(tmp_path / "results.sqlite")
     url = request.getfixturevalue("postgres_url")

@@ -11,7 +11,7 @@ from rapid.stores.results.models import CalibState
 from tests.support.records import WHEN, make_summary
 
 CAMERA = "LSSTCam"
-HERE, THERE = "butler /repo", "butler /other"
+DESTINATION, OTHER_DESTINATION = "butler /repo", "butler /other"
 
 
 def put(results, seq_num: int, *, day_obs: int = 20261120, run: str = "prompt", **changes):
@@ -21,7 +21,7 @@ def put(results, seq_num: int, *, day_obs: int = 20261120, run: str = "prompt", 
     return summary
 
 
-def due(changes: DeliveryLedger, place: str = HERE) -> dict[str, list[int]]:
+def due(changes: DeliveryLedger, place: str = DESTINATION) -> dict[str, list[int]]:
     return {
         f"{night.run} {night.day_obs}": [
             summary_due.exposure % 100_000 for summary_due in changes.due_summaries(place, CAMERA, night)
@@ -30,7 +30,7 @@ def due(changes: DeliveryLedger, place: str = HERE) -> dict[str, list[int]]:
     }
 
 
-def put_all(changes: DeliveryLedger, place: str = HERE) -> None:
+def put_all(changes: DeliveryLedger, place: str = DESTINATION) -> None:
     for night in changes.due_nights(place, CAMERA):
         for summary_due in changes.due_summaries(place, CAMERA, night):
             changes.record_outcomes(place, CAMERA, [(summary_due, None)])
@@ -51,11 +51,11 @@ def test_everything_is_due_once_newest_first_except_unnamed_runs(results, change
     assert list(due(changes).items()) == [
         ("prompt 20261120", [3, 2, 1]), ("aaa 20261120", [1]), ("newpsf 20250101", [7]),
     ]  # fmt: skip
-    assert changes.n_due(HERE, CAMERA) == 5
-    assert changes.n_due(HERE, "LATISS") == 0
+    assert changes.n_due(DESTINATION, CAMERA) == 5
+    assert changes.n_due(DESTINATION, "LATISS") == 0
     put_all(changes)
-    assert (due(changes), changes.n_due(HERE, CAMERA)) == ({}, 0)
-    assert changes.n_due(THERE, CAMERA) == 5, "another place has nothing of it"
+    assert (due(changes), changes.n_due(DESTINATION, CAMERA)) == ({}, 0)
+    assert changes.n_due(OTHER_DESTINATION, CAMERA) == 5, "another place has nothing of it"
 
 
 def test_only_a_changed_result_is_due_again(results, changes):
@@ -73,53 +73,53 @@ def test_only_a_changed_result_is_due_again(results, changes):
 
 def test_a_change_during_delivery_stays_due(results, changes):
     put(results, 1)
-    (night,) = changes.due_nights(HERE, CAMERA)
-    (summary_due,) = changes.due_summaries(HERE, CAMERA, night)
+    (night,) = changes.due_nights(DESTINATION, CAMERA)
+    (summary_due,) = changes.due_summaries(DESTINATION, CAMERA, night)
     put(results, 1, version=2)
-    changes.record_outcomes(HERE, CAMERA, [(summary_due, None)])
-    changes.record_night(HERE, CAMERA, night)
+    changes.record_outcomes(DESTINATION, CAMERA, [(summary_due, None)])
+    changes.record_night(DESTINATION, CAMERA, night)
     assert due(changes) == {"prompt 20261120": [1]}
 
 
 def test_a_rejected_result_is_listed_and_is_due_again_after_a_change_or_a_retry(results, changes):
     summary = put(results, 1)
     put(results, 2)
-    changes.begin(HERE, CAMERA)
-    first, second = changes.due(HERE, CAMERA, limit=9)
-    changes.record_outcomes(HERE, CAMERA, [(first, "no such\0column\udc80"), (second, "x" * 2000)])
-    assert changes.due(HERE, CAMERA, limit=9) == []
-    assert {summary_due.due.name: summary_due.error[:9] for summary_due in changes.list_rejected(HERE, CAMERA)} == {
+    changes.begin(DESTINATION, CAMERA)
+    first, second = changes.due(DESTINATION, CAMERA, limit=9)
+    changes.record_outcomes(DESTINATION, CAMERA, [(first, "no such\0column\udc80"), (second, "x" * 2000)])
+    assert changes.due(DESTINATION, CAMERA, limit=9) == []
+    assert {summary_due.due.name: summary_due.error[:9] for summary_due in changes.list_rejected(DESTINATION, CAMERA)} == {
         "2026112000002 quicklook prompt": "no such c", "2026112000001 quicklook prompt": "xxxxxxxxx",
     }  # fmt: skip
     results.add_to_summary(summary, n_afterburned=1)
-    (changed,) = changes.due(HERE, CAMERA, limit=9)
+    (changed,) = changes.due(DESTINATION, CAMERA, limit=9)
     assert changed.exposure == summary.exposure
-    changes.record_outcomes(HERE, CAMERA, [(changed, None)])
-    assert changes.due(HERE, CAMERA, limit=9) == []
-    assert (changes.retry_rejected(HERE, CAMERA), changes.try_again(HERE, CAMERA)) == (1, 0)
-    assert [summary_due.name for summary_due in changes.due(HERE, CAMERA, limit=9)] == [first.name]
+    changes.record_outcomes(DESTINATION, CAMERA, [(changed, None)])
+    assert changes.due(DESTINATION, CAMERA, limit=9) == []
+    assert (changes.retry_rejected(DESTINATION, CAMERA), changes.try_again(DESTINATION, CAMERA)) == (1, 0)
+    assert [summary_due.name for summary_due in changes.due(DESTINATION, CAMERA, limit=9)] == [first.name]
 
 
 def test_a_new_destination_is_not_sent_earlier_results(results, changes):
     for day_obs, seq_num in ((20261101, 1), (20261119, 2), (20261120, 3), (20261120, 4)):
         put(results, seq_num, day_obs=day_obs, gathered_at=WHEN + timedelta(hours=seq_num))
-    assert changes.begin(HERE, CAMERA, since=WHEN + timedelta(hours=3.5))
-    changes.make_due(HERE, CAMERA, [(2026111900002, "quicklook", "prompt"), (1, "of another", "store")])
-    assert [summary_due.exposure % 100_000 for summary_due in changes.due(HERE, CAMERA, limit=9)] == [4, 2]
-    assert not changes.begin(HERE, CAMERA), "only once"
-    assert changes.begin(THERE, CAMERA, first_night=20261120)
-    assert [summary_due.exposure % 100_000 for summary_due in changes.due(THERE, CAMERA, limit=9)] == [4, 3]
-    assert changes.list_destinations() == [(THERE, CAMERA), (HERE, CAMERA)]
+    assert changes.begin(DESTINATION, CAMERA, since=WHEN + timedelta(hours=3.5))
+    changes.make_due(DESTINATION, CAMERA, [(2026111900002, "quicklook", "prompt"), (1, "of another", "store")])
+    assert [summary_due.exposure % 100_000 for summary_due in changes.due(DESTINATION, CAMERA, limit=9)] == [4, 2]
+    assert not changes.begin(DESTINATION, CAMERA), "only once"
+    assert changes.begin(OTHER_DESTINATION, CAMERA, first_night=20261120)
+    assert [summary_due.exposure % 100_000 for summary_due in changes.due(OTHER_DESTINATION, CAMERA, limit=9)] == [4, 3]
+    assert changes.list_destinations() == [(OTHER_DESTINATION, CAMERA), (DESTINATION, CAMERA)]
 
 
 def test_a_recreated_destination_is_sent_everything(results, changes):
     put(results, 1)
-    for place in (HERE, THERE):
+    for place in (DESTINATION, OTHER_DESTINATION):
         put_all(changes, place)
-    changes.forget(HERE, CAMERA)
+    changes.forget(DESTINATION, CAMERA)
     assert due(changes) == {"prompt 20261120": [1]}
-    assert due(changes, THERE) == {}
-    assert changes.due_nights(HERE, CAMERA) == [DueNight(20261120, "prompt", 1)]
+    assert due(changes, OTHER_DESTINATION) == {}
+    assert changes.due_nights(DESTINATION, CAMERA) == [DueNight(20261120, "prompt", 1)]
 
 
 def test_calibs_are_due_when_their_state_changes(results, changes, tmp_path):
@@ -133,23 +133,23 @@ def test_calibs_are_due_when_their_state_changes(results, changes, tmp_path):
 
     first = certify("bias", 1.0)
     certify("flat", 1.0, "r_57")
-    lines = changes.due_calibs(HERE, CAMERA)
+    lines = changes.due_calibs(DESTINATION, CAMERA)
     assert [(summary_due.kind, summary_due.detector, summary_due.physical_filter) for summary_due in lines] == [
         ("flat", 94, "r_57"),
         ("bias", 94, ""),
     ]
-    changes.record_calibs(HERE, CAMERA, lines[0].event)
-    assert changes.due_calibs(HERE, CAMERA) == []
-    assert changes.due_calibs(HERE, "LATISS") == []
+    changes.record_calibs(DESTINATION, CAMERA, lines[0].event)
+    assert changes.due_calibs(DESTINATION, CAMERA) == []
+    assert changes.due_calibs(DESTINATION, "LATISS") == []
     results.set_calib_state(CAMERA, first, CalibState.WITHDRAWN, author="me")
-    (line,) = changes.due_calibs(HERE, CAMERA)
+    (line,) = changes.due_calibs(DESTINATION, CAMERA)
     assert line.kind == "bias"
-    assert len(changes.due_calibs(THERE, CAMERA)) == 2
-    changes.record_outcomes(HERE, CAMERA, [(line.ledger_row, "refused")])
-    assert changes.due_calibs(HERE, CAMERA) == []
-    assert [summary_due.due.name for summary_due in changes.list_rejected(HERE, CAMERA)] == ["calib bias 94"]
-    assert changes.retry_rejected(HERE, CAMERA) == 1
-    assert changes.due_calibs(HERE, CAMERA) == [line]
+    assert len(changes.due_calibs(OTHER_DESTINATION, CAMERA)) == 2
+    changes.record_outcomes(DESTINATION, CAMERA, [(line.ledger_row, "refused")])
+    assert changes.due_calibs(DESTINATION, CAMERA) == []
+    assert [summary_due.due.name for summary_due in changes.list_rejected(DESTINATION, CAMERA)] == ["calib bias 94"]
+    assert changes.retry_rejected(DESTINATION, CAMERA) == 1
+    assert changes.due_calibs(DESTINATION, CAMERA) == [line]
 
 
 def test_results_from_before_the_counters_existed_are_due(results_url):

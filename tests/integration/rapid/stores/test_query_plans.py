@@ -13,7 +13,7 @@ from tests.support.postgres import serve_postgres
 from tests.support.season import NIGHT, QUERIES, fill_season
 
 N_EXPOSURES = 100
-ASKED = QUERIES | {
+TESTED_QUERIES = QUERIES | {
     "exposures of a night": lambda store: store.exposures_of_night("LSSTCam", NIGHT),
     "complete exposures of a night": lambda store: store.complete_batches("LSSTCam", day_obs=NIGHT),
     "whether a night has changed": lambda store: store.night_stamp("LSSTCam", day_obs=NIGHT),
@@ -50,9 +50,9 @@ def explain(store: ResultsStore, ask, explain: str) -> list[str]:
         return [row[-1] for sql, values in statements for row in connection.exec_driver_sql(f"{explain} {sql}", values)]
 
 
-@pytest.mark.parametrize("asked", ASKED)
+@pytest.mark.parametrize("asked", TESTED_QUERIES)
 def test_sqlite_searches_by_night_exposure_or_position(sqlite, asked):
-    plan = explain(sqlite, ASKED[asked], "EXPLAIN QUERY PLAN")
+    plan = explain(sqlite, TESTED_QUERIES[asked], "EXPLAIN QUERY PLAN")
     reads = [step for step in plan if step.startswith(("SEARCH", "SCAN"))]
     assert reads
     if asked == "newest exposures":  # it reads in the order of an index, and stops at its limit
@@ -61,9 +61,9 @@ def test_sqlite_searches_by_night_exposure_or_position(sqlite, asked):
         assert all(re.search(r"day_obs=|exposure=|rowid=|dec_deg>", step) for step in reads), plan
 
 
-@pytest.mark.parametrize("asked", ASKED)
+@pytest.mark.parametrize("asked", TESTED_QUERIES)
 def test_postgresql_reads_no_more_rows_than_a_night_has(postgresql, asked):
-    plan = "\n".join(explain(postgresql, ASKED[asked], "EXPLAIN (ANALYZE, COSTS OFF)"))
+    plan = "\n".join(explain(postgresql, TESTED_QUERIES[asked], "EXPLAIN (ANALYZE, COSTS OFF)"))
     assert max(map(int, re.findall(r"(?:rows=|Removed by Filter: )(\d+)", plan))) <= N_EXPOSURES, plan
 
 

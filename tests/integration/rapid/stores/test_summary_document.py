@@ -8,8 +8,8 @@ from rapid.stores.products.summary_document import MAX_WRITES, put_summary
 from tests.support.records import make_summary
 
 
-class Crossed:
-    """A store in which something else happens after each of the first writes."""
+class InterleavingStore:
+    """A products store that runs a concurrent action after each of its first writes."""
 
     def __init__(self, store, *events):
         self.store, self.events, self.n_puts = store, list(events), 0
@@ -34,8 +34,8 @@ def test_a_concurrent_addition_is_in_the_document(results, tmp_path):
         put_summary(changed, products, read_stored=results.same_summary)
 
     overtaken = results.add_to_summary(summary, metrics={"ee80_radius_arcsec": 0.9})
-    crossed = Crossed(products, add_mount)
-    reads = [overtaken]  # what it had read before the other came
+    crossed = InterleavingStore(products, add_mount)
+    reads = [overtaken]  # the stale summary, read before the concurrent write
     put_summary(
         overtaken,
         crossed,
@@ -48,7 +48,7 @@ def test_a_concurrent_addition_is_in_the_document(results, tmp_path):
 def test_a_summary_that_nobody_changes_is_written_once(results, tmp_path):
     summary, products = make_summary(), DirectoryStore(tmp_path)
     results.put_summary(summary)
-    crossed = Crossed(products)
+    crossed = InterleavingStore(products)
     put_summary(summary, crossed, read_stored=results.same_summary)
     assert crossed.n_puts == 1
     stored = results.same_summary(summary)
@@ -59,7 +59,7 @@ def test_the_number_of_writes_is_bounded_for_a_summary_that_keeps_changing(resul
     summary = make_summary()
     results.put_summary(summary)
     changes = [lambda n=n: results.add_to_summary(summary, metrics={"changed": n}) for n in range(3 * MAX_WRITES)]
-    crossed = Crossed(DirectoryStore(tmp_path), *changes)
+    crossed = InterleavingStore(DirectoryStore(tmp_path), *changes)
     put_summary(summary, crossed, read_stored=results.same_summary)
     assert crossed.n_puts == MAX_WRITES
 

@@ -1,6 +1,7 @@
-"""Open a results store at a given moment, and write fifty results to it: ``python -m tests.integration.rapid.stores.write_together URL DETECTOR``.
+"""Open a results store at the same moment as other processes, and write fifty results to it.
 
-It answers a line on standard input, which is the moment, with the number of results that it then finds.
+Usage: ``python -m tests.integration.rapid.stores.write_together URL DETECTOR``. It starts when a line arrives on standard
+input, and prints the number of results that it finds afterwards.
 """
 
 import sys
@@ -10,7 +11,7 @@ from tests.support.records import make_result
 
 
 def main(url: str, detector: int) -> None:
-    """Say that this process is ready; wait for the line; open, write and count."""
+    """Report that this process is ready, wait for a line of input, and then open the store, write and count."""
     sys.stdout.write("ready\n")
     sys.stdout.flush()
     sys.stdin.readline()

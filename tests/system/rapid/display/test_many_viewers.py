@@ -15,7 +15,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.support.crowd import play_crowd
 
 VIEWERS = 1100
-USUAL = 1024
+DEFAULT_FILE_LIMIT = 1024
 """The soft limit of most systems."""
 
 REQUEST = b"GET /api/events HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n"
@@ -56,7 +56,11 @@ def count_served(port: int, n_viewers: int) -> int:
     ("hard", "n_served"),
     [
         pytest.param(4096, VIEWERS, id="the system allows more: all are served"),
-        pytest.param(USUAL, USUAL - N_RESERVED_FILES, id="the system allows no more: the others are refused"),
+        pytest.param(
+            DEFAULT_FILE_LIMIT,
+            DEFAULT_FILE_LIMIT - N_RESERVED_FILES,
+            id="the system allows no more: the others are refused",
+        ),
     ],
 )
 def test_every_viewer_gets_a_response_and_the_log_stays_small(valkey, tmp_path, hard, n_served):
@@ -66,7 +70,12 @@ def test_every_viewer_gets_a_response_and_the_log_stays_small(valkey, tmp_path, 
     log = tmp_path / "display.log"
     with log.open("w") as errors:
         display = subprocess.Popen(
-            ["/bin/sh", "-c", f'ulimit -Sn {USUAL}; ulimit -Hn {hard}; exec "$0" -m rapid display', sys.executable],
+            [
+                "/bin/sh",
+                "-c",
+                f'ulimit -Sn {DEFAULT_FILE_LIMIT}; ulimit -Hn {hard}; exec "$0" -m rapid display',
+                sys.executable,
+            ],
             env=os.environ | {f"RAPID_{name}": str(value) for name, value in fields.items()},
             stdout=subprocess.PIPE,
             stderr=errors,

@@ -21,7 +21,7 @@ from rapid.stores.results.models import DetectorState
 from tests.support.paths import ROOT
 from tests.support.users import PASSWORDS, add_users, remove_users, url_of
 
-REFUSED = r"(?i)permission"
+PERMISSION_ERROR_PATTERN = r"(?i)permission"
 KEY = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
 
 
@@ -103,11 +103,11 @@ def test_roles_without_control_permission_cannot_change_the_control_state_or_wor
     board = make_role_board(role)
     intruder: ControlStore = make_store(board)
     assert intruder.read().state.pattern == "minimal"
-    with pytest.raises(StoreError, match=REFUSED):
+    with pytest.raises(StoreError, match=PERMISSION_ERROR_PATTERN):
         intruder.change({"pattern": "all"}, by=role, door="cli")
-    with pytest.raises(StoreError, match=REFUSED):
+    with pytest.raises(StoreError, match=PERMISSION_ERROR_PATTERN):
         intruder.restore(-1, intruder.read(), [])
-    with pytest.raises(StoreError, match=REFUSED):
+    with pytest.raises(StoreError, match=PERMISSION_ERROR_PATTERN):
         board.set_mode(WorkerMode.WAITING)
     client = make_role_client(role)
     for command in (
@@ -134,7 +134,7 @@ def test_roles_without_control_permission_cannot_change_the_control_state_or_wor
 @pytest.mark.parametrize("role", ["display", "script", "rubintv"])
 def test_roles_without_queue_permission_cannot_enqueue(make_role_board, make_role_client, board, role):
     board.load()
-    with pytest.raises(StoreError, match=REFUSED):
+    with pytest.raises(StoreError, match=PERMISSION_ERROR_PATTERN):
         make_role_board(role).post(spec())
     client = make_role_client(role)
     for command in (
@@ -219,7 +219,7 @@ def test_rubintv_sets_its_controls_and_receives_readbacks(make_role_client, clie
 def test_a_worker_that_finds_no_functions_waits_for_the_head_to_load_them(valkey, make_role_board, client):
     client.execute_command("FUNCTION", "FLUSH")
     worker = make_role_board("worker")
-    with pytest.raises(StoreError, match=REFUSED):
+    with pytest.raises(StoreError, match=PERMISSION_ERROR_PATTERN):
         worker.load()  # in vain, for as long as an outage may last
 
     make_role_board("head").load()
@@ -285,17 +285,17 @@ def test_excluded_detectors_are_settled_by_the_head_alone(make_role_board):
     assert head.settle(KEY, DetectorState.EXCLUDED, {1: "off"}) == 1
 
 
-BOARD = "rapid:{LSSTCam}:"
-RIGHTS = {
-    "read jobs": [("HGETALL", f"{BOARD}batch:b")],
-    "change jobs": [("HSET", f"{BOARD}batch:b", "x", 1), ("ZADD", f"{BOARD}queue:science", 1, "j")],
-    "steer": [("HSET", f"{BOARD}control_state", "x", 1)],
-    "post requests": [("XADD", f"{BOARD}requests", "*", "x", 1)],
+KEY_PREFIX = "rapid:{LSSTCam}:"
+PERMISSIONS = {
+    "read jobs": [("HGETALL", f"{KEY_PREFIX}batch:b")],
+    "change jobs": [("HSET", f"{KEY_PREFIX}batch:b", "x", 1), ("ZADD", f"{KEY_PREFIX}queue:science", 1, "j")],
+    "steer": [("HSET", f"{KEY_PREFIX}control_state", "x", 1)],
+    "post requests": [("XADD", f"{KEY_PREFIX}requests", "*", "x", 1)],
     "remove requests": [
-        ("DEL", f"{BOARD}requests"), ("XTRIM", f"{BOARD}requests", "MAXLEN", 0), ("XDEL", f"{BOARD}requests", "1-0"),
-        ("SET", f"{BOARD}requests", ""), ("EXPIRE", f"{BOARD}requests", 0), ("XGROUP", "DESTROY", f"{BOARD}requests", "head"),
+        ("DEL", f"{KEY_PREFIX}requests"), ("XTRIM", f"{KEY_PREFIX}requests", "MAXLEN", 0), ("XDEL", f"{KEY_PREFIX}requests", "1-0"),
+        ("SET", f"{KEY_PREFIX}requests", ""), ("EXPIRE", f"{KEY_PREFIX}requests", 0), ("XGROUP", "DESTROY", f"{KEY_PREFIX}requests", "head"),
     ],
-    "report ingests": [("XADD", f"{BOARD}ingested", "*", "x", 1)],
+    "report ingests": [("XADD", f"{KEY_PREFIX}ingested", "*", "x", 1)],
     "set RubinTV's controls": [("SET", "RUBINTV_CONTROL_X", 1)],
     "write RubinTV's status": [("XADD", "stream:CLUSTER_STATUS_X", "*", "x", 1)],
     "load functions": [("FUNCTION", "LOAD", "x")],
@@ -309,8 +309,8 @@ def test_a_user_has_the_permissions_in_the_manual_and_no_others(make_role_board,
     manual = (ROOT / "docs/howto/access.md").read_text()
     (row,) = [line for line in manual.splitlines() if line.startswith("| `") and f"`{user_name(role)}`" in line]
     named = set(row.split("|")[2].strip().split(", "))
-    assert named <= {*RIGHTS, "everything"}
-    for right, commands in RIGHTS.items():
+    assert named <= {*PERMISSIONS, "everything"}
+    for right, commands in PERMISSIONS.items():
         for command in commands:
             is_allowed = client.acl_dryrun(user_name(role), *command) in {"OK", b"OK"}
             assert is_allowed == bool(named & {right, "everything"}), command

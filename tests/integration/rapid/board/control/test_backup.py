@@ -19,7 +19,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 
 WAIT_S = 30.0
-STATE = "rapid:{LSSTCam}:control_state"
+STATE_KEY = "rapid:{LSSTCam}:control_state"
 
 
 @pytest.fixture
@@ -102,16 +102,16 @@ async def test_changes_made_without_a_leader_are_backed_up_by_the_next_one(store
 async def test_garbage_in_redis_is_replaced_by_the_stored_state(store, backup, client):
     await store.change({"pattern": "minimal"}, by="ann", door="cli")
     await backup.restore()
-    client.hset(STATE, mapping={"version": "many", "state": "{"})
+    client.hset(STATE_KEY, mapping={"version": "many", "state": "{"})
     assert (await backup.restore()).state.pattern == "minimal"
     running = asyncio.create_task(backup.run())
-    client.hset(STATE, "state", "nonsense")  # while the head is the leader
+    client.hset(STATE_KEY, "state", "nonsense")  # while the head is the leader
     await store_change_elsewhere(client)
 
-    def is_back() -> bool:
-        return client.hget(STATE, "state") != "nonsense"
+    def is_restored() -> bool:
+        return client.hget(STATE_KEY, "state") != "nonsense"
 
-    await until(is_back, lambda: asyncio.to_thread(client.ping))
+    await until(is_restored, lambda: asyncio.to_thread(client.ping))
     running.cancel()
     assert (await store.read()).state.pattern == "minimal"
 

@@ -15,8 +15,8 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Priority
 from rapid.errors import ConfigurationError, StoreError
 from tests.support.valkey import calls_between
 
-STATE = "rapid:{LSSTCam}:control_state"
-LOG = "rapid:{LSSTCam}:control_log"
+STATE_KEY = "rapid:{LSSTCam}:control_state"
+LOG_KEY = "rapid:{LSSTCam}:control_log"
 WAIT_S = 30.0
 
 
@@ -70,7 +70,7 @@ def test_an_invalid_change_changes_nothing_and_is_counted(store, board, client):
     with pytest.raises(ConfigurationError) as refused:
         store.change({"pattern": "R99"}, by="ann", door="cli")
     assert refused.value.field == "pattern"
-    assert not client.exists(STATE)
+    assert not client.exists(STATE_KEY)
     assert board.status().counters["control_refused"] == 1
 
 
@@ -159,7 +159,7 @@ def test_a_waiter_is_woken_by_the_change_and_by_nothing_else(valkey, make_store,
 def test_the_log_on_the_server_is_bounded(store, client):
     for n in range(510):
         store.change({"witness_detector": n % 200}, by="ann", door="cli")
-    assert client.llen(LOG) == 500
+    assert client.llen(LOG_KEY) == 500
     assert store.history(1000)[0].version == store.read().version
 
 
@@ -208,7 +208,7 @@ def test_the_wait_for_a_missing_partner_times_out(store, board):
 
 def test_an_unreadable_document_raises_a_descriptive_error(store, client):
     client.hset(
-        STATE, mapping={"version": 3, "state": '{"pattern": 5}', "changed_by": "x", "changed_ms": 1, "reason": ""}
+        STATE_KEY, mapping={"version": 3, "state": '{"pattern": 5}', "changed_by": "x", "changed_ms": 1, "reason": ""}
     )
     with pytest.raises(StoreError, match="cannot be read") as refused:
         store.read()
@@ -216,7 +216,7 @@ def test_an_unreadable_document_raises_a_descriptive_error(store, client):
 
 
 def test_a_key_of_another_type_raises_a_store_error(store, client):
-    client.set(STATE, "x")
+    client.set(STATE_KEY, "x")
     with pytest.raises(StoreError):
         store.read()
 
@@ -232,11 +232,11 @@ def test_a_key_of_another_type_raises_a_store_error(store, client):
     entries=st.lists(st.binary(max_size=40) | st.sampled_from([b"{}", b"[]", b'{"version": 1}']), max_size=3),
 )
 def test_reading_any_content_gives_a_document_or_a_store_error(store, client, document, entries):
-    client.delete(STATE, LOG)
+    client.delete(STATE_KEY, LOG_KEY)
     if document:
-        client.hset(STATE, mapping=document)
+        client.hset(STATE_KEY, mapping=document)
     if entries:
-        client.lpush(LOG, *entries)
+        client.lpush(LOG_KEY, *entries)
     try:
         assert isinstance(store.read().state, ControlState)
     except StoreError as error:
@@ -246,7 +246,7 @@ def test_reading_any_content_gives_a_document_or_a_store_error(store, client, do
 
 def test_a_corrupt_log_entry_does_not_hide_the_others(store, client):
     store.change({"pattern": "minimal"}, by="ann", door="cli")
-    client.lpush(LOG, "{", json.dumps({"version": "x"}))
+    client.lpush(LOG_KEY, "{", json.dumps({"version": "x"}))
     assert [entry.version for entry in store.history()] == [1]
 
 

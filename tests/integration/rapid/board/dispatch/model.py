@@ -1,17 +1,17 @@
 """A slow and obvious model of the job queue in plain Python, with which the real one must agree.
 
-Times are seconds; a step of the real clock (milliseconds) never matters, because all waits differ by whole seconds.
+Times are in seconds. The milliseconds that pass on the real clock never matter, because all timeouts differ by whole seconds.
 """
 
 from dataclasses import dataclass, field
 
 LEASE_S = 10
-WORKER_S = 3 * LEASE_S
+WORKER_TIMEOUT_S = 3 * LEASE_S
 GATHER_S, REGATHER_S, DEADLINE_S = 5, 45, 120
 BACKLOG_S, TTL_S = 12 * 3600, 60 * 3600
 MAX_ATTEMPTS = 3
 GATHER_LEASE_S = 60
-NEWEST_S = 3600
+NEWEST_EXPOSURE_TTL_S = 3600
 
 
 @dataclass
@@ -34,8 +34,8 @@ class Batch:
 
     seq_num: int
     posted: float
-    touched: float
-    aged: float = 0
+    touched_at: float
+    last_queued_at: float = 0
     slots: dict[int, Slot] = field(default_factory=dict)
     version: int = 0
     gathered: frozenset[int] = frozenset()
@@ -58,12 +58,12 @@ class Model:
     def __init__(self) -> None:
         self.now = 0.0
         self.batches: dict[int, Batch] = {}
-        self.seen: dict[str, float] = {}
+        self.last_heartbeats: dict[str, float] = {}
         self.parked: set[str] = set()
-        self.letters: set[tuple[int, int]] = set()
+        self.failed_jobs: set[tuple[int, int]] = set()
         self.mode = "consuming"
         self.newest = (0, 0.0)
-        """Newest exposure posted, and until when that counts."""
+        """The newest enqueued exposure, and the time until which it counts as current."""
 
     # Queries
 
@@ -71,7 +71,7 @@ class Model:
         return [(b.seq_num, d) for b in self.batches.values() for d, slot in b.slots.items() if slot.state == state]
 
     def eligible(self) -> list[tuple[int, int]]:
-        """What a free worker may take now: in mode waiting, current jobs only."""
+        """Return the jobs that a free worker may claim now. In the mode ``waiting``, these are only the current ones."""
         queued = self.slots("queued")
         if self.mode != "waiting":
             return queued
@@ -89,9 +89,9 @@ class Model:
     def post(self, seq_num: int, expected: set[int], arrived: set[int]) -> None:
         newest = self.newest[0] if self.now < self.newest[1] else 0
         if seq_num not in self.batches and seq_num >= newest:
-            self.newest = (seq_num, self.now + NEWEST_S)
+            self.newest = (seq_num, self.now + NEWEST_EXPOSURE_TTL_S)
         batch = self.batches.setdefault(seq_num, Batch(seq_num, self.now, self.now))
-        batch.touched = self.now
+        batch.touched_at = self.now
         for detector in expected:
             batch.slots.setdefault(detector, Slot())
         self.arrive(seq_num, arrived)
@@ -99,15 +99,15 @@ class Model:
 
     def arrive(self, seq_num: int, arrived: set[int]) -> None:
         batch = self.batches[seq_num]
-        batch.touched = self.now
+        batch.touched_at = self.now
         for detector in arrived & set(batch.slots):
             if batch.slots[detector].state == "waiting":
                 batch.slots[detector].state = "queued"
-                batch.aged = self.now
+                batch.last_queued_at = self.now
 
     def exclude(self, seq_num: int, detectors: set[int]) -> None:
         batch = self.batches[seq_num]
-        batch.touched = self.now
+        batch.touched_at = self.now
         for detector in detectors & set(batch.slots):
             if batch.slots[detector].state in {"waiting", "queued", "retry"}:
                 batch.slots[detector].state = "excluded"
@@ -126,16 +126,16 @@ class Model:
 
     def finish(self, job_key: tuple[int, int]) -> None:
         self.slot(job_key).state = "finished"
-        self.note_result(job_key[0])
+        self.record_result(job_key[0])
 
-    def give_back(self, job_key: tuple[int, int], how: str, *, retry_after: float = 0) -> str:
+    def requeue_or_fail(self, job_key: tuple[int, int], how: str, *, retry_after: float = 0) -> str:
         slot = self.slot(job_key)
         if how == "free":
             slot.attempts -= 1
         if how == "last" or (how == "counted" and slot.attempts >= MAX_ATTEMPTS):
             slot.state = "failed"
-            self.letters.add(job_key)
-            self.note_result(job_key[0])
+            self.failed_jobs.add(job_key)
+            self.record_result(job_key[0])
             return "dead"
         slot.state = "retry" if retry_after else "queued"
         slot.until = self.now + retry_after
@@ -143,10 +143,10 @@ class Model:
 
     # Gathers
 
-    def note_result(self, seq_num: int) -> None:
+    def record_result(self, seq_num: int) -> None:
         batch = self.batches[seq_num]
         if batch.first is None:
-            batch.first = batch.touched = self.now
+            batch.first = batch.touched_at = self.now
         self.count_change(batch)
 
     def count_change(self, batch: Batch) -> None:
@@ -176,22 +176,22 @@ class Model:
         for job_key in self.slots("running"):
             slot = self.slot(job_key)
             if slot.until <= self.now:
-                self.give_back(job_key, "counted" if slot.is_delivered else "free")
+                self.requeue_or_fail(job_key, "counted" if slot.is_delivered else "free")
         for job_key in self.slots("retry"):
             if self.slot(job_key).until <= self.now:
                 self.slot(job_key).state = "queued"
-        for worker, seen in list(self.seen.items()):
-            if seen + WORKER_S <= self.now:
-                del self.seen[worker]
+        for worker, last_heartbeats in list(self.last_heartbeats.items()):
+            if last_heartbeats + WORKER_TIMEOUT_S <= self.now:
+                del self.last_heartbeats[worker]
                 self.parked.discard(worker)
         for batch in list(self.batches.values()):
             if batch.gathering and batch.gathering[1] <= self.now:
                 batch.gathering = None
                 self.count_change(batch)
-            if batch.aged + BACKLOG_S <= self.now:
+            if batch.last_queued_at + BACKLOG_S <= self.now:
                 for slot in batch.slots.values():
                     if slot.state in {"queued", "retry"}:
                         slot.state = "superseded"
                 self.count_change(batch)
-            if batch.touched + TTL_S <= self.now:
+            if batch.touched_at + TTL_S <= self.now:
                 del self.batches[batch.seq_num]

@@ -155,8 +155,8 @@ async def shed_levels(
 
 @pytest.mark.parametrize("rate", RATES)
 async def test_load_is_shed_alike_at_every_rate(board, valkey, rate):
-    # 189 detectors of half a second each cannot be done by one worker in 0.8 s, at any rate; nothing is known of the
-    # cadence before the third exposure. Level 1, a part of the rows, is not enough either.
+    # One worker cannot process 189 detectors of 0.5 s each in 0.8 s at any clock rate. The cadence is unknown before
+    # the third exposure. Level 1, which measures only a part of the rows, is not enough either.
     assert await shed_levels(board, valkey, rate=rate, job_s=0.5) == [0, 0, 2, 2]
 
 

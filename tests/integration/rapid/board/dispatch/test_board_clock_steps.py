@@ -12,11 +12,11 @@ from rapid.board.dispatch.board import Board
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
 
-LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
+FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 HOUR_S = 3600
 
 pytestmark = pytest.mark.skipif(
-    LIBRARY is None and not shutil.which("faketime"), reason="needs libfaketime: apt-get install faketime"
+    FAKETIME_LIBRARY is None and not shutil.which("faketime"), reason="needs libfaketime: apt-get install faketime"
 )
 
 
@@ -24,11 +24,11 @@ class SteppedServer:
     """A Valkey whose clock can be set: the clock of this machine stays as it is."""
 
     def __init__(self, folder: Path, monkeypatch) -> None:
-        self._ahead = folder / "ahead"
+        self._offset_file = folder / "ahead"
         self._write(0)
         with monkeypatch.context() as patch:
-            patch.setenv("LD_PRELOAD", str(LIBRARY))
-            patch.setenv("FAKETIME_TIMESTAMP_FILE", str(self._ahead))
+            patch.setenv("LD_PRELOAD", str(FAKETIME_LIBRARY))
+            patch.setenv("FAKETIME_TIMESTAMP_FILE", str(self._offset_file))
             patch.setenv("FAKETIME_NO_CACHE", "1")
             patch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
             self.valkey = EmbeddedValkey(folder / "valkey").start()
@@ -41,9 +41,9 @@ class SteppedServer:
                 pass
 
     def _write(self, seconds: int) -> None:
-        new = self._ahead.with_suffix(".new")
+        new = self._offset_file.with_suffix(".new")
         new.write_text(f"{seconds:+d}")
-        new.replace(self._ahead)
+        new.replace(self._offset_file)
 
 
 @pytest.fixture

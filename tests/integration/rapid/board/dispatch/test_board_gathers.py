@@ -1,4 +1,4 @@
-"""Completion sets and gather timers (I4)."""
+"""When an exposure counts as complete, and when its gather is due."""
 
 import time
 from collections.abc import Callable

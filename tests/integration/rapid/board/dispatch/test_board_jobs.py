@@ -1,4 +1,4 @@
-"""The life cycle of a job: claims, completions and failures (I1, I3, I5)."""
+"""The life cycle of a job: claims, completions and failures."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""The assignment of jobs: waiting workers, affinity, pins, pools, modes and pre-emption (I5)."""
+"""The assignment of jobs: waiting workers, affinity, pinned detectors, pools, worker modes and preemption."""
 
 import threading
 from collections.abc import Callable

@@ -16,7 +16,7 @@ from rapid.stores.results.store import open_results
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.records import make_result, make_summary
 
-AWAY = {"code": "not_found", "message": "no raw", "retry": "wait"}
+RAW_MISSING_ERROR = {"code": "not_found", "message": "no raw", "retry": "wait"}
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: 
     job, pauses_s = board.claim(worker()), []
     for _ in range(9):
         assert job.attempt == 1
-        assert board.fail(job, AWAY) == "queued"
+        assert board.fail(job, RAW_MISSING_ERROR) == "queued"
         failed_ms = board.now_ms()
         while (job := board.claim(worker(), timeout_s=0)) is None:
             board.advance_clock(round(board.tick() * 1000) + 1)
@@ -51,7 +51,7 @@ def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: 
 async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: Board, call_as_head) -> None:
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
-    board.fail(job, AWAY)
+    board.fail(job, RAW_MISSING_ERROR)
     assert await call_as_head(move_raws, 1, {0: "/archive/0", 1: "/archive/1", 7: "/archive/7"}) == 2
     assert await call_as_head(move_raws, 1, {0: "/archive/0"}) == 0
     board.tick()

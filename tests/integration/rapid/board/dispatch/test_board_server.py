@@ -1,4 +1,4 @@
-"""Server outages, restarts with and without data, round trips, keys and memory (I1, I2, I6)."""
+"""Server outages, restarts with and without data, round trips, keys and memory."""
 
 import asyncio
 import socket
@@ -42,7 +42,7 @@ def test_a_server_gets_an_unused_port(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def restart(server: EmbeddedValkey) -> None:
-    """Kill a server, its last second of log written, and start it on the same files and port."""
+    """Kill a server after it has written its append-only file, and start it again with the same files and port."""
     with redis.Redis.from_url(server.url) as client:
         client.execute_command("WAITAOF", 1, 0, 5000)
     server.kill()

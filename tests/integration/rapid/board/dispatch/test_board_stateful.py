@@ -1,4 +1,4 @@
-"""Arbitrary interleavings on a real Valkey against a plain model; the invariants hold after every step (I1 to I5)."""
+"""Arbitrary interleavings of operations on a real Valkey agree with a plain model, and keep the queue's invariants."""
 
 import os
 from collections.abc import Iterator
@@ -57,14 +57,14 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                     board.close()
                 self.client.close()
 
-        def settle_time(self) -> None:
-            """Run the timers on both sides, and see what waiting workers were handed."""
+        def run_timers(self) -> None:
+            """Run the timers of the real queue and of the model, and check the jobs that waiting workers were assigned."""
             while self.head.tick() == 0:
                 pass
             self.model.expire()
-            self.see_handed()
+            self.check_assigned_jobs()
 
-        def see_handed(self) -> None:
+        def check_assigned_jobs(self) -> None:
             parked = set(self.model.parked)
             for state in self.head.workers() if parked else ():
                 for job_id in state.jobs if state.worker_id in parked else ():
@@ -78,16 +78,16 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
 
         @rule(seq_num=SEQ_NUMS, expected=DETECTORS, arrived=DETECTORS)
         def post(self, seq_num: int, expected: set[int], arrived: set[int]) -> None:
-            self.settle_time()
+            self.run_timers()
             is_new = seq_num not in self.model.batches
             receipt = self.head.post(make_spec(seq_num, sorted(expected), arrived=sorted(arrived)))
             assert receipt.created == is_new
             self.model.post(seq_num, expected, arrived)
-            self.see_handed()
+            self.check_assigned_jobs()
 
         @rule(seq_num=SEQ_NUMS, arrived=DETECTORS)
         def arrive(self, seq_num: int, arrived: set[int]) -> None:
-            self.settle_time()
+            self.run_timers()
             queued = self.head.arrive(make_key(seq_num), {d: f"/raws/{d}" for d in arrived})
             if seq_num not in self.model.batches:
                 assert queued == -1
@@ -95,11 +95,11 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             before = len(self.model.slots("queued"))
             self.model.arrive(seq_num, arrived)
             assert queued == len(self.model.slots("queued")) - before
-            self.see_handed()
+            self.check_assigned_jobs()
 
         @rule(seq_num=SEQ_NUMS, detectors=DETECTORS)
         def exclude(self, seq_num: int, detectors: set[int]) -> None:
-            self.settle_time()
+            self.run_timers()
             reasons = dict.fromkeys(detectors, "off")
             settled = self.head.settle(make_key(seq_num), DetectorState.EXCLUDED, reasons)
             if seq_num not in self.model.batches:
@@ -111,9 +111,9 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
 
         @rule(name=st.sampled_from(WORKERS), limit=st.integers(1, 4))
         def claim(self, name: str, limit: int) -> None:
-            self.settle_time()
+            self.run_timers()
             jobs = self.boards[name].claim_many(worker(name), limit)
-            self.model.seen[name] = self.model.now
+            self.model.last_heartbeats[name] = self.model.now
             self.check_assignment(name, jobs, limit)
             if not jobs:
                 self.model.parked.add(name)
@@ -159,7 +159,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
 
         @rule(name=st.sampled_from(WORKERS), n=st.integers(1, 4), claim_limit=st.integers(0, 3), late=st.booleans())
         def complete(self, name: str, n: int, claim_limit: int, late: bool) -> None:
-            self.settle_time()
+            self.run_timers()
             jobs = self.running(name)
             done, left = jobs[:n], jobs[n:]
             if not done:
@@ -170,7 +170,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             assert answer.refused == {job.job_id for job in refused} - {job.job_id for job in done}
             for job in done:
                 self.model.finish(locate_job(job))
-            self.model.seen[name] = self.model.now
+            self.model.last_heartbeats[name] = self.model.now
             self.done += done
             if claim_limit:
                 self.check_assignment(name, answer.following, claim_limit)
@@ -181,7 +181,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
         @precondition(lambda self: self.done)
         @rule(data=st.data())
         def complete_again(self, data: st.DataObject) -> None:
-            self.settle_time()
+            self.run_timers()
             job = data.draw(st.sampled_from(self.done))
             slot = self.model.batches.get(locate_job(job)[0], Batch(0, 0, 0)).slots.get(job.detector)
             before = self.head.status().counters.get("finished", 0)
@@ -195,7 +195,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
         @precondition(lambda self: self.lost)
         @rule(data=st.data(), how=st.sampled_from(["complete", "fail", "release"]))
         def act_without_lease(self, data: st.DataObject, how: str) -> None:
-            self.settle_time()
+            self.run_timers()
             job = data.draw(st.sampled_from(self.lost))
             act = {
                 "complete": lambda: self.head.complete(job, {}),
@@ -207,7 +207,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
 
         @rule(name=st.sampled_from(WORKERS), retry=st.sampled_from(["later", "never", "ignore"]))
         def fail(self, name: str, retry: str) -> None:
-            self.settle_time()
+            self.run_timers()
             jobs = self.running(name)
             if not jobs:
                 return
@@ -215,69 +215,69 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             self.keep(name, left)
             job_key = locate_job(job)
             outcome = self.boards[name].fail(job, {"code": "bad", "message": "bad", "retry": retry})
-            self.model.seen[name] = self.model.now
+            self.model.last_heartbeats[name] = self.model.now
             if retry == "ignore":
                 self.model.slot(job_key).state = "excluded"
-                self.model.note_result(job_key[0])
+                self.model.record_result(job_key[0])
                 assert outcome == "settled"
             else:
                 how = "counted" if retry == "later" else "last"
                 wait = self.model.slot(job_key).attempts ** 2
-                assert outcome == self.model.give_back(job_key, how, retry_after=wait)
+                assert outcome == self.model.requeue_or_fail(job_key, how, retry_after=wait)
 
         @rule(name=st.sampled_from(WORKERS), counted=st.booleans())
         def release(self, name: str, counted: bool) -> None:
-            self.settle_time()
+            self.run_timers()
             jobs = self.running(name)
             if not jobs:
                 return
             job, *left = jobs
             self.keep(name, left)
             outcome = self.boards[name].release(job, count_attempt=counted)
-            self.model.seen[name] = self.model.now
-            assert outcome == self.model.give_back(locate_job(job), "counted" if counted else "free")
-            self.see_handed()
+            self.model.last_heartbeats[name] = self.model.now
+            assert outcome == self.model.requeue_or_fail(locate_job(job), "counted" if counted else "free")
+            self.check_assigned_jobs()
 
         @rule(name=st.sampled_from(WORKERS))
-        def beat(self, name: str) -> None:
-            self.settle_time()
+        def send_heartbeat(self, name: str) -> None:
+            self.run_timers()
             jobs = self.running(name)
             if not jobs:
                 return
-            assert self.boards[name].heartbeat(name, *jobs).held == (name in self.model.seen)
-            if name in self.model.seen:
-                self.model.seen[name] = self.model.now
+            assert self.boards[name].heartbeat(name, *jobs).held == (name in self.model.last_heartbeats)
+            if name in self.model.last_heartbeats:
+                self.model.last_heartbeats[name] = self.model.now
                 for job in jobs:
                     self.model.slot(locate_job(job)).until = self.model.now + LEASE_S
             self.jobs[name] = jobs
 
         @rule(data=st.data())
-        def retry_letter(self, data: st.DataObject) -> None:
-            self.settle_time()
-            if not self.model.letters:
+        def retry_failed_job(self, data: st.DataObject) -> None:
+            self.run_timers()
+            if not self.model.failed_jobs:
                 with pytest.raises(NotFoundError):
                     self.head.retry_dead_letter(make_key(1).job_id(0))
                 return
-            job_key = data.draw(st.sampled_from(sorted(self.model.letters)))
+            job_key = data.draw(st.sampled_from(sorted(self.model.failed_jobs)))
             job_id = make_key(job_key[0]).job_id(job_key[1])
             if job_key[0] not in self.model.batches:
                 with pytest.raises(RefusedError):
                     self.head.retry_dead_letter(job_id)
                 return
             self.head.retry_dead_letter(job_id)
-            self.model.letters.discard(job_key)
+            self.model.failed_jobs.discard(job_key)
             batch = self.model.batches[job_key[0]]
-            batch.touched = batch.aged = self.model.now
+            batch.touched_at = batch.last_queued_at = self.model.now
             slot = batch.slots[job_key[1]]
             assert slot.state == "failed"
             slot.state, slot.attempts = "queued", 0
-            self.see_handed()
+            self.check_assigned_jobs()
 
         # Gathers
 
         @rule()
         def next_gather(self) -> None:
-            self.settle_time()
+            self.run_timers()
             gather = self.head.next_gather("g0", timeout_s=0, lease_ms=GATHER_LEASE_S * 1000)
             due = self.model.due_gathers()
             if gather is None:
@@ -297,7 +297,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
         @precondition(lambda self: self.gathers)
         @rule(data=st.data())
         def complete_gather(self, data: st.DataObject) -> None:
-            self.settle_time()
+            self.run_timers()
             gather = data.draw(st.sampled_from(self.gathers))
             self.gathers.remove(gather)
             batch = self.model.batches.get(gather.batch.exposure_id % 100_000)
@@ -308,30 +308,30 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             assert self.head.complete_gather(gather) == gather.version
             batch.gathered, batch.version, batch.gathering = batch.gathering[2], gather.version, None
             batch.regather = None
-            batch.touched = self.model.now
+            batch.touched_at = self.model.now
             self.model.count_change(batch)
 
         # Control
 
         @rule(mode=st.sampled_from(WorkerMode))
         def change_mode(self, mode: WorkerMode) -> None:
-            self.settle_time()
+            self.run_timers()
             assert self.head.set_mode(mode) is mode
             self.model.mode = mode.value
-            self.see_handed()
+            self.check_assigned_jobs()
 
         # Time and data loss
 
         @rule(seconds=st.sampled_from([1, 1, 6, 11, 50, 13 * 3600, 61 * 3600]))
         def pass_time(self, seconds: int) -> None:
-            self.settle_time()
+            self.run_timers()
             self.head.advance_clock(seconds * 1000)
             self.model.now += seconds
-            self.settle_time()
+            self.run_timers()
 
         @rule()
         def flush_and_repost(self) -> None:
-            """I2: the server is emptied; the head posts again from the raw store and the results store."""
+            """Empty the server, and enqueue again from the raws and the results store, as the head does."""
             now_ms = self.head.now_ms()
             flush(server)
             self.head.freeze_clock()
@@ -363,7 +363,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 self.model.count_change(new)
 
         @invariant()
-        def boards_agree(self) -> None:
+        def queue_agrees_with_model(self) -> None:
             if not hasattr(self, "model"):
                 return
             check_board(self.client)

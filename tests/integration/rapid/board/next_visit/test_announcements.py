@@ -28,7 +28,7 @@ from rapid.worker.preload import Preloader
 from tests.support.valkey import serve_valkey
 
 GROUP = "2026-11-20T03:04:05.678"
-FROM_THE_SUMMIT = {
+SUMMIT_MESSAGE = {
     "salIndex": 1,
     "scriptSalIndex": 100017,
     "groupId": GROUP,
@@ -73,11 +73,11 @@ def _flush():
 
 
 TOKEN = "for-the-script-queue"
-MAY = {"Authorization": f"Bearer {TOKEN}"}
+AUTH_HEADERS = {"Authorization": f"Bearer {TOKEN}"}
 
 
 def make_client(
-    desk: VisitAnnouncements, *, token: str | None = TOKEN, headers: dict[str, str] = MAY
+    desk: VisitAnnouncements, *, token: str | None = TOKEN, headers: dict[str, str] = AUTH_HEADERS
 ) -> httpx.AsyncClient:
     app = FastAPI()
     app.include_router(visit_router(desk, Access(AccessSettings(token=token))))
@@ -89,7 +89,7 @@ def make_client(
     [
         (TOKEN, {}, 401, "needs a token"),
         (TOKEN, {"Authorization": "Bearer guessed-it"}, 401, "wrong token"),
-        (None, MAY, 403, "no token is configured"),
+        (None, AUTH_HEADERS, 403, "no token is configured"),
     ],
     ids=["no token", "a wrong one", "none is configured"],
 )
@@ -97,9 +97,9 @@ async def test_an_unauthenticated_client_can_read_but_not_announce_or_cancel(
     board, token, headers, status, reason
 ) -> None:
     desk = VisitAnnouncements("LSSTCam", board)
-    await desk.announce(NextVisit.model_validate(FROM_THE_SUMMIT))
+    await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE))
     async with make_client(desk, token=token, headers=headers) as client:
-        for path, body in (("/next_visit", {**FROM_THE_SUMMIT, "groupId": "new"}), ("/next_visit_canceled", CANCELED)):
+        for path, body in (("/next_visit", {**SUMMIT_MESSAGE, "groupId": "new"}), ("/next_visit_canceled", CANCELED)):
             answer = await client.post(path, json=body)
             assert (answer.status_code, reason in answer.json()["detail"]) == (status, True), answer.text
         states = (await client.get("/next_visits")).json()
@@ -108,11 +108,11 @@ async def test_an_unauthenticated_client_can_read_but_not_announce_or_cancel(
 
 async def test_the_summits_message_is_accepted_once_in_every_wrapper(board) -> None:
     async with make_client(VisitAnnouncements("LSSTCam", board)) as client:
-        answer = await client.post("/next_visit", json=FROM_THE_SUMMIT)
+        answer = await client.post("/next_visit", json=SUMMIT_MESSAGE)
         assert (answer.status_code, answer.json()) == (202, {"announced": 1, "known": 0, "ignored": 0})
-        fanned_out = {**FROM_THE_SUMMIT, "groupId": "other", "position": "[134.5, -65.25]", "detector": 94}
-        elsewhere = {**FROM_THE_SUMMIT, "instrument": "LATISS"}
-        batch = [{"topic": "t", "value": {"message": FROM_THE_SUMMIT}}, {"value": fanned_out}, {"value": elsewhere}]
+        fanned_out = {**SUMMIT_MESSAGE, "groupId": "other", "position": "[134.5, -65.25]", "detector": 94}
+        elsewhere = {**SUMMIT_MESSAGE, "instrument": "LATISS"}
+        batch = [{"topic": "t", "value": {"message": SUMMIT_MESSAGE}}, {"value": fanned_out}, {"value": elsewhere}]
         answer = await client.post("/next_visit", json=batch)
         assert answer.json() == {"announced": 1, "known": 1, "ignored": 1}
         known = {state["visit"]["group_id"]: state["visit"] for state in (await client.get("/next_visits")).json()}
@@ -122,7 +122,7 @@ async def test_the_summits_message_is_accepted_once_in_every_wrapper(board) -> N
 
 async def test_a_cloud_event_with_its_message_as_text_is_taken_with_a_login_from_the_url(board) -> None:
     event = {"specversion": "1.0", "type": "com.example.kafka", "source": "topic", "id": "7"}
-    text = json.dumps(FROM_THE_SUMMIT | {"detector": 94})
+    text = json.dumps(SUMMIT_MESSAGE | {"detector": 94})
     async with make_client(VisitAnnouncements("LSSTCam", board), headers={}) as client:
         url = f"http://fan-out:{TOKEN}@head/next_visit"
         coded = base64.b64encode(text.replace("94", "95").encode()).decode()
@@ -137,19 +137,19 @@ async def test_a_cloud_event_with_its_message_as_text_is_taken_with_a_login_from
 
 @pytest.mark.parametrize("instrument", ["", None, " ", "Camera of tomorrow", 7])
 async def test_a_message_for_no_camera_or_another_is_ignored_without_validation(board, instrument) -> None:
-    other = FROM_THE_SUMMIT | {"instrument": instrument, "groupId": None, "position": "?"}
+    other = SUMMIT_MESSAGE | {"instrument": instrument, "groupId": None, "position": "?"}
     async with make_client(VisitAnnouncements("LSSTCam", board)) as client:
-        answer = await client.post("/next_visit", json=[other, FROM_THE_SUMMIT])
+        answer = await client.post("/next_visit", json=[other, SUMMIT_MESSAGE])
         assert (answer.status_code, answer.json()) == (202, {"announced": 1, "known": 0, "ignored": 1})
         assert (await client.post("/next_visit", json=other)).json() == {"announced": 0, "known": 0, "ignored": 1}
-        answer = await client.post("/next_visit", json=[FROM_THE_SUMMIT | {"nimages": -1}, FROM_THE_SUMMIT])
+        answer = await client.post("/next_visit", json=[SUMMIT_MESSAGE | {"nimages": -1}, SUMMIT_MESSAGE])
         assert answer.json() == {"announced": 0, "known": 1, "ignored": 0, "bad": 1}
 
 
 async def test_visits_are_read_from_the_stream_of_the_fan_out_service(board, valkey) -> None:
     desk = VisitAnnouncements("LSSTCam", board)
     begin = datetime.now(UTC).timestamp()
-    visit = FROM_THE_SUMMIT | {"startTime": begin, "private_sndStamp": begin}
+    visit = SUMMIT_MESSAGE | {"startTime": begin, "private_sndStamp": begin}
     messages = [
         visit | {"groupId": "over", "startTime": 0.0, "private_sndStamp": begin - 9999.0},
         visit | {"instrument": "LATISS"},
@@ -175,7 +175,7 @@ async def test_visits_are_read_from_the_stream_of_the_fan_out_service(board, val
 
 
 async def test_a_visit_fanned_out_by_detector_is_one_visit_of_all_of_them(board) -> None:
-    one_each = [FROM_THE_SUMMIT | {"detector": number, "cameraAngle": float("nan")} for number in range(30)]
+    one_each = [SUMMIT_MESSAGE | {"detector": number, "cameraAngle": float("nan")} for number in range(30)]
     async with make_client(VisitAnnouncements("LSSTCam", board)) as client:
 
         async def post(message) -> dict[str, int]:
@@ -186,10 +186,10 @@ async def test_a_visit_fanned_out_by_detector_is_one_visit_of_all_of_them(board)
         assert (await post(one_each))["known"] == 30
         (state,) = (await client.get("/next_visits")).json()
         assert state["visit"]["detectors"] == list(range(30))
-        await post(FROM_THE_SUMMIT | {"detector": 7, "duration": 99.0})  # announced again with other content
+        await post(SUMMIT_MESSAGE | {"detector": 7, "duration": 99.0})  # announced again with other content
         (state,) = (await client.get("/next_visits")).json()
         assert (state["visit"]["detectors"], state["visit"]["duration"]) == ([7], 99.0)
-        assert (await post(FROM_THE_SUMMIT | {"duration": 99.0}))["announced"] == 1
+        assert (await post(SUMMIT_MESSAGE | {"duration": 99.0}))["announced"] == 1
         assert (await client.get("/next_visits")).json()[0]["visit"]["detectors"] is None
 
 
@@ -211,13 +211,13 @@ async def test_a_worker_preloads_every_detector_of_a_fanned_out_visit_once_and_r
     spec = WorkerSpec(worker_id="w", pools=("main",))
     preloader = Preloader(spec, load_camera("LSSTCam"), board, is_idle=idle, child=lambda: child)
     desk = VisitAnnouncements("LSSTCam", board)
-    await desk.announce(NextVisit.model_validate(FROM_THE_SUMMIT | {"detector": 3}))
+    await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE | {"detector": 3}))
     work = asyncio.create_task(preloader.run())
     try:
         async with asyncio.timeout(60.0):
             assert (await child.told.get()).detector == 3
             for number in (94, 3, 5):
-                await desk.announce(NextVisit.model_validate(FROM_THE_SUMMIT | {"detector": number}))
+                await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE | {"detector": number}))
             assert {(await child.told.get()).detector for _ in range(2)} == {94, 5}
             await desk.cancel(NextVisitCanceled.model_validate(CANCELED))
             last = await child.told.get()
@@ -255,7 +255,7 @@ async def test_a_worker_preloads_every_detector_of_a_fanned_out_visit_once_and_r
 )
 async def test_an_invalid_message_is_refused_with_its_field(board, change, field) -> None:
     async with make_client(VisitAnnouncements("LSSTCam", board)) as client:
-        answer = await client.post("/next_visit", json=FROM_THE_SUMMIT | change)
+        answer = await client.post("/next_visit", json=SUMMIT_MESSAGE | change)
         assert answer.status_code == 422
         assert answer.json()["detail"][0]["field"].startswith(field)
         assert (await client.get("/next_visits")).json() == []
@@ -270,7 +270,7 @@ async def test_a_body_that_is_not_a_message_is_refused(board, body) -> None:
 async def test_a_canceled_visit_is_removed_and_announced_once(board) -> None:
     desk = VisitAnnouncements("LSSTCam", board)
     async with make_client(desk) as client:
-        await client.post("/next_visit", json=FROM_THE_SUMMIT)
+        await client.post("/next_visit", json=SUMMIT_MESSAGE)
         canceled = {"scriptSalIndex": 100017, "groupId": GROUP}
         assert (await client.post("/next_visit_canceled", json=canceled)).json() == {"canceled": 1, "unknown": 0}
         assert (await client.post("/next_visit_canceled", json=canceled)).json() == {"canceled": 0, "unknown": 1}
@@ -280,7 +280,7 @@ async def test_a_canceled_visit_is_removed_and_announced_once(board) -> None:
 
 
 async def test_a_visit_that_never_comes_leaves_nothing_behind(board, valkey) -> None:
-    visit = NextVisit.model_validate(FROM_THE_SUMMIT | {"startTime": 0.0})
+    visit = NextVisit.model_validate(SUMMIT_MESSAGE | {"startTime": 0.0})
     await board.execute(store.announce, visit, life_s=0.4, now_ms=1)
     with redis.Redis.from_url(valkey.url) as client:
         assert 0 < client.pttl(f"{board.prefix}visit:{GROUP}") <= 1000
@@ -292,7 +292,7 @@ async def test_a_visit_that_never_comes_leaves_nothing_behind(board, valkey) -> 
 
 async def test_snaps_are_tied_to_their_visit_in_their_order(board) -> None:
     desk = VisitAnnouncements("LSSTCam", board)
-    await desk.announce(NextVisit.model_validate(FROM_THE_SUMMIT))
+    await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE))
     for index, (seq_num, group) in enumerate([(8, GROUP), (7, GROUP), (9, "another")]):
         await board.post(
             BatchSpec(
@@ -310,7 +310,7 @@ async def test_snaps_are_tied_to_their_visit_in_their_order(board) -> None:
 
 
 def test_the_command_line_accepts_the_camera_name_in_any_case(valkey, tmp_path) -> None:
-    (tmp_path / "visit.json").write_text(json.dumps(FROM_THE_SUMMIT))
+    (tmp_path / "visit.json").write_text(json.dumps(SUMMIT_MESSAGE))
     words = ["visit", "announce", str(tmp_path / "visit.json"), "--redis", valkey.url, "--camera"]
     announced = CliRunner().invoke(app, [*words, "lsstcam"], catch_exceptions=False)
     assert f"{GROUP}: " in announced.stdout
@@ -320,7 +320,7 @@ def test_the_command_line_accepts_the_camera_name_in_any_case(valkey, tmp_path) 
 
 def test_an_announcement_is_valid_until_some_time_after_its_end() -> None:
     begin_s = 1_800_000_000.0  # in 2027, when TAI is 37 s ahead
-    visit = NextVisit.model_validate(FROM_THE_SUMMIT | {"startTime": begin_s + 37.0})
+    visit = NextVisit.model_validate(SUMMIT_MESSAGE | {"startTime": begin_s + 37.0})
     assert visit.life_s(now_s=begin_s - 100.0) == 100.0 + 35.0 + LINGER_S
     assert visit.life_s(now_s=begin_s + 1000.0) == 35.0 + LINGER_S
     assert NextVisit(groupId="g", instrument="x", startTime=4e9).life_s(now_s=0.0) == 6 * 3600.0
@@ -333,9 +333,9 @@ def test_filters_match_by_name_or_band_and_none_matches_any() -> None:
 
 
 def test_an_invalid_pointing_becomes_none() -> None:
-    sky = NextVisit.model_validate(FROM_THE_SUMMIT)
+    sky = NextVisit.model_validate(SUMMIT_MESSAGE)
     assert sky.sky == (134.5, -65.25)
     assert sky.begin.isoformat() == "2026-11-20T03:04:42"
-    assert NextVisit.model_validate(FROM_THE_SUMMIT | {"coordinateSystem": 4}).sky is None
-    assert NextVisit.model_validate(FROM_THE_SUMMIT | {"position": [float("nan"), 0.0]}).position is None
+    assert NextVisit.model_validate(SUMMIT_MESSAGE | {"coordinateSystem": 4}).sky is None
+    assert NextVisit.model_validate(SUMMIT_MESSAGE | {"position": [float("nan"), 0.0]}).position is None
     assert extract_messages({"records": [{"value": {"message": {"a": 1}}}]}) == [{"a": 1}]

@@ -40,5 +40,5 @@ def read_colours(page, half=60):
 
 
 def true_offset(start, end):
-    item, other = (sky.make_true_wcs(FIELD).pixel_to_world(*pixel) for pixel in (start, end))
-    return [angle.arcsec for angle in item.spherical_offsets_to(other)]
+    start_position, end_position = (sky.make_true_wcs(FIELD).pixel_to_world(*pixel) for pixel in (start, end))
+    return [angle.arcsec for angle in start_position.spherical_offsets_to(end_position)]

@@ -54,6 +54,6 @@ def find_viewer_centre(page: Page) -> tuple[float, float]:
 
 
 def keep_screenshot(page: Page, name: str) -> None:
-    """Save the page for a open_viewer, if the variable SCREENSHOTS names a folder."""
+    """Save a screenshot of the page, if the environment variable SCREENSHOTS names a folder."""
     if folder := os.environ.get("SCREENSHOTS"):
         wait_until_drawn(page).screenshot(path=Path(folder) / f"{name}.png")

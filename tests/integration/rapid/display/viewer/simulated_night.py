@@ -85,21 +85,21 @@ class ViewerNight:
         self.settings = exposure.settings.model_copy(update={"templates": folder / "templates"})
 
     def _take(self, planned) -> bytes:
-        number, detector = planned.exposure_id, self.stage.camera.by_id[DETECTOR]
-        rng, first = np.random.default_rng(number), detector.amps[0]
-        signal = rng.poisson(simulate_image(number)) / GAIN
+        exposure_id, detector = planned.exposure_id, self.stage.camera.by_id[DETECTOR]
+        rng, first = np.random.default_rng(exposure_id), detector.amps[0]
+        signal = rng.poisson(simulate_image(exposure_id)) / GAIN
         stack = rng.normal(BIAS_ADU, 5.5 / GAIN, (len(detector.amps), first.raw_height, first.raw_width))
-        self.counts[number] = np.empty(signal.shape)
+        self.counts[exposure_id] = np.empty(signal.shape)
         for n, (segment, amp) in enumerate(zip(stack, detector.amps, strict=True)):
             segment[...] += 15 * n
             data = segment[amp.data.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
             data += signal[amp.trimmed.slices]
-            self.counts[number][amp.trimmed.slices] = np.rint(data)
-        turned = {}
-        if number in POINTINGS:
-            ra, dec, turned["ROTPA"] = POINTINGS[number]
-            planned = planned.model_copy(update={"ra_deg": ra, "dec_deg": dec + HEADER_ERROR_DEG[number]})
-        header = primary_header(planned, self.stage.camera, detector) | turned
-        if number == NO_ANGLE:
+            self.counts[exposure_id][amp.trimmed.slices] = np.rint(data)
+        rotation_header = {}
+        if exposure_id in POINTINGS:
+            ra, dec, rotation_header["ROTPA"] = POINTINGS[exposure_id]
+            planned = planned.model_copy(update={"ra_deg": ra, "dec_deg": dec + HEADER_ERROR_DEG[exposure_id]})
+        header = primary_header(planned, self.stage.camera, detector) | rotation_header
+        if exposure_id == NO_ANGLE:
             del header["ROTPA"]
         return raw_bytes(header, np.rint(stack).astype(np.int32), detector)

@@ -58,7 +58,7 @@ N_STEPS = 12
 
 @dataclass
 class Truth:
-    """Electronics of the bench, by amp name."""
+    """The true properties of the simulated sensor and electronics. Gains and read noise are by amplifier name."""
 
     gain: Mapping[str, float]
     read_noise: Mapping[str, float]
@@ -73,7 +73,7 @@ class Truth:
 
 @dataclass
 class Lab:
-    """One CCD on a bench, a camera control and a worker."""
+    """One simulated CCD on a test bench, with a worker that processes its raws."""
 
     folder: Path
     seed: int = 11
@@ -134,7 +134,7 @@ class Lab:
         level_e
             Mean light of a pixel [electron].
         image
-            Light on top of it.
+            An image that is added to the mean level [electron].
         group
             GROUPID, CURINDEX and MAXINDEX.
         """
@@ -158,17 +158,17 @@ class Lab:
             electrons = rng.poisson(light).astype(np.float64)
         first = det.amps[0]
         stack = np.zeros((len(det.amps), first.raw_height, first.raw_width))
-        for place, amp in enumerate(det.amps):
+        for index, amp in enumerate(det.amps):
             part = np.zeros(stack.shape[1:])
-            seen = np.minimum(electrons[amp.trimmed.slices], 150_000.0)
-            seen = seen - truth.nonlinearity * seen**2
-            part[amp.data.slices] = seen[:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1] + offset_e
-            stack[place] = part
+            measured = np.minimum(electrons[amp.trimmed.slices], 150_000.0)
+            measured = measured - truth.nonlinearity * measured**2
+            part[amp.data.slices] = measured[:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1] + offset_e
+            stack[index] = part
         flat = stack.reshape(len(stack), -1)
         flat += truth.crosstalk @ flat
-        for place, amp in enumerate(det.amps):
+        for index, amp in enumerate(det.amps):
             noise = rng.normal(0.0, truth.read_noise[amp.name], stack.shape[1:])
-            stack[place] = (stack[place] + noise) / truth.gain[amp.name] + BIAS_ADU
+            stack[index] = (stack[index] + noise) / truth.gain[amp.name] + BIAS_ADU
         counts = np.clip(np.rint(stack), 0, 262143).astype(np.int32)
         if self.tamper is not None:
             counts = self.tamper(exposure, counts)
@@ -259,7 +259,7 @@ class Lab:
 
 
 def make_lab(folder: Path, monkeypatch: Any, **settings: Any) -> Lab:
-    """Define the camera in a folder that every reader of this process searches."""
+    """Define the camera in a folder on the camera search path, and return its laboratory."""
     (folder / "LabCam.yaml").write_text(CAMERA)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(folder))
     return Lab(folder, **settings)

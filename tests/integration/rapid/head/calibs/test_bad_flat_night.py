@@ -1,7 +1,7 @@
 """A bad flat sequence is found and withdrawn, and the results that used it are reprocessed, with real processes.
 
-The truth is injected into the raws: in the second flats, one amp of one detector gets a fifth less light. The master that is
-built of them calibrates its own inputs perfectly, and is certified; the exposures' own verification names the amp.
+In the second flat sequence, one amplifier of one detector gets 20% less light. The master that is built from these flats
+calibrates its own inputs perfectly, and is certified. Only the verification of the single exposures names the amplifier.
 """
 
 import hashlib
@@ -40,7 +40,7 @@ BLOCKS = [
     {"kind": "science", "n": 2, "physical_filter": "r_57"},
 ]
 BIASES, DARKS, GOOD_FLATS, BEFORE, BAD_FLATS, AFTER = (1, 2, 3), (4, 5), (6, 7, 8), (9,), (10, 11, 12), (13, 14)
-BAD_DETECTOR, BAD_AMP, LIGHT = 94, "C05", 0.8
+BAD_DETECTOR, BAD_AMP, BAD_AMP_TRANSMISSION = 94, "C05", 0.8
 
 SITE = """
 pipelines:
@@ -66,7 +66,7 @@ def darken(data: bytes, camera: Camera) -> bytes:
         pixels = np.array(hdus[amp.hdu].data)
         level = np.median(pixels[amp.serial_overscan.slices])
         lit = pixels[amp.data.slices]
-        pixels[amp.data.slices] = np.rint(level + LIGHT * (lit - level)).astype(pixels.dtype)
+        pixels[amp.data.slices] = np.rint(level + BAD_AMP_TRANSMISSION * (lit - level)).astype(pixels.dtype)
         hdus[amp.hdu].data = pixels
         written = io.BytesIO()
         hdus.writeto(written)
@@ -133,7 +133,7 @@ class Night:
 
     # Data sent to external systems
 
-    def hear(self, call: Call) -> tuple[int, bytes, dict[str, str]]:
+    def record_request(self, call: Call) -> tuple[int, bytes, dict[str, str]]:
         with self.heard:
             self.lines += call.body.decode().splitlines()
             self.heard.notify_all()
@@ -145,7 +145,7 @@ class Night:
         Return how many lines it was sent in all.
         """
 
-        def has_come() -> bool:
+        def has_arrived() -> bool:
             return all(
                 any(
                     line.startswith("rapid_detector,")
@@ -159,7 +159,7 @@ class Night:
             )
 
         with self.heard:
-            assert self.heard.wait_for(has_come, timeout=120), self.lines[-3:]
+            assert self.heard.wait_for(has_arrived, timeout=120), self.lines[-3:]
             return len(self.lines)
 
     def points(self, lines: list[str]) -> dict[str, str]:
@@ -206,7 +206,7 @@ def night(roles: Roles, recorder: Recorder, tmp_path: Path, monkeypatch: pytest.
     (folder / "site.yaml").write_text(SITE)
     monkeypatch.setenv("RAPID_PIPELINE_PATH", str(folder))
     night = Night(roles, recorder)
-    recorder.answer = night.hear
+    recorder.answer = night.record_request
     roles.start("head", "head", gather_timeout_s=300, regather_timeout_s=330, deadline_s=600)
     roles.start("gather", "gather")
     roles.start("publish", "publish", publish_influx=json.dumps({"url": recorder.url, "database": "rapid"}))
@@ -246,7 +246,9 @@ def test_a_bad_flat_is_withdrawn_and_only_its_results_are_reprocessed(night: Nig
         bad_level = np.median([levels[at[exposure(n)]] for n in BAD_FLATS])
         good_level = np.median([levels[at[exposure(n)]] for n in GOOD_FLATS])
         if amp:
-            assert bad_level / good_level == pytest.approx(LIGHT if amp == BAD_AMP else 1.0, abs=0.02), amp
+            assert bad_level / good_level == pytest.approx(BAD_AMP_TRANSMISSION if amp == BAD_AMP else 1.0, abs=0.02), (
+                amp
+            )
     flats = json.loads(night.rapid("calib", "list", "--kind", "flat", "--detector", "94", "--json"))
     bad, good = [one["calib_id"] for one in flats]
     assert [one["state"] for one in flats] == ["certified", "certified"], "a master calibrates its own inputs well"

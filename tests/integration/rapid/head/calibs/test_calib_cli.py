@@ -10,7 +10,7 @@ from rapid.cli import app
 from rapid.errors import RapidError
 from tests.integration.rapid.head.calibs.lab import Lab
 
-FAR = "redis://127.0.0.1:1/0"
+UNREACHABLE_REDIS_URL = "redis://127.0.0.1:1/0"
 """An address without a Redis server, which these commands do not need."""
 
 
@@ -94,7 +94,7 @@ def test_verify_prints_the_layout_of_cp_verify(lab, rapid):
 
 
 def test_certify_refuses_without_an_override_and_records_one(lab, rapid, monkeypatch):
-    monkeypatch.setenv("RAPID_REDIS_URL", FAR)
+    monkeypatch.setenv("RAPID_REDIS_URL", UNREACHABLE_REDIS_URL)
     _, bad = ids(lab)
     rapid("certify", bad, error="use an override with a reason")
     found = json.loads(rapid("certify", bad, "--override", "--reason", "a test", "--by", "pat", "--json"))

@@ -22,7 +22,7 @@ def taken_after(seq_num: int) -> datetime:
     return BEGIN + timedelta(seconds=30 * seq_num - 37 + 15)
 
 
-def switch_off(lab: Lab, *, amp: str | None = AMP, first: int = 0, last: int | None = None) -> None:
+def exclude_amp(lab: Lab, *, amp: str | None = AMP, first: int = 0, last: int | None = None) -> None:
     """Exclude an amplifier from the exposures after ``first``, up to ``last``."""
     ExclusionStore(lab.results.engine).exclude(
         "LabCam", [Target(detector=DETECTOR, detector_name="R22_S11", amp=amp)], reason="rings", author="pat",
@@ -31,7 +31,7 @@ def switch_off(lab: Lab, *, amp: str | None = AMP, first: int = 0, last: int | N
 
 
 def spoil(lab: Lab) -> None:
-    """Let an amp ring whenever it is read."""
+    """Make an amplifier oscillate in every readout."""
     place = [amp.name for amp in lab.detector.amps].index(AMP)
 
     def ring(exposure, counts):
@@ -54,7 +54,7 @@ def planes(lab: Lab, result: DetectorResult) -> tuple[np.ndarray, np.ndarray | N
 
 def test_an_excluded_amp_is_in_no_calib_and_returns_with_the_next_ones(make):
     lab = make(seed=31)
-    switch_off(lab, last=16)
+    exclude_amp(lab, last=16)
     spoil(lab)
 
     def afternoon() -> dict[str, DetectorResult]:
@@ -105,7 +105,7 @@ def test_an_excluded_amp_is_in_no_calib_and_returns_with_the_next_ones(make):
 
 def test_an_amp_that_was_excluded_for_some_exposures_is_built_from_the_others(make):
     lab = make(seed=32)
-    switch_off(lab, first=0, last=2)
+    exclude_amp(lab, first=0, last=2)
     result = lab.build("bias", [lab.take("bias") for _ in range(6)])
     assert result.metrics["calib_state"] == "certified"
     assert "excluded" not in result.amps[AMP]
@@ -119,7 +119,7 @@ def test_an_amp_that_was_excluded_for_some_exposures_is_built_from_the_others(ma
 
 def test_gains_have_no_row_for_an_excluded_amp(make):
     lab = make(seed=33)
-    switch_off(lab)
+    exclude_amp(lab)
     levels = (2000, 8000, 15_000, 25_000, 40_000, 55_000)
     flats = [lab.take("flat", level_e=level, time_s=level / 5000) for level in levels for _ in range(2)]
     for kind in ("linearity", "ptc"):
@@ -136,12 +136,12 @@ def test_exposures_in_which_the_detector_was_excluded_are_skipped(make):
     exposures = [lab.take("bias") for _ in range(5)]
     for exposure in exposures:
         lab.process(exposure)
-    switch_off(lab, amp=None, first=0, last=2)
+    exclude_amp(lab, amp=None, first=0, last=2)
     result = lab.build("bias", exposures)
     assert result.provenance.inputs == exposures[2:]
     assert result.metrics["n_inputs_excluded"] == 2
     assert "rings" in result.metrics["inputs_excluded"]
-    switch_off(lab, amp=None, first=2)
+    exclude_amp(lab, amp=None, first=2)
     with pytest.raises(PayloadError, match="0 exposures to build a bias from"):
         lab.build("bias", exposures)
 

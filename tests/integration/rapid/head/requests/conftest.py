@@ -120,7 +120,7 @@ class RequestHarness:
     async def take(
         self, seq_num: int, image_type: str = "science", *, dispatch: bool = True, later=(), **fields
     ) -> None:
-        """Let an exposure arrive, and be posted as the head does."""
+        """Simulate the arrival of an exposure, and enqueue it as the head does."""
         info = self.info(seq_num, image_type, **fields)
         for detector in self.camera.detectors:
             of_detector = info.model_copy(update={"detector": detector.id, "detector_name": detector.name})
@@ -166,13 +166,13 @@ class RequestHarness:
             if fail and job.detector in fail:
                 await self.board.fail(job, {"code": "payload_failed", "message": fail[job.detector], "retry": "never"})
                 continue
-            numbers = dict((metrics(job) if metrics else None) or {"psf_fwhm_arcsec": 0.8})
-            self.results.put_result(self.result(job, numbers).model_copy(update={"amps": amps or {}}))
-            await self.board.complete(job, numbers)
+            metric_values = dict((metrics(job) if metrics else None) or {"psf_fwhm_arcsec": 0.8})
+            self.results.put_result(self.result(job, metric_values).model_copy(update={"amps": amps or {}}))
+            await self.board.complete(job, metric_values)
         await self.gather()
         return done
 
-    def result(self, job, numbers) -> DetectorResult:
+    def result(self, job, metric_values) -> DetectorResult:
         return DetectorResult(
             run=job.batch.run,
             camera=job.camera,
@@ -183,7 +183,7 @@ class RequestHarness:
             detector_name=self.camera.by_id[job.detector].name,
             image_type=job.image_type,
             pipeline=job.batch.pipeline,
-            metrics=numbers,
+            metrics=metric_values,
             provenance=Provenance(
                 software_version="0", pipeline=job.batch.pipeline, pipeline_version="1", config_hash="0", payloads={},
                 raw=job.raw_uri, raw_sha256="0", inputs=list(job.inputs),
@@ -224,8 +224,8 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 @pytest.fixture
 def client(valkey: EmbeddedValkey) -> Iterator[redis.Redis]:
     """A plain Redis client, which is all that an observing script has."""
-    with redis.Redis.from_url(valkey.url, decode_responses=True, socket_timeout=2 * WAIT_S) as bare:
-        yield bare
+    with redis.Redis.from_url(valkey.url, decode_responses=True, socket_timeout=2 * WAIT_S) as plain_client:
+        yield plain_client
 
 
 @pytest.fixture(scope="session")
@@ -244,10 +244,10 @@ async def stage(
     camera = adopt_small_camera(tmp_path, monkeypatch)
     shutil.copy(empty_results, tmp_path / "results.sqlite")
     results = open_results(str(tmp_path / "results.sqlite"))
-    made = RequestHarness(camera, valkey.url, results)
+    harness = RequestHarness(camera, valkey.url, results)
     try:
-        await made.become_leader()
-        yield made
+        await harness.become_leader()
+        yield harness
     finally:
-        await made.close()
+        await harness.close()
         results.close()

@@ -13,7 +13,7 @@ from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record, push_as_the_ocs_does
 
 GROUP = {"group_id": "pair-1", "group_size": 3}
-ANEW = {"reuse": False, "run": "together"}
+WITHOUT_REUSE = {"reuse": False, "run": "together"}
 
 
 async def take_some(stage, seq_num: int, names: list[str], *, is_announced: bool = True, **fields) -> None:
@@ -32,11 +32,11 @@ async def pass_time(stage, seconds: float) -> None:
     stage.server.open_requests.wake.set()
 
 
-async def lacks(stage, request, words: str):
+async def wait_until_missing(stage, request, words: str):
     """Wait until a request reports that something is missing."""
     seen = ""
     async for change in request.follow(WAIT_S):
-        seen = change.progress.lacks
+        seen = change.progress.wait_until_missing
         if words in seen:
             return await request.record()
         assert not change.state.is_final, change
@@ -56,10 +56,10 @@ async def lacks(stage, request, words: str):
 )
 async def test_nothing_starts_before_all_exposures_have_arrived(stage, select):
     await stage.skip_grace_period()
-    request = await stage.client.request(**select, when_whole=True, **ANEW)
+    request = await stage.client.request(**select, when_whole=True, **WITHOUT_REUSE)
     await stage.take(2, **GROUP, group_index=2)
     await stage.take(1, **GROUP, group_index=1)
-    await lacks(stage, request, "1 exposure")
+    await wait_until_missing(stage, request, "1 exposure")
     assert [job for job in await stage.work() if job.startswith("together")] == []
     await stage.take(3, **GROUP, group_index=3)
     await stage.wait_for_state(request, "running")
@@ -71,11 +71,11 @@ async def test_nothing_starts_before_all_exposures_have_arrived(stage, select):
 
 
 async def test_a_repeated_exposure_does_not_stand_in_for_a_missing_one(stage):
-    request = await stage.client.request(group="pair-1", when_whole=True, **ANEW)
+    request = await stage.client.request(group="pair-1", when_whole=True, **WITHOUT_REUSE)
     await stage.take(1, **GROUP, group_index=1)
     await stage.take(2, **GROUP, group_index=2)
     await stage.take(3, **GROUP, group_index=2)
-    record = await lacks(stage, request, "1 exposure (CURINDEX 3)")
+    record = await wait_until_missing(stage, request, "1 exposure (CURINDEX 3)")
     assert record.state is RequestState.WAITING
     await stage.take(4, **GROUP, group_index=3)
     await stage.wait_for_state(request, "running")
@@ -85,9 +85,9 @@ async def test_a_repeated_exposure_does_not_stand_in_for_a_missing_one(stage):
 
 async def test_a_raw_that_has_not_come_holds_its_group_back(stage):
     await stage.skip_grace_period()
-    request = await stage.client.request(exposures=[exposure(1)], when_whole=True, **ANEW)
+    request = await stage.client.request(exposures=[exposure(1)], when_whole=True, **WITHOUT_REUSE)
     await take_some(stage, 1, ["R22_S00", "R22_S11"])
-    record = await lacks(stage, request, "7 raws of")
+    record = await wait_until_missing(stage, request, "7 raws of")
     assert record.progress.of == 0
     await stage.take(1, dispatch=False)
     await stage.wait_for_state(request, "running")
@@ -97,10 +97,10 @@ async def test_a_raw_that_has_not_come_holds_its_group_back(stage):
 
 async def test_the_answer_lists_what_is_missing_at_the_timeout(stage):
     await stage.skip_grace_period()
-    request = await stage.client.request(group="pair-1", when_whole=True, arrival_s=60, **ANEW)
+    request = await stage.client.request(group="pair-1", when_whole=True, arrival_s=60, **WITHOUT_REUSE)
     await stage.take(1, **GROUP, group_index=1)
     await take_some(stage, 3, ["R22_S11"], **GROUP, group_index=3)
-    await lacks(stage, request, "8 raws")
+    await wait_until_missing(stage, request, "8 raws")
     await pass_time(stage, 61)
     with pytest.raises(RequestNotDoneError) as failed:
         await request.wait(WAIT_S)
@@ -120,10 +120,12 @@ async def test_the_answer_lists_what_is_missing_at_the_timeout(stage):
 async def test_what_has_arrived_by_the_timeout_is_processed_on_request(stage, dies):
     await stage.skip_grace_period()
     wanted = [exposure(1), exposure(2), exposure(3)]
-    request = await stage.client.request(exposures=wanted, when_whole=True, arrival_s=60, on_missing="process", **ANEW)
+    request = await stage.client.request(
+        exposures=wanted, when_whole=True, arrival_s=60, on_missing="process", **WITHOUT_REUSE
+    )
     await stage.take(1)
     await stage.take(3)
-    await lacks(stage, request, "1 exposure")
+    await wait_until_missing(stage, request, "1 exposure")
     await pass_time(stage, 61)
     record = await stage.wait_for_state(request, "running")
     assert record.closed_ms is not None
@@ -131,7 +133,7 @@ async def test_what_has_arrived_by_the_timeout_is_processed_on_request(stage, di
         await stage.kill()
         await stage.become_leader()
         if dies == "after":
-            await lacks(stage, request, "3 exposures")
+            await wait_until_missing(stage, request, "3 exposures")
         await stage.take(1)
         await stage.take(3)
     await stage.take(2)  # too late: the members are already fixed
@@ -172,9 +174,9 @@ async def test_unannounced_missing_raws_do_not_keep_a_request_from_ending(stage)
 
 
 async def test_the_next_leader_continues_to_wait_for_a_group(stage):
-    request = await stage.client.request(group="pair-1", when_whole=True, arrival_s=600, **ANEW)
+    request = await stage.client.request(group="pair-1", when_whole=True, arrival_s=600, **WITHOUT_REUSE)
     await stage.take(1, **GROUP, group_index=1)
-    await lacks(stage, request, "2 exposures")
+    await wait_until_missing(stage, request, "2 exposures")
     await stage.kill()
     await stage.become_leader()
     for index in (1, 2, 3):  # the new leader's scan finds the existing raws
@@ -186,9 +188,9 @@ async def test_the_next_leader_continues_to_wait_for_a_group(stage):
 
 async def test_a_group_that_is_cancelled_while_it_is_waited_for_never_begins(stage):
     await stage.skip_grace_period()
-    request = await stage.client.request(group="pair-1", when_whole=True, **ANEW)
+    request = await stage.client.request(group="pair-1", when_whole=True, **WITHOUT_REUSE)
     await stage.take(1, **GROUP, group_index=1)
-    await lacks(stage, request, "2 exposures")
+    await wait_until_missing(stage, request, "2 exposures")
     await request.cancel()
     await stage.wait_for_state(request, "cancelled")
     another = await stage.client.request(exposures=[exposure(2)], when_whole=True, reuse=False, run="another")
@@ -204,7 +206,7 @@ async def test_exposures_that_arrived_before_the_request_or_twice_count_once(sta
         await stage.take(index, **GROUP, group_index=index)
     await stage.work()  # the night's own are done
     ids = [exposure(3), exposure(1), exposure(2), exposure(1)]
-    by_list = await stage.client.request(exposures=ids, when_whole=True, **ANEW)
+    by_list = await stage.client.request(exposures=ids, when_whole=True, **WITHOUT_REUSE)
     by_group = await stage.client.request(group="pair-1", when_whole=True)
     assert [outcome.n_finished for outcome in (await by_group.wait(WAIT_S)).exposures] == [
         9,
@@ -221,7 +223,7 @@ async def test_the_deadline_error_names_what_was_missing(stage):
     await stage.skip_grace_period()
     request = await stage.client.request(exposures=[exposure(1), exposure(2)], when_whole=True, deadline_s=30)
     await stage.take(1)
-    await lacks(stage, request, "1 exposure")
+    await wait_until_missing(stage, request, "1 exposure")
     await pass_time(stage, 31)
     with pytest.raises(RequestNotDoneError, match="not arrived: 1 exposure"):
         await request.wait(WAIT_S)

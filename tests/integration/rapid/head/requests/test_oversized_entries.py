@@ -17,9 +17,9 @@ from tests.integration.rapid.head.requests.test_pushed import next_record
 
 PREFIX = "rapid:{SmallCam9}:"
 INBOX = f"{PREFIX}requests"
-GOOD = json.dumps({"select": {"group": {"group_id": "later"}}})
+VALID_REQUEST = json.dumps({"select": {"group": {"group_id": "later"}}})
 
-LONG = "string.rep('x', 60000000)"
+OVERSIZED_LUA_STRING = "string.rep('x', 60000000)"
 """Made in the server, so that the memory of this process is that of the reader alone."""
 
 
@@ -40,10 +40,13 @@ def say(*words, max_bytes: int = 0):
 @pytest.mark.parametrize(
     "fields",
     [
-        pytest.param(f"'request', {LONG}", id="the request"),
-        pytest.param(f"'request', '{GOOD}', 'by', {LONG}", id="a field beside it"),
-        pytest.param(f"{LONG}, '', 'request', '{GOOD}'", id="the name of a field"),
-        pytest.param(f"'outside', {LONG}, 'request', '{GOOD}'", id="the values of a compatible interface"),
+        pytest.param(f"'request', {OVERSIZED_LUA_STRING}", id="the request"),
+        pytest.param(f"'request', '{VALID_REQUEST}', 'by', {OVERSIZED_LUA_STRING}", id="a field beside it"),
+        pytest.param(f"{OVERSIZED_LUA_STRING}, '', 'request', '{VALID_REQUEST}'", id="the name of a field"),
+        pytest.param(
+            f"'outside', {OVERSIZED_LUA_STRING}, 'request', '{VALID_REQUEST}'",
+            id="the values of a compatible interface",
+        ),
         pytest.param("unpack(many)", id="many fields together"),
     ],
 )
@@ -54,27 +57,31 @@ async def test_an_oversized_entry_of_the_inbox_is_refused(stage, client, fields)
         (record,) = await next_record(stage)
     assert (record.request_id, record.state.value) == (ticket, "refused")
     assert "larger than 262144 bytes" in record.error.message
-    await stage.wait_for_state(stage.client.find(client.xadd(INBOX, {"request": GOOD})), "accepted")
+    await stage.wait_for_state(stage.client.find(client.xadd(INBOX, {"request": VALID_REQUEST})), "accepted")
 
 
 async def test_an_oversized_pushed_value_is_refused(stage, client):
     with in_little_memory():
-        client.eval(f"redis.call('LPUSH', KEYS[1], {LONG})", 1, "SmallCam9-FROM-OCS_GROUP")
+        client.eval(f"redis.call('LPUSH', KEYS[1], {OVERSIZED_LUA_STRING})", 1, "SmallCam9-FROM-OCS_GROUP")
         (record,) = await next_record(stage)
     assert "longer than 20000 characters" in record.error.message
 
 
 async def test_a_script_reads_an_oversized_entry_that_no_head_has_taken(stage, client):
     await stage.kill()
-    ticket = client.eval(f"return redis.call('XADD', KEYS[1], '*', 'by', 'ann', 'request', {LONG})", 1, INBOX)
+    ticket = client.eval(
+        f"return redis.call('XADD', KEYS[1], '*', 'by', 'ann', 'request', {OVERSIZED_LUA_STRING})", 1, INBOX
+    )
     with Board(stage.url, "SmallCam9") as board, in_little_memory():
         record = RequestBoard(board.connection, "SmallCam9").read(ticket)
     assert (record.state.value, record.asked_by) == ("posted", "ann")
 
 
 async def test_an_oversized_announcement_counts_as_none(stage, client):
-    client.eval(f"redis.call('XADD', KEYS[1], '*', 'group', 'g', 'visit', {LONG})", 1, f"{PREFIX}visits")
-    client.eval(f"redis.call('SET', KEYS[1], {LONG})", 1, f"{PREFIX}visit:g")
+    client.eval(
+        f"redis.call('XADD', KEYS[1], '*', 'group', 'g', 'visit', {OVERSIZED_LUA_STRING})", 1, f"{PREFIX}visits"
+    )
+    client.eval(f"redis.call('SET', KEYS[1], {OVERSIZED_LUA_STRING})", 1, f"{PREFIX}visit:g")
     client.zadd(f"{PREFIX}visits_recent", {"g": 1})
     with in_little_memory():
         (news,) = await stage.board.connection.run(follow(PREFIX, "0", timeout_s=WAIT_S))

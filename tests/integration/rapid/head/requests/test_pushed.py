@@ -14,7 +14,7 @@ from tests.support.waiting import wait_until
 
 
 async def next_record(stage, n: int = 1):
-    """Wait until so many requests are known; return them, newest first."""
+    """Wait until ``n`` requests are known, and return them, newest first."""
     last = "$" if not (records := await stage.client.recent()) else "0"
     async with asyncio.timeout(WAIT_S):
         while len(records := [*await stage.client.recent(), *await stage.client.recent(refused=True)]) < n:
@@ -24,7 +24,7 @@ async def next_record(stage, n: int = 1):
 
 
 def push_as_the_ocs_does(client, payload: dict[str, str]) -> None:
-    """What OCPS:101 does with its config: a loop of lpush, and nothing else."""
+    """Push values as the OCPS with index 101 does with its configuration: one LPUSH for each."""
     for key, value in payload.items():
         client.lpush(key, value)
 
@@ -104,7 +104,7 @@ async def test_pushes_made_without_a_leader_are_accepted_in_order(stage, client)
     assert client.exists("SmallCam9-FROM-OCS_DONUTPAIR") == 0
 
 
-MEANINGLESS = [
+INVALID_PUSHES = [
     ("", "value.0"),
     ("2026112000001", "select.exposures"),
     ("2026112000001,x", "value.1"),
@@ -117,9 +117,9 @@ MEANINGLESS = [
 
 
 async def test_an_invalid_push_is_refused_visibly(stage, client):
-    for n, (value, field) in enumerate(MEANINGLESS, start=1):
+    for n, (value, field) in enumerate(INVALID_PUSHES, start=1):
         client.lpush("SmallCam9-FROM-OCS_DONUTPAIR", value.encode("utf-8", "surrogateescape"))
         record = (await next_record(stage, n))[0]
         assert record.state is RequestState.REFUSED, value[:60]
         assert record.error.field == field, value[:60]
-    assert (await stage.board.status()).counters["requests_refused"] == len(MEANINGLESS)
+    assert (await stage.board.status()).counters["requests_refused"] == len(INVALID_PUSHES)

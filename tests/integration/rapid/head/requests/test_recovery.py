@@ -1,4 +1,4 @@
-"""An accepted request ends in exactly one state, whichever process dies in the meantime (I1)."""
+"""An accepted request ends in exactly one state, whichever process dies in the meantime."""
 
 import asyncio
 
@@ -66,13 +66,13 @@ async def test_a_post_that_was_stored_but_not_answered_is_answered_once(stage, m
     died = asyncio.Event()
     put = stage.server._requests.put
 
-    async def die_before_saying_so(record, **settings):
+    async def die_before_answering(record, **settings):
         if record.state is RequestState.ACCEPTED:
             died.set()
             await asyncio.Event().wait()
         return await put(record, **settings)
 
-    monkeypatch.setattr(stage.server._requests, "put", die_before_saying_so)
+    monkeypatch.setattr(stage.server._requests, "put", die_before_answering)
     await stage.take(1)
     await stage.work()
     request = await stage.client.request(exposures=[exposure(1)], accept_s=0)

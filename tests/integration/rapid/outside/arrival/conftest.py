@@ -1,4 +1,4 @@
-"""Watches on real directories and buckets."""
+"""Fixtures that watch real directories and buckets for new raws."""
 
 import asyncio
 import contextlib
@@ -31,7 +31,7 @@ class Watched:
             await iterator.aclose()
 
     async def wait_for(self, is_enough: Callable[[list[Arrival]], bool], timeout_s: float = 20.0) -> list[Arrival]:
-        """Wait until the arrivals satisfy a condition. It is an error if the watch ends."""
+        """Wait until the arrivals satisfy a condition. It is an error if the source stops."""
 
         async def enough() -> None:
             async with self._changed:
@@ -73,7 +73,7 @@ class Watched:
 
 @pytest.fixture
 async def watch():
-    """Return a function that starts watches, which end with the test."""
+    """Return a function that starts collecting the arrivals of a source, until the test ends."""
     watches: list[Watched] = []
 
     def begin(source) -> Watched:

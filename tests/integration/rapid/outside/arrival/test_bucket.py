@@ -65,7 +65,7 @@ def bucket(s3_server):
 
 @pytest.fixture
 async def notified_watch(bucket, watch, lsstcam):
-    """A watch that lists only at its start, so that later raws arrive by notifications."""
+    """A bucket watcher that lists only at its start, so that later raws arrive by notifications."""
     bucket.put_raw(99_999)
     watched = watch(BucketSource(parse_store_url(bucket.url), camera=lsstcam, full_listing_interval_s=600.0))
     watched.source.has_notifications = True

@@ -24,7 +24,7 @@ from tests.support.waiting import async_wait_until
 # watchdog's own thread; see rapid.outside.arrival.directory.
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
 
-QUICK = SettleTimes(settle_s=0.2, closed_s=0.4, open_s=1.5)
+SHORT_SETTLE_TIMES = SettleTimes(settle_s=0.2, closed_s=0.4, open_s=1.5)
 DAY = 20261120 * 100_000
 
 
@@ -37,8 +37,8 @@ def root(tmp_path: Path) -> Path:
 
 @pytest.fixture
 async def watched(root, watch, lsstcam):
-    """A watch that is active, as the arrival of its first raw has shown."""
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK))
+    """A directory watcher that is known to be active, because its first raw has arrived."""
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES))
     (root / raw_name(99_999)).write_bytes(make_raw(99_999))
     await item.count(1)
     item.messages.clear()
@@ -117,10 +117,10 @@ def by_symlink(source: Path, target: Path) -> None:
     target.symlink_to(source)
 
 
-WAYS = [by_cp, by_cp_with_times, by_mv, by_rsync, by_part_name, by_hard_link, by_symlink]
+DELIVERY_METHODS = [by_cp, by_cp_with_times, by_mv, by_rsync, by_part_name, by_hard_link, by_symlink]
 
 
-@pytest.mark.parametrize("come", WAYS, ids=[way.__name__ for way in WAYS])
+@pytest.mark.parametrize("come", DELIVERY_METHODS, ids=[way.__name__ for way in DELIVERY_METHODS])
 @pytest.mark.parametrize("folder", ["", "20261120/MC_O_20261120_000001"], ids=["known folder", "new folder"])
 async def test_a_raw_arrives_once_however_it_is_put_there(root, watched, tmp_path, come, folder):
     source = tmp_path / "elsewhere.fits"
@@ -202,7 +202,7 @@ async def test_a_raw_that_is_appended_to_after_a_close_arrives_when_it_is_comple
     assert watched.quarantined == []
 
 
-BAD = [
+UNREADABLE_RAWS = [
     ("truncated in its pixels", make_raw(1)[:30_000], "raw_truncated", "the file is incomplete: 30000 of"),
     ("truncated in a header", make_raw(1)[:4000], "raw_truncated", "ends"),
     ("empty", b"", "raw_empty", "empty"),
@@ -222,7 +222,9 @@ BAD = [
 ]
 
 
-@pytest.mark.parametrize(("data", "code", "reason"), [row[1:] for row in BAD], ids=[row[0] for row in BAD])
+@pytest.mark.parametrize(
+    ("data", "code", "reason"), [row[1:] for row in UNREADABLE_RAWS], ids=[row[0] for row in UNREADABLE_RAWS]
+)
 async def test_a_raw_that_stays_unreadable_is_quarantined_with_its_reason_and_stops_nothing(
     root, watched, data, code, reason
 ):
@@ -309,7 +311,9 @@ async def test_hidden_folders_and_the_systems_own_are_not_searched(root, watch, 
     folder.mkdir(parents=True)
     (folder / raw_name(1)).write_bytes(make_raw(1))
     item = watch(
-        DirectorySource(root, camera=lsstcam, settle_times=QUICK, excluded_folders=[root / "20261120/products"])
+        DirectorySource(
+            root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES, excluded_folders=[root / "20261120/products"]
+        )
     )
     (root / raw_name(2)).write_bytes(make_raw(2))
     await item.count(1)
@@ -373,7 +377,7 @@ async def test_a_listing_finds_raws_without_an_event(root, watch, lsstcam, monke
 
     monkeypatch.setattr("rapid.outside.arrival.directory.Observer.start", no_watch)
     monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES))
     for seq_num in (1, 2):
         (root / raw_name(seq_num)).write_bytes(make_raw(seq_num))
         await item.count(seq_num)
@@ -390,7 +394,7 @@ def is_watched(folder: Path) -> bool:
 
 
 async def test_a_directory_that_is_replaced_is_watched_again(root, watch, lsstcam, tmp_path):
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=0.3))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES, full_listing_interval_s=0.3))
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
     root.rename(tmp_path / "old")
@@ -414,7 +418,7 @@ async def test_a_directory_that_was_missing_at_the_start_is_watched_later(root, 
         loop.call_soon_threadsafe(begun.set)
 
     monkeypatch.setattr("rapid.outside.arrival.directory.Observer.start", start)
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=0.2))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES, full_listing_interval_s=0.2))
     await asyncio.wait_for(begun.wait(), 20)
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
@@ -424,7 +428,7 @@ async def test_raws_in_a_folder_behind_a_link_are_found_by_listing(root, watch, 
     monkeypatch.setattr("rapid.outside.arrival.directory.CHANGED_FOLDERS_INTERVAL_S", 0.2)
     (tmp_path / "elsewhere").mkdir()
     (root / "link").symlink_to(tmp_path / "elsewhere")
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK, full_listing_interval_s=1.0))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES, full_listing_interval_s=1.0))
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
     for seq_num in (2, 3):
@@ -444,7 +448,7 @@ async def test_a_disk_that_links_lead_to_may_be_mounted_long_after_they_were_mad
     else:
         (night / "disk").symlink_to(disk)
     os.utime(night, (1e9, 1e9))
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK))
+    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES))
     (root / raw_name(2)).write_bytes(make_raw(2))
     await item.count(1)
     disk.mkdir()
@@ -466,7 +470,7 @@ async def test_a_disk_that_is_mounted_while_its_link_is_checked_is_noticed(root,
     night.mkdir()
     (night / raw_name(1)).symlink_to(disk / raw_name(1))
     os.utime(night, (1e9, 1e9))
-    await watch(DirectorySource(root, camera=lsstcam, settle_times=QUICK)).count(1, 10.0)
+    await watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES)).count(1, 10.0)
 
 
 async def test_a_cyclic_link_is_followed_once(root, watch, lsstcam):

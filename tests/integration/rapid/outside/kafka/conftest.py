@@ -15,8 +15,8 @@ class Broker:
     """One broker, which stops when the object is deleted. Topics are created at their first write."""
 
     def __init__(self) -> None:
-        self._holder = Producer({"test.mock.num.brokers": 1, "bootstrap.servers": "none", "log_level": 0})
-        [fields] = self._holder.list_topics(timeout=30).brokers.values()
+        self._mock_cluster_owner = Producer({"test.mock.num.brokers": 1, "bootstrap.servers": "none", "log_level": 0})
+        [fields] = self._mock_cluster_owner.list_topics(timeout=30).brokers.values()
         self.servers = f"{fields.host}:{fields.port}"
 
     def put(self, topic: str, *values: Any, partition: int = 0) -> None:

@@ -133,13 +133,13 @@ async def test_during_a_redis_outage_nothing_is_committed_and_nothing_is_lost(br
     take = NotificationTopics(NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))).take
     failures = iter([False, False, True, True])
 
-    async def away_for_a_while(record: Record) -> RecordOutcome:
+    async def fail_during_outage(record: Record) -> RecordOutcome:
         if next(failures, False):
             raise StoreError("Redis is away")
         return await take(record)
 
     broker.put("away", *(notification("raws", key) for key in keys))
-    taker = CountingHandler(away_for_a_while, 5)
+    taker = CountingHandler(fail_during_outage, 5)
     async with relaying(broker, ["away"], taker.take, group="a"):
         await taker.wait()
     assert await queued(board) == [f"s3://raws/{key}" for key in keys]

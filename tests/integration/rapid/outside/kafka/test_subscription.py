@@ -50,12 +50,12 @@ def test_an_unreachable_broker_is_reported() -> None:
     config = KafkaConfig(servers="127.0.0.1:1", options={"socket.connection.setup.timeout.ms": 1000})
     with closing(Subscription(config, ["one"], group="g")) as subscription:
 
-        def until_told() -> None:
+        def poll_until_error() -> None:
             for _ in range(120):
                 subscription.take(1, timeout_s=1.0)
 
         with pytest.raises(StoreError, match="kafka: "):
-            until_told()
+            poll_until_error()
 
 
 @pytest.mark.parametrize(
