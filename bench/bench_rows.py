@@ -26,15 +26,15 @@ from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement, Verdict
 from tests.support.assessed_verdicts import make_exposure_summary
 from tests.support.changed_exposures import Telescope, draw_changed_exposure, judge_changed_exposure
-from tests.support.faulty_exposures import draw
-from tests.support.small_field import Measured, SmallField
+from tests.support.faulty_exposures import draw_faulty_exposure
+from tests.support.small_field import DetectorMeasurements, SmallField
 
 AMP_ROWS, N_STARS = 2000, 1000
 MEDIAN_TO_MEAN_ERROR_RATIO = math.sqrt(math.pi / 2)
 """Error of a median relative to that of a mean."""
 SCATTER_METRICS = {"psf_fwhm_arcsec": "psf_fwhm_scatter_arcsec", "psf_e1": "psf_e1_scatter", "psf_e2": "psf_e2_scatter"}
 
-FullAndStripResults = list[tuple[Measured, Measured]]
+FullAndStripResults = list[tuple[DetectorMeasurements, DetectorMeasurements]]
 
 
 def with_more_stars(drawn):
@@ -55,7 +55,7 @@ def measure_exposures(
             [judge_changed_exposure(change, field_result).verdict for field_result in taken],
         )
     for seed in seeds:
-        fault = with_more_stars(draw(seed))
+        fault = with_more_stars(draw_faulty_exposure(seed))
         field_results = [field.measure(fault.exposure) for field in fields]
         verdicts = [
             judge(make_exposure_summary(fault, field_result), fields[0].camera, field_result)

@@ -39,7 +39,7 @@ from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.support.assessed_verdicts import Assessed, assess, make_exposure_summary
+from tests.support.assessed_verdicts import AssessedVerdict, assess, make_exposure_summary
 from tests.support.changed_exposures import (
     ChangedExposure,
     Outcome,
@@ -47,10 +47,10 @@ from tests.support.changed_exposures import (
     draw_changed_exposure,
     judge_changed_exposure,
 )
-from tests.support.faulty_exposures import draw
-from tests.support.followed_advice import Followed, follow_advice, scores
+from tests.support.faulty_exposures import draw_faulty_exposure
+from tests.support.followed_advice import FollowedAdvice, follow_advice, scores
 from tests.support.judged_nights import CAMERAS, JudgedExposure, judge_night, plan_night
-from tests.support.small_field import Measured, SmallField
+from tests.support.small_field import DetectorMeasurements, SmallField
 
 N_REPEAT = 5
 GOALS_PERCENT = (100, 95, 100, 99, 99)
@@ -69,23 +69,23 @@ class Measurements:
         )
         self._cache = dict(map(json.loads, lines))
 
-    def measure_causes(self, seed: int) -> list[Measured]:
+    def measure_causes(self, seed: int) -> list[DetectorMeasurements]:
         """Return the results of an exposure with known causes."""
         rows = self._measure_once(
-            f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw(seed).exposure)))
+            f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw_faulty_exposure(seed).exposure)))
         )
-        return [Measured(**item) for item in rows]
+        return [DetectorMeasurements(**item) for item in rows]
 
     def judge_changes(self, what: ChangedExposure) -> Outcome:
         """Judge an exposure with changed pixels."""
         return judge_changed_exposure(what, self._telescope.take(what))
 
-    def measure_night_exposure(self, name: str, what: ChangedExposure) -> tuple[list[Measured], float]:
+    def measure_night_exposure(self, name: str, what: ChangedExposure) -> tuple[list[DetectorMeasurements], float]:
         """Return the results of an exposure of a night, and the fraction of its effective exposure time that is left."""
         rows, remaining_fraction = self._measure_once(
             f"{name} {what.exposure.seq_num}", lambda: self._telescope.measure(what)
         )
-        return [Measured(**row) for row in rows], remaining_fraction
+        return [DetectorMeasurements(**row) for row in rows], remaining_fraction
 
     def _measure_once(self, key: str, measure: Callable[[], Any]) -> Any:
         if key in self._cache:
@@ -142,7 +142,7 @@ def print_random_changes(seeds: range, measurements: Measurements, *, list_mista
         outcomes.append(item := measurements.judge_changes(draw_changed_exposure(seed)))
         mistake = "not reported" if item.is_hidden else "false alarm" if item.is_false_alarm else ""
         if (following := follow_advice(item)) is not None:
-            followed.append(pair := Followed(item, measurements.judge_changes(following)))
+            followed.append(pair := FollowedAdvice(item, measurements.judge_changes(following)))
             if not pair.is_better:
                 mistake += f" then {100 * pair.next.lost:.0f} % lost; verdict: {pair.next.verdict.text}"
         if list_mistakes and mistake:
@@ -156,7 +156,7 @@ def print_random_changes(seeds: range, measurements: Measurements, *, list_mista
         print(f"{promise:50} {n_met:3} of {n_all:3}, {100 * n_met / max(n_all, 1):5.1f} %; goal {goal} %")
 
 
-def print_confusion_table(assessed: list[Assessed]) -> None:
+def print_confusion_table(assessed: list[AssessedVerdict]) -> None:
     """Print the reported main causes against the true ones."""
     table: dict[str, Counter[str]] = defaultdict(Counter)
     for item in assessed:
@@ -167,7 +167,7 @@ def print_confusion_table(assessed: list[Assessed]) -> None:
         print(f"{true_cause:44} {', '.join(f'{name} {n}' for name, n in reported.most_common())}")
 
 
-def print_scores(assessed: list[Assessed]) -> None:
+def print_scores(assessed: list[AssessedVerdict]) -> None:
     """Print how often the grade, the main cause and the focus advice are right."""
     far_from_limit = [item for item in assessed if not item.is_near_limit]
     good = [item for item in far_from_limit if item.judgement is Judgement.GOOD]
@@ -198,7 +198,7 @@ def print_scores(assessed: list[Assessed]) -> None:
         print(f"focus offset within 15 um where it is named: {within}; largest error {max(errors):.0f} um")
 
 
-def print_cost(seed: int, measured: list[Measured]) -> None:
+def print_cost(seed: int, measured: list[DetectorMeasurements]) -> None:
     """Print the CPU time of a verdict on 189 detectors."""
     camera = load_camera("LSSTCam")
     numbers = sorted(camera.science_ids)
@@ -207,7 +207,7 @@ def print_cost(seed: int, measured: list[Measured]) -> None:
         for index, number in enumerate(numbers)
         for item in (measured[index % len(measured)],)
     ]
-    summary = make_exposure_summary(draw(seed), measured)
+    summary = make_exposure_summary(draw_faulty_exposure(seed), measured)
     summary.detectors = {number: DetectorStatus(state=DetectorState.FINISHED) for number in numbers}
     judge(summary, camera, rows)
     times = []
@@ -241,7 +241,7 @@ def main() -> None:
         measured = {seed: measurements.measure_causes(seed) for seed in seeds}
     if not measured:
         return
-    assessed = [assess(draw(seed), measured[seed]) for seed in seeds]
+    assessed = [assess(draw_faulty_exposure(seed), measured[seed]) for seed in seeds]
     if options.mistakes:
         for seed, item in zip(seeds, assessed, strict=True):
             if (not item.is_right and not item.is_near_limit) or not item.names_right_cause:

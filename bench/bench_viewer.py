@@ -27,7 +27,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.stage import Stage
-from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, keep_screenshot, wait_until_drawn
+from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn
 from tests.support.browser import open_browser
 
 PAN_SCRIPT = """async ([frames, x, y]) => {
@@ -118,7 +118,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         page.wait_for_function("() => document.querySelector('.preview')?.naturalWidth")
     with timed("then the numbers of all CCDs", page, display):
         wait_until_drawn(page)
-    keep_screenshot(page, "focal_plane")
+    save_screenshot(page, "focal_plane")
     pan("all CCDs")
     with timed("smooth=4, all CCDs", wait_until_drawn(page), display):
         page.evaluate(CHANGE_SETTING_SCRIPT, "smooth=4")
@@ -138,7 +138,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
             page.evaluate(GO_TO_VIEW_SCRIPT, "view=0,0,0.3&correction=untrimmed")
             == "raw with overscans, binned 4 \u00d7 4"
         )
-    keep_screenshot(page, "lsstcam_overscans")
+    save_screenshot(page, "lsstcam_overscans")
     page.evaluate(
         GO_TO_VIEW_SCRIPT, "view=0,0,0.86&large=1"
     )  # the most pixels that a window shows, before they are binned
@@ -153,7 +153,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         with timed(f"{setting}, fullest window", wait_until_drawn(page), display):
             page.evaluate(CHANGE_SETTING_SCRIPT, setting)
     page.evaluate("location.hash = 'sensors=wavefront'")
-    keep_screenshot(page, "wavefront")
+    save_screenshot(page, "wavefront")
 
 
 def peak_mb(process: psutil.Process) -> float:

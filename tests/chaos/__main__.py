@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from pydantic import ValidationError
 
-from tests.chaos.night import CAMERAS, ChaosNight, adopt_camera_with, list_detectors, set_environment
-from tests.chaos.schedule import Scale, describe, make_schedule
+from tests.chaos.night import CAMERAS, ChaosNight, list_detectors, register_camera_of_size, set_environment
+from tests.chaos.schedule import NightSize, make_schedule, schedule_to_json
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.light import use_light_pipelines
 from tests.support.postgres import serve_postgres
@@ -62,9 +62,9 @@ def main() -> int:
 
 def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
     """Run the night that the arguments describe, and write its report. Return 0 if every raw is accounted for."""
-    camera = adopt_camera_with(arguments.detectors, ROOT / "build" / "cameras", environment)
+    camera = register_camera_of_size(arguments.detectors, ROOT / "build" / "cameras", environment)
     try:
-        scale = Scale(
+        scale = NightSize(
             kills=arguments.kills,
             exposures=arguments.exposures,
             detectors=list_detectors(camera),
@@ -80,7 +80,7 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
         print(f"--{first_error['loc'][0]}: {first_error['msg']}", file=sys.stderr)
         return 2
     schedule = make_schedule(arguments.seed, scale)
-    schedule_json = json.dumps(describe(schedule))
+    schedule_json = json.dumps(schedule_to_json(schedule))
     print(schedule_json, flush=True)
     if arguments.schedule_only:
         return 0

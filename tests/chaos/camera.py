@@ -13,7 +13,7 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from replay.recording.delivered import Delivered, Delivery
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan, PlannedExposure
-from tests.chaos.schedule import Disorder, Scene
+from tests.chaos.schedule import DeliveryFault, ExposureScenario
 
 COPIES = "copies"
 """The subfolder of the raws for duplicate copies."""
@@ -84,7 +84,7 @@ class ChaosCamera:
                 folder.parent.mkdir(parents=True, exist_ok=True)
                 folder.symlink_to(disk)
 
-    def take(self, scene: Scene) -> None:
+    def take(self, scene: ExposureScenario) -> None:
         """Deliver a scene's exposure, and then the delayed raws of the previous one."""
         held_back, self._delayed_actions = self._delayed_actions, []
         exposure = self._exposures[scene.seq_num]
@@ -117,46 +117,46 @@ class ChaosCamera:
         """Stop rendering."""
         self._simulator.close()
 
-    def _deliver(self, exposure_id: int, detector: int, key: str, data: bytes, disorder: Disorder | None) -> None:
+    def _deliver(self, exposure_id: int, detector: int, key: str, data: bytes, disorder: DeliveryFault | None) -> None:
         def put(content: bytes, *, is_whole: bool = True) -> None:
             # Record the delivery first, because every file on disk must be accounted for.
             delivery = Delivery.of(key, content, is_whole=is_whole)
             self.delivered.raws.setdefault(exposure_id, {})[detector] = delivery
-            self._put(key, content, is_readable=disorder is not Disorder.UNREADABLE)
-            if is_whole and disorder is not Disorder.UNREADABLE:
+            self._put(key, content, is_readable=disorder is not DeliveryFault.UNREADABLE)
+            if is_whole and disorder is not DeliveryFault.UNREADABLE:
                 self.first_raw_at_s.setdefault(exposure_id, time.monotonic())
 
         match disorder:
-            case Disorder.LATE:
+            case DeliveryFault.LATE:
                 self.delivered.n_late += 1
                 self._delayed_actions.append(lambda: put(data))
-            case Disorder.TWICE:
+            case DeliveryFault.TWICE:
                 self.delivered.n_duplicates += 1
                 put(data)
                 self._delayed_actions.append(lambda: put(data))
                 put(data)
-            case Disorder.COPIED:
+            case DeliveryFault.COPIED:
                 self.delivered.n_duplicates += 1
                 put(data)
                 folder, _, rest = key.partition("/")
                 self._put(f"{folder}/{COPIES}/{rest}", data)
-            case Disorder.TRUNCATED:
+            case DeliveryFault.TRUNCATED:
                 self.delivered.n_truncated += 1
                 put(data[: len(data) * 2 // 3], is_whole=False)
-            case Disorder.MENDED:
+            case DeliveryFault.MENDED:
                 self.delivered.n_completed_later += 1
                 put(data[: len(data) * 2 // 3], is_whole=False)
                 self._delayed_actions.append(lambda: put(data))
-            case Disorder.MOVED:
+            case DeliveryFault.MOVED:
                 self.delivered.n_moved += 1
                 put(data)
                 self._delayed_actions.append(lambda: self._move(key))
-            case Disorder.REPLACED:
+            case DeliveryFault.REPLACED:
                 self.delivered.n_replaced += 1
                 self.replaced.add((exposure_id, detector))
                 put(data)
                 self._delayed_actions.append(lambda: put(take_again(data)))
-            case Disorder.UNREADABLE:
+            case DeliveryFault.UNREADABLE:
                 self.delivered.n_unreadable += 1
                 put(data)
                 until_s = time.monotonic() + UNREADABLE_S

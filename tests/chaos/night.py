@@ -29,9 +29,16 @@ from replay.playing.board_events import BoardFollower
 from replay.simulated.plan import NightPlan
 from tests.chaos.camera import ChaosCamera
 from tests.chaos.faults import Injector
-from tests.chaos.ordinary import LIBRARY, ServerClock, SiteEvents, run_without_root_access
-from tests.chaos.report import KILLS, Report, Spread, count_faults, recoveries, slowest_posts
-from tests.chaos.schedule import LEASE_S, FaultKind, Scale, Schedule
+from tests.chaos.ordinary import FAKETIME_LIBRARY, ServerClock, SiteEvents, run_without_root_access
+from tests.chaos.report import (
+    KILLING_FAULT_KINDS,
+    DurationStatistics,
+    Report,
+    count_faults,
+    explain_slowest_exposures,
+    measure_recovery_times,
+)
+from tests.chaos.schedule import LEASE_S, FaultKind, NightSize, Schedule
 from tests.chaos.schedule import EventKind as SiteEventKind
 from tests.support.light import Environment
 
@@ -68,7 +75,7 @@ class ChaosNight:
     """
 
     schedule: Schedule
-    scale: Scale
+    scale: NightSize
     folder: Path
     camera_name: str = CAMERA
     max_open: float = MAX_OPEN
@@ -169,7 +176,7 @@ class ChaosNight:
         return report
 
     def _start(self) -> None:
-        if LIBRARY is None or not self.scale.events:
+        if FAKETIME_LIBRARY is None or not self.scale.events:
             self.supervisor.start()
             return
         previous_value = os.environ.get(SERVER_VARIABLE)
@@ -292,8 +299,8 @@ class ChaosNight:
         )
         epoch = datetime.now(UTC) - timedelta(seconds=time.monotonic())
         waits = {
-            one: (epoch + timedelta(seconds=self.camera.first_raw_at_s[one]), epoch + timedelta(seconds=at_s))
-            for one, at_s in self.enqueued_at_s.items()
+            exposure: (epoch + timedelta(seconds=self.camera.first_raw_at_s[exposure]), epoch + timedelta(seconds=at_s))
+            for exposure, at_s in self.enqueued_at_s.items()
         }
         with redis.Redis.from_url(self.supervisor.redis_url) as client:
             memory = int(client.info("memory")["used_memory_peak"])
@@ -310,11 +317,13 @@ class ChaosNight:
             unreadable=delivered.n_unreadable,
             linked=sum(scene.is_linked for scene in self.schedule.scenes),
             events=sum(isinstance(event.fault.kind, SiteEventKind) for event in injected),
-            posting=Spread.of([at_s - self.camera.first_raw_at_s[one] for one, at_s in self.enqueued_at_s.items()]),
-            slowest=slowest_posts(waits, injected, self.supervisor.data / "logs"),
+            posting=DurationStatistics.of(
+                [at_s - self.camera.first_raw_at_s[exposure] for exposure, at_s in self.enqueued_at_s.items()]
+            ),
+            slowest=explain_slowest_exposures(waits, injected, self.supervisor.data / "logs"),
             duration_s=round(duration_s, 1),
             faults=count_faults(injected),
-            kills=sum(event.fault.kind in KILLS for event in injected),
+            kills=sum(event.fault.kind in KILLING_FAULT_KINDS for event in injected),
             freezes=sum(event.fault.kind in {FaultKind.FREEZE, FaultKind.SILENCE} for event in injected),
             outages=sum(event.fault.kind is FaultKind.OUTAGE for event in injected),
             fates=dict(fates),
@@ -325,7 +334,7 @@ class ChaosNight:
             jobs_redone=follower.history.n_redone,
             late_completions_refused=counters.get("refused", 0),
             dead_letters=counters.get("dead_letters", 0),
-            recovery=recoveries(injected, follower.history, self.supervisor.data / "logs"),
+            recovery=measure_recovery_times(injected, follower.history, self.supervisor.data / "logs"),
             memory_peak_bytes=memory,
         )
 
@@ -357,17 +366,19 @@ def check_remaining_key(client: redis.Redis, name: str, prefix: str) -> str | No
         return None  # It expires in real time, which was not advanced.
     if spec.expiry == keys.WAKE_EXPIRY:
         return f"key {short_name} does not expire"
-    if stays(spec) or (spec.type == "stream" and client.xlen(name) == 0):  # An empty stream keeps its consumer group.
+    if is_permanent(spec) or (
+        spec.type == "stream" and client.xlen(name) == 0
+    ):  # An empty stream keeps its consumer group.
         return None
     return f"key {short_name} should have gone: {spec.expiry}"
 
 
-def stays(spec: keys.KeySpec) -> bool:
+def is_permanent(spec: keys.KeySpec) -> bool:
     """Return whether a kind of key never expires, because it is bounded in number or size instead."""
     return spec.expiry.startswith(("never", "about")) or (spec.expiry.endswith("are kept") and ";" not in spec.expiry)
 
 
-def adopt_camera_with(n_detectors: int, folder: Path, environment: Environment) -> str:
+def register_camera_of_size(n_detectors: int, folder: Path, environment: Environment) -> str:
     """Make a camera with this number of CCDs known to this process and its children, and return its name."""
     name = CAMERAS[n_detectors]
     if name in RAFT_OR_CCD_SELECTIONS:

@@ -22,7 +22,7 @@ from tests.chaos.schedule import EventKind, Fault
 from tests.support.ordinary import put_archive, put_with_odd_name
 from tests.support.raws import make_raw
 
-LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
+FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 """The library of Debian's package `faketime`, which sets the clock of a single process."""
 
 CLOCK_STEP_S = 3600
@@ -43,7 +43,7 @@ class ServerClock:
         """Return a program that runs the server under this clock."""
         self.set_ahead(0)
         variables = {
-            "LD_PRELOAD": LIBRARY,
+            "LD_PRELOAD": FAKETIME_LIBRARY,
             "FAKETIME_TIMESTAMP_FILE": self._offset_file,
             "FAKETIME_NO_CACHE": 1,
             "FAKETIME_DONT_FAKE_MONOTONIC": 1,
@@ -141,7 +141,7 @@ class SiteEvents:
         return restore
 
     def _set_clock(self) -> Callable[[], None] | None:
-        if LIBRARY is None:
+        if FAKETIME_LIBRARY is None:
             return None
         self._clock.set_ahead(CLOCK_STEP_S)
         return lambda: self._clock.set_ahead(0)
@@ -216,7 +216,7 @@ def run_without_root_access(action: Callable[[], None]) -> None:
     def run() -> None:
         try:
             if os.geteuid() == 0:
-                drop_rights()
+                drop_file_capabilities()
             action()
         except BaseException as error:  # noqa: BLE001 - raised again below
             errors.append(error)
@@ -228,7 +228,7 @@ def run_without_root_access(action: Callable[[], None]) -> None:
         raise errors[0]
 
 
-def drop_rights() -> None:
+def drop_file_capabilities() -> None:
     """Drop the capabilities to bypass file permissions for this thread's children (prctl(2), capabilities(7))."""
     import ctypes
 

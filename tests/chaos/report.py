@@ -23,7 +23,9 @@ N_SLOWEST, LOOKBACK_S = 8, 5.0
 CLOCK_STEP_MS = 1_800_000
 """No job takes half an hour, so a longer gap means that the clock was changed."""
 
-KILLS = frozenset({FaultKind.KILL, FaultKind.KILL_ALL, FaultKind.KILL_PAYLOAD, FaultKind.POWER_CUT, FaultKind.OUTAGE})
+KILLING_FAULT_KINDS = frozenset(
+    {FaultKind.KILL, FaultKind.KILL_ALL, FaultKind.KILL_PAYLOAD, FaultKind.POWER_CUT, FaultKind.OUTAGE}
+)
 
 
 class DurationStatistics(BaseModel):
@@ -143,7 +145,7 @@ def count_faults(injected: list[InjectedFault]) -> dict[str, int]:
     return dict(sorted(counts.items()))
 
 
-def slowest_posts(
+def explain_slowest_exposures(
     waits: Mapping[int, tuple[datetime, datetime]], injected: list[InjectedFault], logs: Path
 ) -> list[str]:
     """Return what happened to the heads and the site while the slowest exposures waited to be enqueued.
@@ -172,7 +174,9 @@ def slowest_posts(
     return lines
 
 
-def recoveries(injected: list[InjectedFault], history: BoardHistory, logs: Path) -> dict[str, DurationStatistics]:
+def measure_recovery_times(
+    injected: list[InjectedFault], history: BoardHistory, logs: Path
+) -> dict[str, DurationStatistics]:
     """Return the recovery times after the faults.
 
     A worker or gather has recovered when it is ready again, and the leadership when any head leads. A job of a killed or

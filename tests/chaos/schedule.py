@@ -81,7 +81,7 @@ MAX_EVENT_S = 3.0
 """Maximum duration of a site event [s]."""
 
 
-class Disorder(StrEnum):
+class DeliveryFault(StrEnum):
     """A fault in the delivery of a raw."""
 
     LATE = "late"
@@ -123,14 +123,14 @@ class Fault(_FrozenModel):
     lost_bytes: int = Field(default=0, ge=0, description="Bytes lost at the end of the append-only file.")
 
 
-class Scene(_FrozenModel):
+class ExposureScenario(_FrozenModel):
     """One exposure and what goes wrong meanwhile."""
 
     seq_num: int
     shuffle: int = Field(description="Seed of the order in which its raws arrive.")
     is_linked: bool = Field(default=False, description="Its folder is a link to another disk.")
     sidecar_last: bool = Field(description="The list of detectors read out comes after the raws.")
-    disorder: dict[int, Disorder] = Field(description="By detector, what happens to its raw.")
+    disorder: dict[int, DeliveryFault] = Field(description="By detector, what happens to its raw.")
     faults: tuple[Fault, ...]
 
 
@@ -138,7 +138,7 @@ class Schedule(_FrozenModel):
     """A whole night of faults."""
 
     seed: int
-    scenes: tuple[Scene, ...]
+    scenes: tuple[ExposureScenario, ...]
 
     @property
     def faults(self) -> list[Fault]:
@@ -150,7 +150,7 @@ class Schedule(_FrozenModel):
         return sum(fault.kind in kinds for fault in self.faults)
 
 
-class Scale(_FrozenModel):
+class NightSize(_FrozenModel):
     """The size of a night and its numbers of faults."""
 
     kills: int = Field(
@@ -168,7 +168,7 @@ class Scale(_FrozenModel):
     events: int = Field(default=0, ge=0, description="Site events; all kinds are equally frequent.")
 
 
-def make_schedule(seed: int, scale: Scale) -> Schedule:
+def make_schedule(seed: int, scale: NightSize) -> Schedule:
     """Draw a night of faults.
 
     Parameters
@@ -201,7 +201,7 @@ def make_schedule(seed: int, scale: Scale) -> Schedule:
     return Schedule(
         seed=seed,
         scenes=tuple(
-            Scene(
+            ExposureScenario(
                 seq_num=seq_num,
                 shuffle=rng.randrange(1 << 30),
                 is_linked=scale.events > 0 and rng.random() < 0.3,
@@ -214,7 +214,7 @@ def make_schedule(seed: int, scale: Scale) -> Schedule:
     )
 
 
-def _draw_kill(rng: random.Random, scale: Scale) -> Fault:
+def _draw_kill(rng: random.Random, scale: NightSize) -> Fault:
     after_s = round(rng.expovariate(1 / scale.gap_s), 2) if scale.gap_s else 0.0
     draw = rng.random()
     if draw < 0.05:
@@ -232,12 +232,12 @@ def _draw_kill(rng: random.Random, scale: Scale) -> Fault:
     return Fault(after_s=after_s, kind=FaultKind.KILL_ALL, target=_draw_process_name(rng, "gather", scale.gathers))
 
 
-def _draw_event(rng: random.Random, scale: Scale, kind: EventKind) -> Fault:
+def _draw_event(rng: random.Random, scale: NightSize, kind: EventKind) -> Fault:
     after_s = round(rng.expovariate(1 / scale.gap_s), 2) if scale.gap_s else 0.0
     return Fault(after_s=after_s, kind=kind, target="site", for_s=round(rng.uniform(1.0, MAX_EVENT_S), 2))
 
 
-def _draw_freeze(rng: random.Random, scale: Scale) -> Fault:
+def _draw_freeze(rng: random.Random, scale: NightSize) -> Fault:
     after_s = round(rng.expovariate(1 / scale.gap_s), 2) if scale.gap_s else 0.0
     targets = [f"worker-{n}" for n in range(scale.workers)] * 2
     targets += [_draw_process_name(rng, "head", scale.heads), _draw_process_name(rng, "gather", scale.gathers), VALKEY]
@@ -251,11 +251,11 @@ def _draw_process_name(rng: random.Random, role: str, n: int) -> str:
     return role if n == 1 else f"{role}-{rng.randrange(n)}"
 
 
-def _draw_disorder(rng: random.Random, scale: Scale) -> dict[int, Disorder]:
+def _draw_disorder(rng: random.Random, scale: NightSize) -> dict[int, DeliveryFault]:
     n = min(scale.disordered, len(scale.detectors))
-    return {number: rng.choice(list(Disorder)) for number in sorted(rng.sample(scale.detectors, n))}
+    return {number: rng.choice(list(DeliveryFault)) for number in sorted(rng.sample(scale.detectors, n))}
 
 
-def describe(schedule: Schedule) -> dict[str, Any]:
+def schedule_to_json(schedule: Schedule) -> dict[str, Any]:
     """Return a schedule as JSON data from which it can be run again."""
     return schedule.model_dump(mode="json", exclude_defaults=True)

@@ -20,8 +20,8 @@ from rapid.gather.decide import focal_plane_metrics
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from replay.simulated.causes import stray_light_at, transparency_at
 from replay.simulated.plan import PlannedExposure
-from tests.support.faulty_exposures import WIDTH_KINDS, FaultyExposure, true_shape, without
-from tests.support.small_field import Measured, small_lsstcam
+from tests.support.faulty_exposures import BLURRING_CAUSES, FaultyExposure, true_shape, without_cause
+from tests.support.small_field import DetectorMeasurements, small_lsstcam
 
 NEAR_LIMIT_FRACTION = 0.05
 """Relative distance from a limit within which a verdict is not counted."""
@@ -33,7 +33,7 @@ FATAL_CAUSES = {CauseKind.COVER_CLOSED, CauseKind.WRONG_FIELD, CauseKind.WRONG_F
 
 
 @dataclass
-class Assessed:
+class AssessedVerdict:
     """One exposure's verdict beside the truth.
 
     Attributes
@@ -98,7 +98,7 @@ class Assessed:
         return true_shape(exposure.model_copy(update={"causes": moved}), every=2)[0] / true_shape(exposure, every=2)[0]
 
 
-def make_exposure_summary(case: FaultyExposure, measurements: Iterable[Measured]) -> Any:
+def make_exposure_summary(case: FaultyExposure, measurements: Iterable[DetectorMeasurements]) -> Any:
     """Return the summary that a gather would make of the measurements."""
     exposure, rows = case.exposure, {item.detector: item.metrics for item in measurements}
     airmass = 1.0 / math.sin(math.radians(exposure.elevation_deg))
@@ -131,8 +131,8 @@ def make_exposure_summary(case: FaultyExposure, measurements: Iterable[Measured]
 
 def _remove_telescope_blur(exposure: PlannedExposure) -> PlannedExposure:
     """Return the exposure with the atmosphere alone."""
-    for kind in WIDTH_KINDS:
-        exposure = without(exposure, kind)
+    for kind in BLURRING_CAUSES:
+        exposure = without_cause(exposure, kind)
     return exposure
 
 
@@ -141,9 +141,9 @@ def _fwhm_contributions(case: FaultyExposure, limit: float) -> dict[CauseKind, f
     exposure = case.exposure
     width = true_shape(exposure, every=4)[0]
     added = {
-        kind: width**2 - true_shape(without(exposure, kind), every=4)[0] ** 2
+        kind: width**2 - true_shape(without_cause(exposure, kind), every=4)[0] ** 2
         for kind in case.injected
-        if kind in WIDTH_KINDS
+        if kind in BLURRING_CAUSES
     }
     atmosphere = true_shape(_remove_telescope_blur(exposure), every=4)[0]
     if atmosphere > limit or not added:
@@ -159,9 +159,9 @@ def _effect_sizes(case: FaultyExposure, name: Require, limit: float) -> dict[Cau
     if name is Require.ELLIPTICITY:
         total_ellipticity = true_shape(case.exposure, every=4)[1]
         return {
-            kind: total_ellipticity - true_shape(without(case.exposure, kind), every=4)[1]
+            kind: total_ellipticity - true_shape(without_cause(case.exposure, kind), every=4)[1]
             for kind in case.injected
-            if kind in WIDTH_KINDS
+            if kind in BLURRING_CAUSES
         }
     if name is Require.USABLE:
         return {
@@ -173,7 +173,7 @@ def _effect_sizes(case: FaultyExposure, name: Require, limit: float) -> dict[Cau
     return {kind: 1.0 for kind in case.injected if name in kind.spec.explains}
 
 
-def assess(case: FaultyExposure, measurements: list[Measured]) -> Assessed:
+def assess(case: FaultyExposure, measurements: list[DetectorMeasurements]) -> AssessedVerdict:
     """Judge an exposure, and work out the correct grade and causes."""
     exposure, camera = case.exposure, small_lsstcam()
     summary = make_exposure_summary(case, measurements)
@@ -222,9 +222,9 @@ def assess(case: FaultyExposure, measurements: list[Measured]) -> Assessed:
     if accepted and not fatal:
         # The verdict names the largest loss first, which need not belong to the requirement that is missed most.
         widening = _fwhm_contributions(case, math.inf)
-        accepted |= {kind for kind in WIDTH_KINDS if widening.get(kind, 0.0) > MIN_LEADING_FRACTION * width**2}
+        accepted |= {kind for kind in BLURRING_CAUSES if widening.get(kind, 0.0) > MIN_LEADING_FRACTION * width**2}
         accepted |= {CauseKind.STRAY_LIGHT, CauseKind.LIGHT_MISSING} & set(case.injected)
         if not (case.mount or case.guider) and accepted & {CauseKind.TRACKING, CauseKind.WIND_SHAKE}:
             accepted = accepted - {CauseKind.TRACKING, CauseKind.WIND_SHAKE} | {CauseKind.MOTION}
     is_near_limit = not fatal and abs(worst - 1.0) < NEAR_LIMIT_FRACTION
-    return Assessed(case, verdict, judgement, accepted, is_near_limit, misses)
+    return AssessedVerdict(case, verdict, judgement, accepted, is_near_limit, misses)

@@ -7,10 +7,10 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import Browser, Page, sync_playwright
 
-NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+CHROMIUM_PROGRAMS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 """The first is the headless build, in which a page takes a third of the CPU time."""
 
-FLAGS = (
+CHROMIUM_FLAGS = (
     "--no-sandbox",
     "--disable-gpu",
     "--disable-quic",
@@ -35,7 +35,7 @@ def find_chromium() -> str:
     NoBrowserError
         If there is none. Tests of the pages then fail instead of being skipped.
     """
-    found = next((path for name in NAMES if (path := shutil.which(name))), None)
+    found = next((path for name in CHROMIUM_PROGRAMS if (path := shutil.which(name))), None)
     if found is None:
         raise NoBrowserError("no Chromium found; on Debian: apt-get install -y chromium fonts-dejavu-core")
     return found
@@ -46,14 +46,14 @@ def open_browser() -> Iterator[Browser]:
     """Run a headless browser until the block ends."""
     path = find_chromium()
     with sync_playwright() as driver:
-        browser = driver.chromium.launch(executable_path=path, headless=True, args=list(FLAGS))
+        browser = driver.chromium.launch(executable_path=path, headless=True, args=list(CHROMIUM_FLAGS))
         try:
             yield browser
         finally:
             browser.close()
 
 
-class Ear:
+class PageRecorder:
     """Records a page's errors and the hosts that it contacts."""
 
     def __init__(self, page: Page) -> None:

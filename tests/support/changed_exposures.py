@@ -11,9 +11,16 @@ from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import StarTruth
 from replay.simulated.traced_stars import render_psf
 from tests.support.assessed_verdicts import make_exposure_summary
-from tests.support.changed_pixels import Change, FieldCoordinates, change_raw, draw_change, in_pixels, with_detectors
-from tests.support.faulty_exposures import DARK_SKY_E_S, FLOOR_ARCSEC, STARS, FaultyExposure
-from tests.support.small_field import Measured, SmallField, small_lsstcam
+from tests.support.changed_pixels import (
+    Change,
+    FieldCoordinates,
+    bin_to_ccd_pixels,
+    change_raw,
+    draw_change,
+    with_detectors,
+)
+from tests.support.faulty_exposures import DARK_SKY_E_S, MIN_SHAKE_ARCSEC, STARS_PER_DETECTOR, FaultyExposure
+from tests.support.small_field import DetectorMeasurements, SmallField, small_lsstcam
 from tests.support.verdict_series import Series
 
 CENTRAL_RAFTS = ("R11", "R12", "R13", "R21", "R22", "R23", "R31", "R32", "R33")
@@ -132,7 +139,7 @@ def _plan(detector_ids: tuple[int, ...], seed: int, rng: np.random.Generator) ->
             "day_obs": 20261110,
             "seed": 1,
             "first_seq_num": 1 + seed % 80_000,
-            "stars_per_detector": STARS,
+            "stars_per_detector": STARS_PER_DETECTOR,
             "detectors": sorted(detector_ids),
             "blocks": [
                 {
@@ -141,7 +148,7 @@ def _plan(detector_ids: tuple[int, ...], seed: int, rng: np.random.Generator) ->
                     "physical_filter": "r_57",
                     "seeing_arcsec": seeing,
                     "sky_e_s": DARK_SKY_E_S * sky,
-                    "causes": {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)},
+                    "causes": {"shake_arcsec": (MIN_SHAKE_ARCSEC, MIN_SHAKE_ARCSEC)},
                 }
             ],
         }
@@ -150,10 +157,10 @@ def _plan(detector_ids: tuple[int, ...], seed: int, rng: np.random.Generator) ->
 
 
 @dataclass
-class Taken:
+class MeasuredExposure:
     """The measurements of an exposure, the untouched series before it, and the fraction of its depth that is left."""
 
-    rows: list[Measured]
+    rows: list[DetectorMeasurements]
     series: Series
     left: float
 
@@ -165,7 +172,7 @@ class Telescope:
     sky: SmallField
     _series: dict[str, Series] = field(default_factory=dict)
 
-    def measure(self, changed_exposure: ChangedExposure) -> tuple[list[Measured], float]:
+    def measure(self, changed_exposure: ChangedExposure) -> tuple[list[DetectorMeasurements], float]:
         """Take an exposure; return its measurements and the fraction of its effective exposure time that is left."""
         coordinates = FieldCoordinates(
             tuple(self.sky.camera.by_id[number] for number in changed_exposure.exposure.detectors)
@@ -193,7 +200,7 @@ class Telescope:
             changed_exposure.header, 1.0
         )
 
-    def take(self, changed_exposure: ChangedExposure) -> Taken:
+    def take(self, changed_exposure: ChangedExposure) -> MeasuredExposure:
         """Take an exposure, and the untouched ones before it."""
         camera = with_detectors(self.sky.camera, changed_exposure.exposure.detectors)
         key = changed_exposure.before(0).model_dump_json(include={"detectors", "seeing_arcsec", "level_e"}) + str(
@@ -205,7 +212,7 @@ class Telescope:
                 rows = self.sky.measure(earlier, has_catalogue=changed_exposure.has_catalogue, camera=camera)
                 self._series[key].add(summarise(FaultyExposure(earlier, ()), rows, camera), rows)
         rows, left = self.measure(changed_exposure)
-        return Taken(rows, self._series[key], left)
+        return MeasuredExposure(rows, self._series[key], left)
 
 
 def _relative_depth_from_optics(exposure: PlannedExposure, camera: Camera, detector: Detector) -> float:
@@ -213,13 +220,13 @@ def _relative_depth_from_optics(exposure: PlannedExposure, camera: Camera, detec
     if not exposure.causes.focus_offset_um and not any(exposure.causes.drift_arcsec):
         return 1.0
     blurred, sharp = (
-        in_pixels(render_psf(item, camera, detector))
+        bin_to_ccd_pixels(render_psf(item, camera, detector))
         for item in (exposure, with_causes(exposure, focus_offset_um=0.0, drift_arcsec=(0.0, 0.0)))
     )
     return float((blurred**2).sum() / (sharp**2).sum())
 
 
-def judge_changed_exposure(changed_exposure: ChangedExposure, taken: Taken) -> Outcome:
+def judge_changed_exposure(changed_exposure: ChangedExposure, taken: MeasuredExposure) -> Outcome:
     """Judge an exposure as a gather does."""
     verdict = taken.series.try_next(
         summarise(FaultyExposure(changed_exposure.in_header, ()), taken.rows, taken.series.camera), taken.rows
@@ -227,7 +234,7 @@ def judge_changed_exposure(changed_exposure: ChangedExposure, taken: Taken) -> O
     return Outcome(changed_exposure, verdict, 1.0 - taken.left)
 
 
-def summarise(exposure: FaultyExposure, rows: list[Measured], camera: Camera) -> Any:
+def summarise(exposure: FaultyExposure, rows: list[DetectorMeasurements], camera: Camera) -> Any:
     """Return the summary of an exposure of a camera that has only some of the detectors."""
     summary = make_exposure_summary(exposure, rows)
     summary.detectors = {number: item for number, item in summary.detectors.items() if number in camera.by_id}

@@ -157,7 +157,7 @@ def change_raw(
     image = np.zeros((detector.height, detector.width), np.float32)
     for counts, amp, level in zip(stack, detector.amps, bias, strict=True):
         image[_trimmed_slices(amp)] = _flip_amp((counts[_data_slices(amp)] - level) * amp.gain, amp)
-    star = in_pixels(stars.image)
+    star = bin_to_ccd_pixels(stars.image)
     depths, saturated = [], np.zeros(image.shape, dtype=bool)
     unread = np.zeros(image.shape, dtype=bool)
     sky = float(np.median(image))
@@ -199,7 +199,7 @@ def change_raw(
     return changed, depths
 
 
-def in_pixels(star: Image) -> Image:
+def bin_to_ccd_pixels(star: Image) -> Image:
     """Bin an oversampled star image to the pixels of the CCD."""
     return cv2.resize(star, None, fx=1 / OVERSAMPLING, fy=1 / OVERSAMPLING, interpolation=cv2.INTER_AREA)
 

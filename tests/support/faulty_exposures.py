@@ -17,11 +17,11 @@ from replay.simulated.star_image import OVERSAMPLING, Turbulence
 from replay.simulated.traced_stars import render_psf
 from tests.support.small_field import small_lsstcam
 
-STARS = 60
-FLOOR_ARCSEC = 0.02
+STARS_PER_DETECTOR = 60
+MIN_SHAKE_ARCSEC = 0.02
 """The minimum image motion of a telescope [arcsec]."""
 DARK_SKY_E_S = 21.0
-DARK = {
+DARK_NIGHT_SUN_AND_MOON = {
     "moon_separation_deg": 90.0,
     "moon_illuminated_fraction": 0.3,
     "moon_altitude_deg": -20.0,
@@ -30,9 +30,9 @@ DARK = {
 """The moon and the sun on a dark night, as the gather computes them."""
 GUIDE_STAR_JITTER_ARCSEC = 0.06
 """Standard deviation of a guide star in a telescope that stands still."""
-MONITOR_ERROR = 0.08
+SEEING_MONITOR_RELATIVE_ERROR = 0.08
 SIGMA_TO_FWHM = 2.354820045
-WIDTH_KINDS = (CauseKind.FOCUS, CauseKind.TILT, CauseKind.ABERRATIONS, CauseKind.TRACKING, CauseKind.WIND_SHAKE)
+BLURRING_CAUSES = (CauseKind.FOCUS, CauseKind.TILT, CauseKind.ABERRATIONS, CauseKind.TRACKING, CauseKind.WIND_SHAKE)
 
 
 @dataclass
@@ -58,7 +58,7 @@ class FaultyExposure:
     monitor_arcsec: float | None = None
     mount: dict[str, float] = field(default_factory=dict)
     guider: dict[str, float] = field(default_factory=dict)
-    sun_and_moon: dict[str, float] = field(default_factory=lambda: dict(DARK))
+    sun_and_moon: dict[str, float] = field(default_factory=lambda: dict(DARK_NIGHT_SUN_AND_MOON))
 
 
 def _draw_vector(rng: np.random.Generator, low: float, high: float) -> tuple[float, float]:
@@ -117,7 +117,7 @@ def _inject_cause(kind: CauseKind, rng: np.random.Generator, block: dict[str, An
 
 
 INJECTABLE_CAUSES = (
-    *WIDTH_KINDS,
+    *BLURRING_CAUSES,
     CauseKind.CLOUDS,
     CauseKind.PATCHY_CLOUDS,
     CauseKind.STRAY_LIGHT,
@@ -140,7 +140,7 @@ INDISTINGUISHABLE = (
 """An exposure has at most one cause of each of these sets, because no measurement distinguishes them."""
 
 
-def draw(seed: int) -> FaultyExposure:
+def draw_faulty_exposure(seed: int) -> FaultyExposure:
     """Return the exposure of a seed."""
     rng = np.random.default_rng([20261120, seed])
     n = int(rng.choice((0, 1, 2), p=(0.25, 0.45, 0.3)))
@@ -155,7 +155,7 @@ def draw(seed: int) -> FaultyExposure:
         "seeing_arcsec": seeing,
         "sky_e_s": DARK_SKY_E_S,
     }
-    causes: dict[str, Any] = {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)}
+    causes: dict[str, Any] = {"shake_arcsec": (MIN_SHAKE_ARCSEC, MIN_SHAKE_ARCSEC)}
     for kind in kinds:
         _inject_cause(kind, rng, block, causes)
     if CauseKind.ABERRATIONS in kinds and seed % 4 < 2:  # a bent mirror: trefoil and astigmatism
@@ -167,15 +167,17 @@ def draw(seed: int) -> FaultyExposure:
             "seed": 1,
             "air": list(Turbulence)[seed % 2],
             "first_seq_num": 1 + seed % 90_000,
-            "stars_per_detector": STARS,
+            "stars_per_detector": STARS_PER_DETECTOR,
             "detectors": sorted(small_lsstcam().by_id),
             "blocks": [{**block, "causes": causes}],
         }
     )
     exposure = plan.exposures()[0]
-    monitor = exposure.seeing_arcsec * (1 + rng.normal(0, MONITOR_ERROR)) if rng.random() < 0.6 else None
-    mount = mount_numbers(exposure.causes, rng) if rng.random() < 0.5 else {}
-    guider = guider_numbers(exposure.causes) if rng.random() < 0.4 else {}
+    monitor = (
+        exposure.seeing_arcsec * (1 + rng.normal(0, SEEING_MONITOR_RELATIVE_ERROR)) if rng.random() < 0.6 else None
+    )
+    mount = make_mount_metrics(exposure.causes, rng) if rng.random() < 0.5 else {}
+    guider = make_guider_metrics(exposure.causes) if rng.random() < 0.4 else {}
     return FaultyExposure(
         exposure,
         tuple(kinds),
@@ -189,11 +191,11 @@ def draw(seed: int) -> FaultyExposure:
 def _draw_sun_and_moon(kinds: list[CauseKind], rng: np.random.Generator, *, sky_ratio: float) -> dict[str, float]:
     """Return positions of the moon and sun that match the injected causes and explain the brightness of the sky."""
     if CauseKind.TWILIGHT in kinds:
-        return DARK | {"sun_altitude_deg": float(rng.uniform(-14, -8))}
+        return DARK_NIGHT_SUN_AND_MOON | {"sun_altitude_deg": float(rng.uniform(-14, -8))}
     if CauseKind.MOON not in kinds:
-        return dict(DARK)
+        return dict(DARK_NIGHT_SUN_AND_MOON)
     moons = [
-        DARK
+        DARK_NIGHT_SUN_AND_MOON
         | {
             "moon_altitude_deg": 50.0,
             "moon_illuminated_fraction": float(rng.uniform(0.3, 1.0)),
@@ -214,7 +216,7 @@ def _draw_sun_and_moon(kinds: list[CauseKind], rng: np.random.Generator, *, sky_
     return min(moons, key=mismatch)
 
 
-def guider_numbers(causes: Causes) -> dict[str, float]:
+def make_guider_metrics(causes: Causes) -> dict[str, float]:
     """Return the metrics of the guide stars, which show both shake and drift."""
     jitter = [math.hypot(shake, GUIDE_STAR_JITTER_ARCSEC) for shake in causes.shake_arcsec]
     drift_variance = sum(length**2 for length in causes.drift_arcsec) / 12.0
@@ -226,7 +228,7 @@ def guider_numbers(causes: Causes) -> dict[str, float]:
     }
 
 
-def mount_numbers(causes: Causes, rng: np.random.Generator) -> dict[str, float]:
+def make_mount_metrics(causes: Causes, rng: np.random.Generator) -> dict[str, float]:
     """Return the metrics of the mount's encoders, which show shake but not drift."""
     time_s = np.arange(0, 30, 0.05)
     elevation_deg = 62.0
@@ -266,9 +268,9 @@ def true_shape(exposure: PlannedExposure, *, every: int = 1) -> tuple[float, flo
     return float(np.median(widths)), float(np.median(ellipticities))
 
 
-def without(exposure: PlannedExposure, kind: CauseKind) -> PlannedExposure:
+def without_cause(exposure: PlannedExposure, kind: CauseKind) -> PlannedExposure:
     """Return the exposure as it would be without one of the causes that widen images."""
-    still = {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)}
+    still = {"shake_arcsec": (MIN_SHAKE_ARCSEC, MIN_SHAKE_ARCSEC)}
     changes = {
         CauseKind.FOCUS: {"focus_offset_um": 0.0},
         CauseKind.TILT: {"focus_tilt_um_per_deg": ZERO_PAIR},

@@ -49,7 +49,7 @@ def follow_advice(outcome: Outcome) -> ChangedExposure | None:
 
 
 @dataclass(frozen=True)
-class Followed:
+class FollowedAdvice:
     """An exposure with advice, and the next one."""
 
     first: Outcome
@@ -79,7 +79,7 @@ def _is_judged_better(second: Verdict, first: Verdict) -> bool:
     )
 
 
-def scores(outcomes: list[Outcome], followed: list[Followed]) -> dict[str, tuple[int, int]]:
+def scores(outcomes: list[Outcome], followed: list[FollowedAdvice]) -> dict[str, tuple[int, int]]:
     """Return, for each quality criterion, the number of exposures that meet it and the number that were tested."""
     poor = [outcome for outcome in outcomes if outcome.lost > 0.1]
     untouched = [outcome for outcome in outcomes if outcome.what.name == "untouched"]

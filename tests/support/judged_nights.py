@@ -14,7 +14,7 @@ from tests.support.changed_exposures import ChangedExposure, summarise, with_cau
 from tests.support.changed_pixels import draw_change, with_detectors
 from tests.support.faulty_exposures import FaultyExposure
 from tests.support.ordinary_nights import FULL_MOON, NEW_MOON, QUARTER_MOON, ordinary_night
-from tests.support.small_field import Measured, small_lsstcam
+from tests.support.small_field import DetectorMeasurements, small_lsstcam
 from tests.support.verdict_series import Series
 
 CAMERAS = ("LSSTCam", "OneCCD")
@@ -99,7 +99,7 @@ def _add_fault(changed: ChangedExposure, rng: np.random.Generator) -> ChangedExp
 def judge_night(
     camera: str,
     night: list[tuple[FaultyExposure, ChangedExposure]],
-    measure: Callable[[ChangedExposure], tuple[list[Measured], float]],
+    measure: Callable[[ChangedExposure], tuple[list[DetectorMeasurements], float]],
     database: Path,
 ) -> list[JudgedExposure]:
     """Measure and judge the exposures of a night in order. The faulty ones stay in the history."""

@@ -20,7 +20,7 @@ def needs(*variables: str) -> pytest.MarkDecorator:
 
 
 @contextlib.asynccontextmanager
-async def listening(app) -> AsyncIterator[str]:
+async def serve_app(app) -> AsyncIterator[str]:
     """Serve an application on loopback; yield ``HOST:PORT``."""
     ready = asyncio.Event()
     server = HttpServer(app, ready=ready.set, host="127.0.0.1", port=0, log_config=None)

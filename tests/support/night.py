@@ -17,7 +17,7 @@ base: TestCam205
 only: {only}
 code: SC
 """
-THREE = "[R22_S00, R22_S11, R22_S22]"
+THREE_DETECTORS = "[R22_S00, R22_S11, R22_S22]"
 """A subset for nights with many exposures: one detector for a fault, and some without."""
 
 

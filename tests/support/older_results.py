@@ -4,7 +4,7 @@ import sqlalchemy as sa
 
 from rapid.stores.results.store import ResultsStore
 
-CAME = {
+ADDED_BY_MIGRATION = {
     "0002": ["control_change"],
     "0003": ["exclusion"],
     "0004": ["request"],
@@ -20,10 +20,12 @@ CAME = {
 """The tables and columns that each migration added."""
 
 
-def take_back(results: ResultsStore, revision: str) -> None:
+def downgrade_to(results: ResultsStore, revision: str) -> None:
     """Drop the tables and columns that were added after a migration. All other data stays."""
     with results.engine.begin() as connection:
-        for _, names in sorted(((since, names) for since, names in CAME.items() if since > revision), reverse=True):
+        for _, names in sorted(
+            ((since, names) for since, names in ADDED_BY_MIGRATION.items() if since > revision), reverse=True
+        ):
             for name in names:
                 table, _, column = name.partition(".")
                 if column == "error":

@@ -64,7 +64,7 @@ def take_again(path: Path) -> Path:
 
 
 @contextmanager
-def away(folder: Path) -> Iterator[Path]:
+def moved_away(folder: Path) -> Iterator[Path]:
     """Move a folder away within the context, like an unreliable mount, and yield its temporary path."""
     elsewhere = folder.with_name(f"{folder.name}.away")
     folder.rename(elsewhere)

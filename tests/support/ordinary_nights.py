@@ -5,7 +5,7 @@ from typing import Any
 
 from payloads.focal_plane.sky_angles import moon_metrics
 from replay.simulated.plan import NightPlan
-from tests.support.faulty_exposures import DARK_SKY_E_S, FLOOR_ARCSEC, STARS, FaultyExposure
+from tests.support.faulty_exposures import DARK_SKY_E_S, MIN_SHAKE_ARCSEC, STARS_PER_DETECTOR, FaultyExposure
 from tests.support.small_field import small_lsstcam
 
 NEW_MOON, QUARTER_MOON, FULL_MOON = 20261109, 20261117, 20261124
@@ -39,13 +39,13 @@ def ordinary_night(
         "physical_filter": "r_57",
         "seeing_arcsec": seeing_arcsec,
         "sky_e_s": DARK_SKY_E_S,
-        "causes": {"shake_arcsec": (FLOOR_ARCSEC, FLOOR_ARCSEC)},
+        "causes": {"shake_arcsec": (MIN_SHAKE_ARCSEC, MIN_SHAKE_ARCSEC)},
     }
     plan = NightPlan(
         camera="LSSTCam",
         day_obs=day_obs,
         seed=seed,
-        stars_per_detector=STARS,
+        stars_per_detector=STARS_PER_DETECTOR,
         detectors=sorted(detectors or camera.by_id),
         sky={"filters": ("r_57", "i_39", "g_6")} | sky,
         blocks=[block],

@@ -25,7 +25,7 @@ def mounted(files: Path, mount: Path) -> Iterator[int]:
 
 
 @contextlib.contextmanager
-def silent(*pids: int) -> Iterator[None]:
+def suspended(*pids: int) -> Iterator[None]:
     """Suspend servers within the context, so that their clients get no response at all."""
     with contextlib.ExitStack() as stack:
         for server in map(psutil.Process, pids):

@@ -76,7 +76,7 @@ Change = Callable[[np.ndarray, StarTruth | None, Detector], np.ndarray]
 
 
 @dataclass(frozen=True)
-class Measured:
+class DetectorMeasurements:
     """The measurements of the payloads on one CCD."""
 
     detector: int
@@ -149,7 +149,7 @@ class SmallField:
         has_catalogue: bool = True,
         header: PlannedExposure | None = None,
         camera: Camera | None = None,
-    ) -> list[Measured]:
+    ) -> list[DetectorMeasurements]:
         """Take an exposure and return the measurements of each CCD that was read out.
 
         Parameters
@@ -172,12 +172,12 @@ class SmallField:
             measurements.append(self.measure_raw(RawInput(exposure.obs_id, raw), quality, camera or self.camera))
         return measurements
 
-    def measure_raw(self, raw: RawInput, quality: ImageQuality, camera: Camera) -> Measured:
+    def measure_raw(self, raw: RawInput, quality: ImageQuality, camera: Camera) -> DetectorMeasurements:
         """Run ISR and the image quality payload on one raw, and return the measurements."""
         frame, info = make_frame(raw, camera=camera)
         self._isr.run(frame)
         quality.run(frame)
-        return Measured(info.detector, dict(frame.metrics), frame.amps, frame.areas)
+        return DetectorMeasurements(info.detector, dict(frame.metrics), frame.amps, frame.areas)
 
     @cached_property
     def _without_catalogue(self) -> ImageQuality:

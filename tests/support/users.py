@@ -20,6 +20,6 @@ def remove_users(url: str) -> None:
         client.execute_command("ACL", "DELUSER", *(user_name(role) for role in ROLES))
 
 
-def url_of(role: str, url: str) -> str:
+def url_for_role(role: str, url: str) -> str:
     """Return a server's URL for a role's user."""
     return url.replace("redis://", f"redis://{user_name(role)}:{PASSWORDS[role]}@")

@@ -3,7 +3,7 @@
 import pytest
 
 from replay.checking.golden_nights import story_names
-from tests.mutants.__main__ import ROOT, build, read_mutants
+from tests.mutants.__main__ import ROOT, copy_and_mutate, read_mutants
 
 
 def test_every_mutant_matches_the_source_once_and_names_a_night():
@@ -17,7 +17,7 @@ def test_every_mutant_matches_the_source_once_and_names_a_night():
 
 @pytest.mark.parametrize("mutant", read_mutants()[:1], ids=lambda mutant: mutant.name)
 def test_a_build_is_the_source_with_the_change(mutant, tmp_path):
-    build(tmp_path / "tree", mutant)
+    copy_and_mutate(tmp_path / "tree", mutant)
     changed = (tmp_path / "tree" / mutant.file).read_text()
     assert changed == (ROOT / mutant.file).read_text().replace(mutant.find, mutant.replace)
     assert (tmp_path / "tree" / "replay" / "nights" / "clean" / "recording.json").exists()

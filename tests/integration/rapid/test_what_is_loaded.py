@@ -11,11 +11,23 @@ from tests.support.valkey import serve_valkey
 REDIS = {"redis", "hiredis", "cryptography", "opentelemetry"}
 PYDANTIC = {"pydantic", "pydantic_core", "annotated_types", "typing_extensions", "typing_inspection"}
 TYPER = {"typer", "annotated_doc", "shellingham", "click"}
-HEAVY = {"numba", "scipy", "astropy", "galsim", "sep", "cv2", "av", "matplotlib", "alembic", "boto3", "kubernetes"}
+HEAVY_PACKAGES = {
+    "numba",
+    "scipy",
+    "astropy",
+    "galsim",
+    "sep",
+    "cv2",
+    "av",
+    "matplotlib",
+    "alembic",
+    "boto3",
+    "kubernetes",
+}
 """Packages that take tenths of a second each to import."""
 SETTINGS = {"pydantic_settings", "dotenv", "yaml"}
 
-LOADED = """
+LIST_IMPORTS_PROGRAM = """
 import contextlib, sys
 before = set(sys.modules)
 with contextlib.suppress(SystemExit):
@@ -29,7 +41,7 @@ RUN = "sys.argv = ['rapid', {words}]; from rapid.cli import main; main()"
 def list_imports(code: str) -> set[str]:
     """Return the third-party packages that a new interpreter imports to run some code."""
     process = subprocess.run(
-        [sys.executable, "-c", LOADED.format(code=code)], capture_output=True, text=True, check=True
+        [sys.executable, "-c", LIST_IMPORTS_PROGRAM.format(code=code)], capture_output=True, text=True, check=True
     )
     return set(process.stdout.splitlines()[-1].split()[1:]) - {"rapid", "payloads"}
 
@@ -66,7 +78,7 @@ HEAD = "rapid.system.run, rapid.head.role, rapid.outside.arrival.bucket, rapid.b
     ],
 )
 def test_a_role_starts_without_what_it_may_need_later(modules: str, needed: set[str]) -> None:
-    assert list_imports(f"import {modules}") & (HEAVY | {"numpy"}) == needed
+    assert list_imports(f"import {modules}") & (HEAVY_PACKAGES | {"numpy"}) == needed
 
 
 def test_a_head_checks_the_pattern_of_its_camera_without_numpy() -> None:

@@ -11,14 +11,14 @@ from functools import cached_property
 from pathlib import Path
 
 from tests.support.waiting import wait_until
-from tests.system.docs.pages import ROOT, SHELL, blocks_of
+from tests.system.docs.pages import ROOT, SHELL, read_blocks
 
 TIMEOUT_S = 300.0
 
 
 def shell_blocks(page: str) -> list[str]:
     """Return the shell blocks of a page that can be run."""
-    return [block.text for block in blocks_of(ROOT / page) if block.language in SHELL and block.runs]
+    return [block.text for block in read_blocks(ROOT / page) if block.language in SHELL and block.runs]
 
 
 class RunningSystem:

@@ -80,7 +80,7 @@ def leads_elsewhere(line: str, *, servers: Collection[str]) -> str | None:
     return None
 
 
-def blocks_of(page: Path) -> list[Block]:
+def read_blocks(page: Path) -> list[Block]:
     """Return the blocks of a page."""
     text = page.read_text(encoding="utf-8")
     return [
@@ -95,7 +95,7 @@ def blocks_of(page: Path) -> list[Block]:
     ]
 
 
-def commands_of(block: Block) -> list[tuple[int, str]]:
+def split_commands(block: Block) -> list[tuple[int, str]]:
     """Return the commands of a shell block with their line numbers. Continuation lines are joined."""
     found: list[tuple[int, str]] = []
     text, begin = "", 0

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.system.docs.observatory import Observatory
-from tests.system.docs.pages import PAGES, SHELL, Block, blocks_of, commands_of, leads_elsewhere
+from tests.system.docs.pages import PAGES, SHELL, Block, leads_elsewhere, read_blocks, split_commands
 
 WAIT_S = 240.0  # a campaign, on a machine that is busy
 SERVICE = re.compile(r"rapid (?:up|head|worker|gather|display|ingest --|publish (?!.*--(?:status|night)))")
@@ -22,7 +22,7 @@ ANSWERS = re.compile(
 """Right answers with a status other than 0: of an installation that is a minute old, of a comparison of runs that differ, and of
 images with pixels of 3 arcsec."""
 
-RUN = {page: [block for block in blocks_of(page) if block.language in SHELL and block.runs] for page in PAGES}
+RUN = {page: [block for block in read_blocks(page) if block.language in SHELL and block.runs] for page in PAGES}
 WITH_COMMANDS = [
     page for page, blocks in RUN.items() if blocks and page.name != "README.md" and page.parent.name != "tutorials"
 ]
@@ -40,7 +40,7 @@ def test_commands_work_as_typed(observatory, page: Path):
 
 
 def _failures(observatory: Observatory, block: Block) -> Iterator[tuple[int, str]]:
-    for line, command in commands_of(block):
+    for line, command in split_commands(block):
         if SERVICE.search(command):
             continue
         try:

@@ -26,7 +26,7 @@ from rapid.stores.alerts.site_file import load_alerts
 from replay.checking.compare import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
-from tests.system.docs.pages import PAGES, Block, blocks_of, leads_elsewhere
+from tests.system.docs.pages import PAGES, Block, leads_elsewhere, read_blocks
 
 REQUIRED_SETTINGS = {
     "camera": "LSSTCam",
@@ -36,7 +36,7 @@ REQUIRED_SETTINGS = {
 }
 """Settings without which there is no display."""
 
-ALL_BLOCKS = [block for page in PAGES for block in blocks_of(page)]
+ALL_BLOCKS = [block for page in PAGES for block in read_blocks(page)]
 PYTHON = [block for block in ALL_BLOCKS if block.language == "python"]
 YAML = [block for block in ALL_BLOCKS if block.language in {"yaml", "yml"} and "k8s/overlays" not in block.text]
 """Without overlays for Kubernetes: tests/system/cluster gives them to kubectl."""

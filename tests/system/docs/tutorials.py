@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.system.docs.newcomer import Newcomer, shell_blocks
-from tests.system.docs.pages import ROOT, blocks_of
+from tests.system.docs.pages import ROOT, read_blocks
 
 TakePicture = Callable[[str, str], None]
 """Called with the address of a page while it shows what a picture of the tutorial does, and that picture's name."""
@@ -74,7 +74,7 @@ def follow_summit(user: Newcomer, take_picture: TakePicture) -> None:
 
 def follow_write_a_payload(user: Newcomer, take_picture: TakePicture) -> None:
     page = "docs/tutorials/write_a_payload.md"
-    for block in blocks_of(ROOT / page):
+    for block in read_blocks(ROOT / page):
         if name := re.match(r"# (\w+\.(?:py|toml))\n", block.text):
             (user.folder / name[1]).write_text(block.text, encoding="utf-8")
     # The page installs the package beside Rapid Analysis. Here it gets a folder of its own, without the network.

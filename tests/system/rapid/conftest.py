@@ -80,7 +80,7 @@ class Roles:
         logs = "".join(path.read_text()[-1500:] for path in sorted(self.folder.glob("*.log")))
         pytest.fail(f"nothing of the kind within {timeout_s:.0f} s; heard {heard[-12:]}\n{logs}")
 
-    def hear_from_the_beginning(self) -> None:
+    def rewind_events(self) -> None:
         """Read the event stream from its start again, after the server was emptied."""
         self._seen, self._heard = "0", []
 

@@ -127,7 +127,7 @@ def test_an_afterburner_joins_the_results_once_and_again_after_everything_was_fl
     roles.kill("head0")
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.flushall()
-    roles.hear_from_the_beginning()
+    roles.rewind_events()
     roles.board.load()
     roles.start("head", "head1")
     roles.start("worker", "w2")

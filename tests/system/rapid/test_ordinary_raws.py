@@ -19,12 +19,12 @@ from tests.support.raws import make_raw, raw_name
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import wait_until
 
-N_WAITING = 300
+N_BACKLOG_RAWS = 300
 """Number of exposures that exist when the head starts. It is more than the head keeps in memory in full."""
 
-UNREADABLE = 400
+UNREADABLE_SEQ_NUM = 400
 
-EXPANDING = (501, 502, 503, 504)
+EXPANDING_SEQ_NUMS = (501, 502, 503, 504)
 MAX_MEMORY = 1 << 30
 """Memory limit of the head [bytes], as in a pod. The small compressed files below expand to half of it."""
 
@@ -96,12 +96,12 @@ def head(tmp_path_factory) -> Iterator[RunningHead]:
     folder = tmp_path_factory.mktemp("ordinary")
     raws = folder / "raws"
     raws.mkdir()
-    for seq_num in range(1, N_WAITING + 1):
+    for seq_num in range(1, N_BACKLOG_RAWS + 1):
         put(raws, seq_num)
-    put(raws, UNREADABLE).chmod(0)  # as from a copy by another user
+    put(raws, UNREADABLE_SEQ_NUM).chmod(0)  # as from a copy by another user
     put_with_odd_name(raws, make_raw(1))
     put_archive(raws, "MC_O_20261120_archive.fits")
-    put_expanding(raws, [f"MC_O_20261120_{number:06d}_R22_S11.fits.gz" for number in EXPANDING])
+    put_expanding(raws, [f"MC_O_20261120_{number:06d}_R22_S11.fits.gz" for number in EXPANDING_SEQ_NUMS])
     with EmbeddedValkey(folder / "valkey") as valkey:
         head = RunningHead(folder, valkey)
         try:
@@ -111,17 +111,17 @@ def head(tmp_path_factory) -> Iterator[RunningHead]:
 
 
 def test_small_files_that_expand_to_much_are_quarantined_and_do_not_kill_the_head(head):
-    names = {f"MC_O_20261120_{number:06d}_R22_S11.fits.gz" for number in EXPANDING}
+    names = {f"MC_O_20261120_{number:06d}_R22_S11.fits.gz" for number in EXPANDING_SEQ_NUMS}
     head.wait(lambda: names <= head.list_quarantined().keys())
 
 
 def test_a_small_cameras_backlog_is_queued_newest_first(head):
-    head.wait(lambda: head.count_in_log('"exposure enqueued"') >= N_WAITING)
+    head.wait(lambda: head.count_in_log('"exposure enqueued"') >= N_BACKLOG_RAWS)
     posts = [line for line in head.log.read_text().splitlines() if '"exposure enqueued"' in line]
-    assert any(f"20261120{N_WAITING:05d}" in line for line in posts[: N_WAITING // 2]), (
+    assert any(f"20261120{N_BACKLOG_RAWS:05d}" in line for line in posts[: N_BACKLOG_RAWS // 2]), (
         "the newest came before most others"
     )
-    assert all(head.posted(seq_num) for seq_num in range(1, N_WAITING + 1))
+    assert all(head.posted(seq_num) for seq_num in range(1, N_BACKLOG_RAWS + 1))
     assert head.count_in_log('"head leads"') == 1
 
 
@@ -134,11 +134,11 @@ def test_odd_files_are_quarantined_with_their_reason_and_stop_nothing(head):
 
 
 def test_a_raw_whose_permissions_are_corrected_later_is_processed_then(head):
-    name = raw_name(UNREADABLE)
+    name = raw_name(UNREADABLE_SEQ_NUM)
     head.wait(lambda: head.list_quarantined().get(name) == "raw_unreadable")
-    assert not head.posted(UNREADABLE)
+    assert not head.posted(UNREADABLE_SEQ_NUM)
     (head.raws / name).chmod(0o644)
-    head.wait(lambda: head.posted(UNREADABLE))
+    head.wait(lambda: head.posted(UNREADABLE_SEQ_NUM))
     head.wait(lambda: name not in head.list_quarantined())
 
 

@@ -93,7 +93,7 @@ def test_a_flushed_redis_is_rebuilt_and_finished_work_is_not_redone(roles):
     roles.wait_for(lambda seen: seen.kind is EventKind.EXPOSURE_POSTED and seen.exposure_id == second)
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.flushall()
-    roles.hear_from_the_beginning()
+    roles.rewind_events()
     roles.start("worker", "worker-1")
     assert roles.wait_for_summary(second).data["is_complete"]
     assert {result.detector: result.finished_at for result in roles.results.results(first)} == before

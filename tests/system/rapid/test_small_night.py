@@ -10,7 +10,7 @@ from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.night import NightSimulator, directory_sink
-from tests.support.night import THREE, adopt_small_camera, make_plan
+from tests.support.night import THREE_DETECTORS, adopt_small_camera, make_plan
 
 BLOCKS = [
     {"kind": "bias", "n": 3},
@@ -23,7 +23,7 @@ BLOCKS = [
 @pytest.mark.slow("an afternoon and a night through roles that start as a user starts them")
 @pytest.mark.timeout(280)
 def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch, cold_start):
-    adopt_small_camera(tmp_path, monkeypatch, only=THREE)
+    adopt_small_camera(tmp_path, monkeypatch, only=THREE_DETECTORS)
     plan = make_plan(BLOCKS)
     settings = make_settings(camera="SmallCam9", raws=str(tmp_path / "raws"), data=tmp_path / "data", port=0)
     (tmp_path / "raws").mkdir()

@@ -17,7 +17,7 @@ from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.postgres import frozen, serve_postgres
 from tests.support.s3 import serve_s3
-from tests.support.silent_disk import mounted, silent
+from tests.support.silent_disk import mounted, suspended
 from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow("a store counts as silent after seconds"), pytest.mark.timeout(600)]
@@ -118,7 +118,7 @@ def test_hung_disks_of_raws_and_calibs_are_named_and_later_raws_are_found_by_lis
         mounted(tmp_path / "calibs", calibs) as calibs_server,
         running_night(tmp_path, monkeypatch, raws=str(raws), calibs_path=calibs) as night,
     ):
-        with silent(raws_server, calibs_server):
+        with suspended(raws_server, calibs_server):
             exposure_id = night.take(2)
             night.wait_until_reported("raws")
             night.wait("calibs on the pages", lambda: "calibs" in night.down())
@@ -140,7 +140,7 @@ def test_a_job_that_waits_for_silent_products_beyond_its_time_limit_does_not_fai
         night = stack.enter_context(running_night(tmp_path, monkeypatch, products_url=url, time_limit_s=20))
         log = night.roles.get_log_path("worker-0")
         before = len(log.read_text())
-        with silent(server):
+        with suspended(server):
             exposure_id = night.take(2)
             night.wait("on the pages", lambda: "products store" in night.down())
             assert "products store" in night.get("readyz").text
@@ -153,7 +153,7 @@ def test_a_job_that_waits_for_silent_products_beyond_its_time_limit_does_not_fai
 
 def test_a_hung_data_folder_with_valkey_and_logs_is_named(tmp_path, monkeypatch):
     with mounted(tmp_path / "files", tmp_path / "data") as server, running_night(tmp_path, monkeypatch) as night:
-        with silent(server):
+        with suspended(server):
             exposure_id = night.take(2)
             night.wait("on the pages", lambda: {"board", "results store"} <= night.down())
             assert night.get("readyz").status_code == 503

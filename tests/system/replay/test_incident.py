@@ -111,7 +111,7 @@ def record(night, out, subject, *options):
     return CliRunner().invoke(replay_app, arguments)
 
 
-def test_a_dead_letter_is_replayed_and_fails_again_on_the_same_raw(broken_night, tmp_path):
+def test_a_failed_job_is_replayed_and_fails_again_on_the_same_raw(broken_night, tmp_path):
     night, job, (detector, _) = broken_night
     result = record(night, tmp_path / "bug", job, "--with-raw")
     assert result.exit_code == 0, result.output
@@ -211,7 +211,7 @@ def night_with_request(broken_night, tmp_path_factory):
 
 
 @pytest.mark.parametrize("pipeline", ["mild_after", "night_fragile"])
-def test_a_dead_letter_of_an_afterburner_or_a_request_fails_again(night_with_request, tmp_path, pipeline):
+def test_a_failed_job_of_an_afterburner_or_a_request_fails_again(night_with_request, tmp_path, pipeline):
     _, folder, dead_letters, detectors = night_with_request
     arguments = ["incident", dead_letters[pipeline], "--camera", "MiniCam9", "--data", str(folder / "data")]
     arguments += ["--raws", str(folder / "raws"), "--out", str(tmp_path / "bug"), "--with-raw"]

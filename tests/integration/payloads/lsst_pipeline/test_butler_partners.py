@@ -13,7 +13,7 @@ from payloads.lsst_pipeline.repository import _insert_records
 from payloads.plugin import Frame
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-from tests.integration.payloads.lsst_pipeline.partner_tasks import RAW
+from tests.integration.payloads.lsst_pipeline.partner_tasks import RAW_DIMENSIONS
 from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import make_frame
 
 EXPOSURE_ID_BASE = 2026112000000
@@ -44,7 +44,7 @@ class Site:
 
     def ingest(self, frame: Frame, counts: int) -> None:
         data_id = _insert_records(self.butler.registry, frame)
-        self.butler.put({"counts": counts}, "raw", {name: data_id[name] for name in RAW})
+        self.butler.put({"counts": counts}, "raw", {name: data_id[name] for name in RAW_DIMENSIONS})
 
     def define_snaps(self, *seq_nums: int) -> None:
         """Define visits as ``butler define-visits`` does: all snaps get the first one's id, and its own visit a leading 9."""
@@ -78,7 +78,9 @@ class Site:
 def site(tmp_path):
     Butler.makeRepo(tmp_path)
     with Butler.from_config(tmp_path, run="raws") as butler:
-        butler.registry.registerDatasetType(DatasetType("raw", RAW, "StructuredDataDict", universe=butler.dimensions))
+        butler.registry.registerDatasetType(
+            DatasetType("raw", RAW_DIMENSIONS, "StructuredDataDict", universe=butler.dimensions)
+        )
         yield Site(tmp_path, butler)
 
 

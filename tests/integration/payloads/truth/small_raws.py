@@ -32,7 +32,9 @@ def make_raw(
     return raw_bytes({}, edit(stack) if edit else stack, det, compress=False)
 
 
-def frame_of(camera: Camera, det: Detector, *, raw: bytes | None = None, calibs: Any = None, **fields: Any) -> Frame:
+def make_detector_frame(
+    camera: Camera, det: Detector, *, raw: bytes | None = None, calibs: Any = None, **fields: Any
+) -> Frame:
     """Return a frame of one of the camera's detectors."""
     info = {
         "camera": camera.name, "exposure_id": 2026112000001, "obs_id": "TC_O_20261120_000001", "controller": "O",

@@ -17,7 +17,7 @@ from tests.support.faulty_exposures import SIGMA_TO_FWHM, true_star
 from tests.support.features import judge_last, make_features
 from tests.support.small_field import small_lsstcam
 
-HIGHER_ORDER_ABERRATIONS = {
+HIGHER_MOMENT_COLUMNS = {
     "kurtosis": "kurtosis",
     "coma_x": "coma1",
     "coma_y": "coma2",
@@ -37,7 +37,7 @@ def find_causes(n_ccds, air=Turbulence.KOLMOGOROV, *, has_hexapod=True, auxiliar
     x, y = focal_plane_to_field_angle(camera, [d.x_mm for d in detectors], [d.y_mm for d in detectors])
     columns = {
         column: [star.named_higher_moments()[moment][0] for star in stars]
-        for column, moment in HIGHER_ORDER_ABERRATIONS.items()
+        for column, moment in HIGHER_MOMENT_COLUMNS.items()
     } | {
         "x_deg": x,
         "y_deg": y,

@@ -15,7 +15,7 @@ from tests.support.changed_exposures import (
     with_causes,
 )
 from tests.support.changed_pixels import Change
-from tests.support.followed_advice import Followed, follow_advice
+from tests.support.followed_advice import FollowedAdvice, follow_advice
 from tests.support.small_field import SmallField
 
 SEEDS = [seed for seed in range(60) if len(draw_changed_exposure(seed).exposure.detectors) == 1]
@@ -48,7 +48,9 @@ def test_untouched_exposures_are_good(outcomes):
 
 
 def test_the_next_exposure_is_better_after_the_first_remedy(outcomes, observe):
-    followed = [Followed(outcome, observe(follow_advice(outcome))) for outcome in outcomes if outcome.verdict.advice]
+    followed = [
+        FollowedAdvice(outcome, observe(follow_advice(outcome))) for outcome in outcomes if outcome.verdict.advice
+    ]
     assert len(followed) > 5
     assert not [outcome.first.what.seed for outcome in followed if outcome.is_worse]
     wrong = [

@@ -20,7 +20,7 @@ from rapid.definitions.exposure.identity import identify_ccd_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 from tests.integration.payloads.truth.observatory import EMPTY, Calibs
-from tests.integration.payloads.truth.small_raws import frame_of, make_raw
+from tests.integration.payloads.truth.small_raws import make_detector_frame, make_raw
 
 CAMERA = load_camera("TestCam205")
 DET = CAMERA.by_id[94]
@@ -29,13 +29,13 @@ SIZE = (DET.height, DET.width)
 
 def calibrate(electrons, rng, *, calibs=None, pedestal_adu=0, edit=None, **config):
     raw = make_raw(DET, electrons, rng, pedestal_adu=pedestal_adu, edit=edit)
-    frame = frame_of(CAMERA, DET, raw=raw, calibs=Calibs(**(calibs or {})))
+    frame = make_detector_frame(CAMERA, DET, raw=raw, calibs=Calibs(**(calibs or {})))
     Isr(IsrConfig(**{"parallel_overscan": False, "cosmic_rays": False, **config})).run(frame)
     return frame
 
 
 def check(image, image_type, **facts):
-    frame = frame_of(CAMERA, DET, image_type=image_type, **facts)
+    frame = make_detector_frame(CAMERA, DET, image_type=image_type, **facts)
     frame.image, frame.mask, frame.unit = image.astype(np.float32), np.zeros(SIZE, np.int32), "electron"
     CalibrationStatistics(CalibrationStatisticsConfig()).run(frame)
     return frame

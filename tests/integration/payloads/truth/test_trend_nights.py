@@ -53,7 +53,7 @@ def test_a_bias_jump_and_a_dead_amplifier_are_identified_and_dated(nights, obser
     gain = observatory.detector.amp_by_name[JUMPING_AMP].gain
     assert jump.size == pytest.approx(JUMP_ADU * gain, rel=0.1)
     dead = {item.metric: item.kind for item in alarms if item.amp == DEAD_AMP}
-    assert dead["stdev_e"] is Kind.DEAD_AMP
+    assert dead["stdev_e"] is Kind.DEAD
     actual = watch.trends.history("TruthCam", "stdev_e", detector=94, amp=DEAD_AMP)
     assert np.array(actual[0].amps[DEAD_AMP][NIGHT_OF_CHANGE:]) == pytest.approx(0.0, abs=1e-6)
     assert actual[0].days[0] == 20261101

@@ -5,7 +5,7 @@ import pytest
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Judgement
 from tests.support.assessed_verdicts import assess
-from tests.support.faulty_exposures import draw
+from tests.support.faulty_exposures import draw_faulty_exposure
 from tests.support.small_field import SmallField
 
 SEEDS = {
@@ -26,7 +26,7 @@ def field(tmp_path_factory):
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_verdict_is_right_and_names_the_cause(field, seed):
-    case = draw(seed)
+    case = draw_faulty_exposure(seed)
     assessed = assess(case, field.measure(case.exposure))
     assert assessed.is_right, assessed.verdict.text
     assert assessed.main is SEEDS[seed], assessed.verdict.text

@@ -11,7 +11,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
 from tests.integration.rapid.display.stage import Stage, serve_display
-from tests.support.browser import Ear, open_browser
+from tests.support.browser import PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey
 
 
@@ -80,12 +80,12 @@ def empty_display(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 @pytest.fixture
 def open_page(browser: Browser, serve: object) -> Iterator[Callable[..., Page]]:
     """Return a function that opens a page. At teardown, check for console errors and requests to other hosts."""
-    opened: list[tuple[Page, Ear, bool]] = []
+    opened: list[tuple[Page, PageRecorder, bool]] = []
 
     def make(address: str, *, may_complain: bool = False, width: int = 1600, height: int = 900, **options) -> Page:
         page = browser.new_page(viewport={"width": width, "height": height}, **options)
         page.set_default_timeout(60_000)
-        opened.append((page, Ear(page), may_complain))
+        opened.append((page, PageRecorder(page), may_complain))
         page.goto(address, wait_until="domcontentloaded")
         return page
 

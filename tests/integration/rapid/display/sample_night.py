@@ -17,7 +17,9 @@ def write_sample_night(stage: Stage) -> None:
     """Write the sample night to the stage's stores, where a display finds it at startup."""
     detectors = sorted(stage.camera.science_ids)
     for seq_num in (1, 2):
-        put(stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8, "psf_e_median": 0.04, "sky_level_e_median": 400.0})
+        write_summary(
+            stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8, "psf_e_median": 0.04, "sky_level_e_median": 400.0}
+        )
         for detector in detectors:
             stage.results.put_result(stage.make_detector_result(detector, DAY_OBS * 100_000 + seq_num, "quicklook"))
     for index, z_mm in enumerate((-0.06, -0.02, 0.02, 0.06, 0.10)):
@@ -27,7 +29,7 @@ def write_sample_night(stage: Stage) -> None:
         write_bias(stage, seq_num, is_bad=seq_num == 12)
 
 
-def put(
+def write_summary(
     stage: Stage, seq_num: int, *, pipeline: str = "quicklook", image_type: str = "science", **fields
 ) -> ExposureSummary:
     """Write a summary in which all science detectors have finished."""
@@ -65,7 +67,7 @@ def write_sweep_point(stage: Stage, seq_num: int, z_mm: float, *, has_fit: bool)
     if has_fit:
         metrics |= {"best_focus_mm": BEST_FOCUS_MM, "best_focus_error_mm": 0.0015, "best_fwhm_arcsec": 0.7}
     info = {"group_id": "sweep-1", "focus_z_mm": z_mm}
-    put(stage, seq_num, image_type="focus", metrics=metrics, info=info)
+    write_summary(stage, seq_num, image_type="focus", metrics=metrics, info=info)
 
 
 def write_wavefront(stage: Stage, seq_num: int) -> None:
@@ -102,7 +104,7 @@ def write_wavefront(stage: Stage, seq_num: int) -> None:
     metrics |= {"wavefront_field_fwhm_arcsec": 0.11}
     for j, value in zip(NOLL_INDICES, zernikes, strict=True):
         metrics |= {f"wavefront_z{j}_um": value, f"wavefront_z{j}_error_um": 0.01}
-    put(stage, seq_num, pipeline="wavefront", metrics=metrics, products={"wavefront": key})
+    write_summary(stage, seq_num, pipeline="wavefront", metrics=metrics, products={"wavefront": key})
 
 
 def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
@@ -110,7 +112,7 @@ def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
     detectors = sorted(stage.camera.science_ids)
     failed = is_bad and f"{stage.camera.by_id[detectors[0]].name} C03 NOISE"
     verdict = {"verify_outcome": "fail" if is_bad else "pass", "verify_n_failed_amps": int(is_bad)}
-    put(
+    write_summary(
         stage,
         seq_num,
         pipeline="bias",
@@ -119,7 +121,7 @@ def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
         info={"physical_filter": None},
     )
     for detector in detectors:
-        verification = verify(
+        verification = make_verification(
             stage.camera, detector, DAY_OBS * 100_000 + seq_num, is_bad=is_bad and detector == detectors[0]
         )
         stage.results.put_result(
@@ -137,7 +139,7 @@ def write_bias(stage: Stage, seq_num: int, *, is_bad: bool) -> None:
         )
 
 
-def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Verification:
+def make_verification(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Verification:
     """Return a verification in which everything passes, or C03 fails and C04 was not measured."""
     ccd = camera.by_id[detector]
     outcomes = {amp.name: Outcome.PASS for amp in ccd.amps}
@@ -163,6 +165,6 @@ def verify(camera: Camera, detector: int, exposure: int, *, is_bad: bool) -> Ver
     )
 
 
-def utc(seq_num: int) -> datetime:
+def begin_tai(seq_num: int) -> datetime:
     """Return the start of an exposure in TAI, as its header gives it."""
     return BEGIN + timedelta(seconds=40 * seq_num)

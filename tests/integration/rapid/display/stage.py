@@ -153,7 +153,7 @@ class Stage:
         summary = self.make_summary(job)
         if with_mosaic:
             key = summary_key(summary, kind="mosaic", extension="jpg")
-            self.products.put(key, picture(summary.version), content_type="image/jpeg")
+            self.products.put(key, make_jpeg(summary.version), content_type="image/jpeg")
             summary.products["mosaic"] = key
         self.results.put_summary(summary)
         self.board.complete_gather(job, make_event_data(summary))
@@ -227,7 +227,7 @@ class Stage:
         return summaries
 
 
-def picture(version: int) -> bytes:
+def make_jpeg(version: int) -> bytes:
     """Return a small JPEG that differs from version to version."""
     out = io.BytesIO()
     Image.linear_gradient("L").rotate(90 * version).save(out, "JPEG")

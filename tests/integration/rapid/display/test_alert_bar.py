@@ -12,8 +12,8 @@ from rapid.client.alerts import AlertClient
 from rapid.errors import RefusedError
 from rapid.stores.alerts.models import AlertCondition, Severity
 from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.display.sample_night import put, write_sample_night
-from tests.integration.rapid.display.stage import DAY_OBS, Stage, picture
+from tests.integration.rapid.display.sample_night import write_sample_night, write_summary
+from tests.integration.rapid.display.stage import DAY_OBS, Stage, make_jpeg
 
 pytestmark = pytest.mark.browser
 
@@ -43,8 +43,8 @@ def sign_in(page) -> None:
 
 def test_an_alert_appears_on_every_page_and_is_acknowledged_by_name(open_page, stage: Stage, serve):
     write_sample_night(stage)
-    stage.products.put("LSSTComCam/mosaic.jpg", picture(1), content_type="image/jpeg")
-    put(stage, 13, products={"mosaic": "LSSTComCam/mosaic.jpg"})
+    stage.products.put("LSSTComCam/mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
+    write_summary(stage, 13, products={"mosaic": "LSSTComCam/mosaic.jpg"})
     url = serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
     page = open_page(f"{url}/now", may_complain=True)  # The browser logs the 401 that prompts for the token.
     bar = page.locator("#alerts")

@@ -19,7 +19,7 @@ from rapid.display.images.calibrated import calibrate
 from rapid.display.settings import Tolerance
 from rapid.worker.run import PipelineRunner, RawInput
 from tests.integration.rapid.display.real_exposure import RealExposure
-from tests.integration.rapid.display.viewer.page_reading import read_out
+from tests.integration.rapid.display.viewer.page_reading import read_pixel_value
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
 
@@ -125,7 +125,7 @@ def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, a
     page.locator("#zoom-detector").click()
     expect(page.locator("#zoom-note")).to_have_text("post-ISR, full resolution")
     page.locator("#mosaic .pixels").hover()
-    x, y, values = read_out(page)
+    x, y, values = read_pixel_value(page)
     expected = read_pixels(exposure, detector)
     assert abs(x - expected.shape[1] / 2) < 8
     assert values["e⁻"] == pytest.approx(float(expected[y, x]), rel=1e-4)
@@ -133,7 +133,7 @@ def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, a
     page.get_by_role("button", name="calibrated").click()
     expect(page.locator("#zoom-note")).to_have_text("calibrated, sky-subtracted, full resolution")
     page.locator("#mosaic .pixels").hover()
-    x, y, values = read_out(page)
+    x, y, values = read_pixel_value(page)
     assert values["e⁻"] == pytest.approx(expected[y, x] - np.median(expected), abs=0.05 * float(np.median(expected)))
 
 

@@ -16,7 +16,12 @@ from rapid.head.services.protocol import LeaderContext
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.orders.models import SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
-from tests.integration.rapid.display.sample_night import put, write_bias, write_sample_night, write_sweep_point
+from tests.integration.rapid.display.sample_night import (
+    write_bias,
+    write_sample_night,
+    write_summary,
+    write_sweep_point,
+)
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, Stage, serve_display
 
 pytestmark = pytest.mark.browser
@@ -70,7 +75,7 @@ def order_runner(stage: Stage) -> Iterator[None]:
     assert ended.wait(WAIT_S)
 
 
-def go(open_page, address: str, **options) -> Page:
+def open_and_wait(open_page, address: str, **options) -> Page:
     page = open_page(address, **options)
     expect(page.locator("#live")).to_have_text("live")
     return page
@@ -86,7 +91,7 @@ def give_token(page: Page, token: str = TOKEN, *, name: str = "ann") -> None:
 
 
 def test_the_focus_page_shows_the_stored_best_focus_and_zernikes(open_page, url):
-    page = go(open_page, f"{url}/focus/{DAY_OBS}")
+    page = open_and_wait(open_page, f"{url}/focus/{DAY_OBS}")
     expect(page.locator("#sweep-facts")).to_contain_text("0.0200 ± 0.0015 mm")
     expect(page.locator("#sweep-facts")).to_contain_text("0.70 ″")
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
@@ -97,7 +102,7 @@ def test_the_focus_page_shows_the_stored_best_focus_and_zernikes(open_page, url)
 
 
 def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
-    page = go(open_page, f"{url}/focus")
+    page = open_and_wait(open_page, f"{url}/focus")
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
     key = stage.post(20, [3], image_type="focus")
     stage.finish([3])
@@ -110,7 +115,7 @@ def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
 
 
 def test_a_night_without_focus_says_so(open_page, url):
-    page = go(open_page, f"{url}/focus/20261119")
+    page = open_and_wait(open_page, f"{url}/focus/20261119")
     expect(page.locator("#pairs")).to_contain_text("No donuts in this night")
     expect(page.locator("#sweep")).to_have_attribute("aria-label", re.compile("No focus sweep"))
 
@@ -119,7 +124,7 @@ def test_a_night_without_focus_says_so(open_page, url):
 
 
 def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_page, url):
-    page = go(open_page, f"{url}/calibrations")
+    page = open_and_wait(open_page, f"{url}/calibrations")
     expect(page.locator("#subjects tbody tr")).to_have_count(2)
     expect(page.locator("#failing")).to_contain_text("R22_S00 C03 NOISE")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("1 fail"))
@@ -131,7 +136,7 @@ def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_p
 
 
 def test_another_exposure_and_test_can_be_selected_by_url(open_page, url):
-    page = go(open_page, f"{url}/calibrations?of={EXPOSURE + 11}:bias")
+    page = open_and_wait(open_page, f"{url}/calibrations?of={EXPOSURE + 11}:bias")
     expect(page.locator("#failing")).to_contain_text("No amplifier failed.")
     page.locator("#test").select_option("MEAN")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("9 pass"))
@@ -140,13 +145,13 @@ def test_another_exposure_and_test_can_be_selected_by_url(open_page, url):
 
 
 def test_calibrations_of_an_earlier_night_are_shown_with_its_date(open_page, url):
-    page = go(open_page, f"{url}/calibrations?day=20261119")
+    page = open_and_wait(open_page, f"{url}/calibrations?day=20261119")
     expect(page.locator("#day")).to_have_text("2026-11-19")
     expect(page.locator("#day")).to_have_attribute("href", "/night/20261119")
 
 
 def test_a_bias_that_arrives_joins_the_list(open_page, stage, url):
-    page = go(open_page, f"{url}/calibrations")
+    page = open_and_wait(open_page, f"{url}/calibrations")
     expect(page.locator("#subjects tbody tr")).to_have_count(2)
     stage.post(21, [3], image_type="bias", pipeline="bias")
     stage.finish([3])
@@ -161,7 +166,7 @@ def test_a_bias_that_arrives_joins_the_list(open_page, stage, url):
 
 
 def test_workers_are_shown_on_the_focal_plane_and_in_the_table(open_page, stage, url):
-    page = go(open_page, f"{url}/cluster")
+    page = open_and_wait(open_page, f"{url}/cluster")
     stage.post(30)
     stage.take(3)
     row = page.locator("#workers tr", has_text="worker-3")
@@ -177,7 +182,9 @@ def test_workers_are_shown_on_the_focal_plane_and_in_the_table(open_page, stage,
 def test_a_failed_job_is_retried_and_the_log_names_the_user(open_page, stage, url, order_runner):
     stage.post(31, [4])
     stage.fail(4, "bad column")
-    page = go(open_page, f"{url}/cluster", may_complain=True)  # The browser logs the 401 that prompts for the token.
+    page = open_and_wait(
+        open_page, f"{url}/cluster", may_complain=True
+    )  # The browser logs the 401 that prompts for the token.
     row = page.locator("#letters tr", has_text="bad column")
     row.get_by_role("button", name="Retry").click()
     page.locator("#order-reason").fill("was the network")
@@ -192,7 +199,7 @@ def test_a_failed_job_is_retried_and_the_log_names_the_user(open_page, stage, ur
 def test_commands_need_a_token(open_page, stage, url):
     stage.post(32, [4])
     stage.fail(4, "bad column")
-    page = go(open_page, f"{url}/cluster", may_complain=True)
+    page = open_and_wait(open_page, f"{url}/cluster", may_complain=True)
     page.get_by_role("button", name="Discard").click()
     page.locator("#order-go").click()
     page.get_by_role("button", name="Cancel").click()
@@ -227,10 +234,10 @@ def test_impossible_commands_are_rejected_with_their_field(stage, url, log):
 
 
 def test_a_comment_is_seen_by_another_viewer_at_once(open_page, stage, url, log):
-    writer = go(
+    writer = open_and_wait(
         open_page, f"{url}/log/{DAY_OBS}", may_complain=True
     )  # The browser logs the 401 that prompts for the token.
-    reader = go(open_page, f"{url}/log/{DAY_OBS}")
+    reader = open_and_wait(open_page, f"{url}/log/{DAY_OBS}")
     expect(reader.locator("#entries")).to_contain_text("No entries for this night yet")
     writer.locator("#comment-text").fill("trail through R22_S11\n<b>bold</b>")
     writer.locator("#comment-seq").fill("2")
@@ -250,7 +257,9 @@ def test_a_comment_is_seen_by_another_viewer_at_once(open_page, stage, url, log)
 
 
 def test_an_entry_stays_with_its_night_when_a_new_night_begins(open_page, stage, url, log):
-    page = go(open_page, f"{url}/log", may_complain=True)  # The browser logs the 401 that prompts for the token.
+    page = open_and_wait(
+        open_page, f"{url}/log", may_complain=True
+    )  # The browser logs the 401 that prompts for the token.
     page.locator("#comment-seq").fill("1")
     stage.post(100_001)  # exposure 1 of the next day
     expect(page.locator("#comment-form")).to_contain_text("2026-11-21 has begun. This entry still goes to 2026-11-20")
@@ -266,7 +275,7 @@ def test_an_entry_stays_with_its_night_when_a_new_night_begins(open_page, stage,
 
 
 def test_a_comment_appears_on_the_page_of_its_exposure(open_page, stage, url, log):
-    page = go(
+    page = open_and_wait(
         open_page, f"{url}/exposure/{EXPOSURE + 2}", may_complain=True
     )  # The browser logs the 401 that prompts for the token.
     comments = page.locator("#comments")
@@ -321,7 +330,7 @@ def test_an_invalid_entry_is_rejected_at_its_field(url):
 
 
 def test_keyboard_shortcuts_switch_between_pages(open_page, url):
-    page = go(open_page, f"{url}/cluster")
+    page = open_and_wait(open_page, f"{url}/cluster")
     for key, path in (("f", "**/focus*/**"), ("v", "**/calibrations"), ("s", "**/cluster")):
         page.keyboard.press(key)
         page.wait_for_url(path if key != "f" else re.compile(r"/focus"))
@@ -342,9 +351,9 @@ def test_an_empty_store_has_empty_pages(open_page, make_stage, serve):
         ("/cluster", "No worker is running"),
         ("/log", "There is no night yet."),
     ):
-        page = go(open_page, address + path)
+        page = open_and_wait(open_page, address + path)
         expect(page.locator("main")).to_contain_text(message_part)
-    put(stage, 1)  # The stores still work.
+    write_summary(stage, 1)  # The stores still work.
 
 
 # ---- a lost connection ---------------------------------------------------------------------------
@@ -354,7 +363,7 @@ def test_a_lost_connection_dims_every_page_then_they_catch_up_without_a_reload(o
     write_sample_night(stage)
     paths = (f"/focus/{DAY_OBS}", "/calibrations", "/cluster", f"/log/{DAY_OBS}")
     with serve_display(stage.settings) as address:
-        pages = [go(open_page, address + path, may_complain=True) for path in paths]
+        pages = [open_and_wait(open_page, address + path, may_complain=True) for path in paths]
         focus, calibrations, cluster, night_log = pages
         expect(focus.locator("#sweep")).to_have_attribute("data-points", "5")
         expect(calibrations.locator("#subjects tbody tr")).to_have_count(2)

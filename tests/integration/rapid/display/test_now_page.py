@@ -9,10 +9,10 @@ from playwright.sync_api import expect
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
-from tests.integration.rapid.display.sample_night import put
+from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, serve_display
 
-SEQ = re.compile(r"^\d{6}$")
+SEQ_NUM_PATTERN = re.compile(r"^\d{6}$")
 POINTING = {"azimuth_deg": 119.0, "elevation_deg": 68.0, "rotator_angle_deg": 20.0}
 
 
@@ -408,7 +408,7 @@ def test_without_shared_workers_a_page_has_its_own_stream(browser, stage, url):
 
 @pytest.mark.browser
 def test_a_label_on_the_focal_plane_stays_within_its_ccd(open_page, stage, serve):
-    summary = put(stage, 1, metrics={})
+    summary = write_summary(stage, 1, metrics={})
     broken = {**summary.detectors, 3: DetectorStatus(state=DetectorState.QUARANTINED, reason="cut short")}
     stage.results.put_summary(summary.model_copy(update={"version": 2, "detectors": broken}))
     page = open_page(serve(stage.settings), width=1366, height=768)

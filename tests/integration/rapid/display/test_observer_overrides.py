@@ -6,8 +6,8 @@ from playwright.sync_api import expect
 from pydantic import SecretStr
 
 from payloads.verdict.verdict import Judgement, Verdict
-from tests.integration.rapid.display.sample_night import put
-from tests.integration.rapid.display.stage import picture
+from tests.integration.rapid.display.sample_night import write_summary
+from tests.integration.rapid.display.stage import make_jpeg
 from tests.unit.rapid.display.test_headline import blurred
 
 
@@ -15,8 +15,8 @@ from tests.unit.rapid.display.test_headline import blurred
 def test_one_click_overrides_a_verdict_on_every_page_and_in_the_report(open_page, stage, serve):
     for seq_num, verdict in ((1, blurred()), (2, Verdict(judgement=Judgement.GOOD))):
         key = f"{seq_num}/mosaic.v1.jpg"
-        stage.products.put(key, picture(1), content_type="image/jpeg")
-        put(stage, seq_num, metrics={}, verdict=verdict, products={"mosaic": key})
+        stage.products.put(key, make_jpeg(1), content_type="image/jpeg")
+        write_summary(stage, seq_num, metrics={}, verdict=verdict, products={"mosaic": key})
     url = serve(stage.settings.model_copy(update={"token": SecretStr("long-secret")}))
     page = open_page(url)
     page.evaluate("sessionStorage.setItem('rapid.token', 'long-secret'); sessionStorage.setItem('rapid.name', 'Ann')")

@@ -10,8 +10,8 @@ from pydantic import SecretStr
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.sample_night import put
-from tests.integration.rapid.display.stage import DAY_OBS, picture
+from tests.integration.rapid.display.sample_night import write_summary
+from tests.integration.rapid.display.stage import DAY_OBS, make_jpeg
 
 pytestmark = pytest.mark.browser
 FIRST = DAY_OBS * 100_000
@@ -35,13 +35,13 @@ def make_verdict(kind: CauseKind | None, fwhm: float, transparency: float, **fie
 @pytest.fixture
 def url(stage, serve):
     """A night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier."""
-    stage.products.put("mosaic.jpg", picture(1), content_type="image/jpeg")
+    stage.products.put("mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
     kinds = {CLOUD: CauseKind.CLOUDS, DEFOCUS: CauseKind.FOCUS, DEAD_AMPLIFIER: CauseKind.DEAD_AMPS}
     for seq_num in range(1, 9):
         fwhm, transparency = {DEFOCUS: 1.6, SWEEP: 9.0}.get(seq_num, 0.8), 0.4 if seq_num == CLOUD else 0.98
         components = ("R22_S11 C00",) if seq_num == DEAD_AMPLIFIER else ()
         offset_um = 90.0 if seq_num == DEFOCUS else 2.0
-        put(
+        write_summary(
             stage,
             seq_num,
             image_type="focus" if seq_num == SWEEP else "science",

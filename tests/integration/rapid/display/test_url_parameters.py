@@ -7,14 +7,14 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.sample_night import put
+from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
 
 
 @pytest.fixture
 def url(stage, serve):
     for seq_num in (2, 5):
-        put(stage, seq_num)
+        write_summary(stage, seq_num)
     return serve(stage.settings)
 
 

@@ -17,8 +17,8 @@ from rapid.client import RapidClient
 from rapid.display.live.reader import EventReader
 from rapid.display.settings import CameraLocations
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.display.sample_night import put
-from tests.integration.rapid.display.stage import picture, sky_metrics
+from tests.integration.rapid.display.sample_night import write_summary
+from tests.integration.rapid.display.stage import make_jpeg, sky_metrics
 from tests.integration.rapid.display.test_api import wait_for_rebuild
 from tests.unit.rapid.display.test_headline import blurred
 
@@ -80,7 +80,7 @@ def test_the_explanation_of_a_bad_exposure_leaves_its_picture_in_view(open_page,
     peak = Evidence(what="peakedness", value=1.7, error=0.0013)
     seeing = Cause(kind=CauseKind.ATMOSPHERE, text="the atmosphere 0.7″", advice="Wait.", evidence=(peak,))
     causes = (*blurred().causes, seeing)
-    put(stage, 1, metrics={}, verdict=blurred().model_copy(update={"checks": checks, "causes": causes}))
+    write_summary(stage, 1, metrics={}, verdict=blurred().model_copy(update={"checks": checks, "causes": causes}))
     page = open_page(f"{serve(stage.settings)}/exposure/2026112000001", width=1366, height=768)
     expect(page.locator("#evidence")).to_contain_text("42 ± 3 µm")
     expect(page.locator("#evidence")).to_contain_text("1.7000 ± 0.0013")
@@ -107,7 +107,9 @@ def test_the_warning_that_no_worker_runs_appears_and_clears(open_page, stage, ur
 def test_ccds_that_were_not_read_out_are_named_first(open_page, stage, serve):
     science = sorted(stage.camera.science_ids)
     control = {"pattern": "all", "shed_level": 0}
-    summary = put(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
+    summary = write_summary(
+        stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD)
+    )
     left = {number: summary.detectors[number] for number in science[:-2]}
     stage.results.put_summary(
         summary.model_copy(
@@ -122,7 +124,7 @@ def test_ccds_that_were_not_read_out_are_named_first(open_page, stage, serve):
 
 
 def test_a_script_reads_the_verdict_with_its_evidence(stage, serve):
-    put(stage, 1, metrics={}, verdict=blurred())
+    write_summary(stage, 1, metrics={}, verdict=blurred())
     url = serve(stage.settings.model_copy(update={"troubleshooting": {"focus": "https://site/focus"}}))
     response = httpx.get(f"{url}/api/exposures/2026112000001/verdict", timeout=30.0).json()
     assert response["headline"]["mark"] == "bad"
@@ -133,7 +135,7 @@ def test_a_script_reads_the_verdict_with_its_evidence(stage, serve):
 
 @pytest.mark.browser
 def test_metrics_that_were_not_measured_say_what_they_need(open_page, stage, serve):
-    put(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8})
+    write_summary(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8})
     page = open_page(serve(stage.settings))
     expect(page.locator("[data-tile=focus] .note")).to_have_text(re.compile("needs donuts"))
 
@@ -178,8 +180,8 @@ def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
 
 @pytest.mark.browser
 def test_a_night_is_filtered_for_poor_exposures_and_links_to_the_external_viewer(open_page, stage, serve):
-    put(stage, 1, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
-    put(stage, 2, metrics={}, verdict=blurred())
+    write_summary(stage, 1, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
+    write_summary(stage, 2, metrics={}, verdict=blurred())
     url = serve(stage.settings.model_copy(update={"image_viewer": "https://viewer/{camera}/{day_obs}/{seq_num}"}))
     page = open_page(f"{url}/night/20261120")
     rows = page.locator("#table tbody tr[data-id]")
@@ -193,8 +195,8 @@ def test_a_night_is_filtered_for_poor_exposures_and_links_to_the_external_viewer
 
 def test_a_report_lists_the_hours_lost_by_cause(stage, serve):
     for seq_num in (1, 2):
-        put(stage, seq_num, metrics={}, verdict=blurred())
-    put(stage, 3, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
+        write_summary(stage, seq_num, metrics={}, verdict=blurred())
+    write_summary(stage, 3, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
     url = serve(stage.settings)
     report = httpx.get(f"{url}/api/nights/20261120/report").json()
     assert report["verdicts"] == {"bad": 2, "good": 1}
@@ -205,8 +207,8 @@ def test_a_report_lists_the_hours_lost_by_cause(stage, serve):
 
 @pytest.mark.browser
 def test_all_cameras_of_the_site_are_on_one_page_with_their_verdicts(open_page, stage, serve):
-    put(stage, 1, metrics={}, verdict=blurred())
-    other = put(stage, 2, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
+    write_summary(stage, 1, metrics={}, verdict=blurred())
+    other = write_summary(stage, 2, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
     stage.results.put_summary(other.model_copy(update={"camera": "LATISS"}))
     stage.results.put_summary(other.model_copy(update={"version": 2, "verdict": blurred()}))
     there = {"LATISS": "http://latiss.example/"}
@@ -219,10 +221,10 @@ def test_all_cameras_of_the_site_are_on_one_page_with_their_verdicts(open_page, 
 
 @pytest.mark.browser
 def test_one_display_serves_several_cameras(open_page, stage, serve):
-    put(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
-    other = put(stage, 2, metrics={}, verdict=blurred())
+    write_summary(stage, 1, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
+    other = write_summary(stage, 2, metrics={}, verdict=blurred())
     key = "LATISS/20261120/mosaic.jpg"
-    stage.products.put(key, picture(1), content_type="image/jpeg")
+    stage.products.put(key, make_jpeg(1), content_type="image/jpeg")
     changes = {"camera": "LATISS", "seq_num": 7, "exposure": 2026112000007, "products": {"mosaic": key}}
     changes["detectors"] = {0: DetectorStatus(state=DetectorState.FINISHED)}
     stage.results.put_summary(other.model_copy(update=changes))
@@ -267,7 +269,9 @@ def test_a_url_parameter_shows_one_panel_full_screen(open_page, stage, url):
 
 @pytest.mark.browser
 def test_the_age_of_the_last_image_replaces_its_verdict_on_every_page_and_panel(open_page, stage, serve):
-    summary = put(stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
+    summary = write_summary(
+        stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD)
+    )
     before = stage.now - timedelta(seconds=185)
     stage.results.put_summary(summary.model_copy(update={"version": 2, "gathered_at": before}))
     url = serve(stage.settings)
@@ -292,7 +296,7 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
     light = Check(requirement="transparency", title="", value=0.83, limit=0.75, is_upper=False, judgement="good")
     cloudy = Verdict(judgement=Judgement.GOOD, reason="clouds take 0.2 mag.", causes=(cause,), checks=(light,))
     for seq_num, verdict in ((1, Verdict(judgement=Judgement.GOOD)), (2, cloudy)):
-        put(stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=verdict)
+        write_summary(stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=verdict)
     url = serve(stage.settings)
     page = open_page(url)
     expect(page.locator("[data-tile=transparency] .value")).to_contain_text("0.83")
@@ -307,7 +311,7 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
 @pytest.mark.browser
 @pytest.mark.parametrize(("path", "shown"), [("/", "#seq"), ("/night/20261120", "tbody")])
 def test_a_page_opened_before_the_night_was_loaded_catches_up(open_page, stage, serve, monkeypatch, path, shown):
-    put(stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
+    write_summary(stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD))
     may_read, rebuild = threading.Event(), EventReader._rebuild_night
 
     async def rebuild_later(reader):

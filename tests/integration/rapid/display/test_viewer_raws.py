@@ -20,10 +20,10 @@ from rapid.worker.run import PipelineRunner, RawInput
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.viewer.page_reading import (
     find_viewer_centre,
-    keep_screenshot,
     read_card,
-    read_out,
+    read_pixel_value,
     read_sky_position,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.support.night import adopt_small_camera
@@ -72,7 +72,7 @@ def test_failed_and_unprocessed_ccds_show_their_pixels(exposure, serve, open_pag
     address = serve(exposure.settings)
     page = wait_until_drawn(open_page(f"{address}/exposure/{exposure.exposure_id}"))
     expect(page.locator("#zoom-note")).to_contain_text("and 1 more: not measured, shown from the raw")
-    keep_screenshot(page, "unprocessed")
+    save_screenshot(page, "unprocessed")
     for detector in (FAILED, LEFT_OUT):
         uri = exposure.raws[detector]
         image = PipelineRunner().run(RawInput(uri, Path(uri).read_bytes()), camera=exposure.camera).frame.image
@@ -80,7 +80,7 @@ def test_failed_and_unprocessed_ccds_show_their_pixels(exposure, serve, open_pag
             page.get_by_role("button", name=name, exact=True).click()
             show_ccd(page, detector)
             expect(page.locator("#value")).to_contain_text(exposure.camera.by_id[detector].name)
-            x, y, values = read_out(page)
+            x, y, values = read_pixel_value(page)
             assert values["e⁻"] == pytest.approx(image[y, x], abs=0.06 if name == "post-ISR" else 10)
     page.keyboard.press("m")
     assert "from boresight" in read_card(page, "Box")
@@ -125,7 +125,7 @@ def test_many_unprocessed_ccds_load_only_on_request(make_stage, serve, open_page
     page.goto(f"{address}/exposure/{exposure.exposure_id}#large=1")
     expect(wait_until_drawn(page).locator("#zoom-note")).to_contain_text("18 unprocessed CCDs: zoom in")
     assert tiles == []
-    keep_screenshot(page, "no_worker")
+    save_screenshot(page, "no_worker")
     page.get_by_text("more ▾", exact=True).click()
     page.get_by_role("button", name="All unprocessed CCDs").click()
     expect(page.locator("#zoom-note")).to_contain_text("and 17 more: not measured")
@@ -136,16 +136,16 @@ def test_overscans_show_the_raw_counts_and_pixels_keep_their_coordinates(exposur
     address, detector = serve(exposure.settings), exposure.camera.by_id[MIDDLE]
     page = wait_until_drawn(open_page(f"{address}/exposure/{exposure.exposure_id}#view=-9,-20,8&correction=raw"))
     page.mouse.move(*find_viewer_centre(page))
-    before, position = read_out(page), read_sky_position(page)
+    before, position = read_pixel_value(page), read_sky_position(page)
     page.get_by_text("more ▾", exact=True).click()
     page.get_by_role("combobox", name="Correction").select_option("raw with overscans")
     expect(page.locator("#zoom-note")).to_contain_text("raw with overscans")
     page.keyboard.press("Escape")
     page.mouse.move(*find_viewer_centre(wait_until_drawn(page)))
-    assert (read_out(page), read_sky_position(page)) == (before, position)
+    assert (read_pixel_value(page), read_sky_position(page)) == (before, position)
 
     page.keyboard.press("0")
-    keep_screenshot(page, "overscans")
+    save_screenshot(page, "overscans")
     show_ccd(page, MIDDLE)
     x, y = find_viewer_centre(page)
     seen = set()
@@ -241,12 +241,12 @@ def test_sky_positions_are_those_of_the_raws_own_wcs(make_stage, serve, open_pag
 
     page = wait_until_drawn(open_page(f"{address}/exposure/{exposure.exposure_id}#view=150.5,99.5,3&grid=1"))
     page.mouse.move(*find_viewer_centre(page))
-    assert read_out(page)[:2] == (450, 100)
+    assert read_pixel_value(page)[:2] == (450, 100)
     assert read_sky_position(page).separation(truth(450, 100)).arcsec < 0.4
     page.keyboard.press("r")
     offset = [angle.arcsec for angle in truth(299.5, 199.5).spherical_offsets_to(truth(450, 100))]
     assert read_card(page, "Star")["from boresight"] == pytest.approx(offset, abs=0.1)
-    keep_screenshot(page, "own_wcs")
+    save_screenshot(page, "own_wcs")
 
     ccd = f"{exposure.exposure_id}/detectors/0"
     (result,) = exposure.stage.results.results(exposure.exposure_id)

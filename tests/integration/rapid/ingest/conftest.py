@@ -26,7 +26,7 @@ from tests.support.waiting import async_wait_until
 
 CAMERA = load_camera("LSSTCam")
 RUN = "LSSTCam/raw/all"
-NAMES = [detector.name for detector in CAMERA.detectors if detector.purpose.value == "SCIENCE"]
+SCIENCE_DETECTOR_NAMES = [detector.name for detector in CAMERA.detectors if detector.purpose.value == "SCIENCE"]
 WAIT_S = 60.0
 QUICK_RETRIES = RetryPolicy(max_attempts=3, backoff_s=0.02, max_backoff_s=0.1)
 
@@ -72,7 +72,7 @@ def raws_in(repo: Path, dataset_type: str = "raw", collections: str = RUN) -> di
 
 
 @dataclass
-class Process:
+class IngestProcess:
     """An ingest role that runs in the test's loop."""
 
     ingester: Ingester
@@ -86,16 +86,18 @@ class Process:
 
 
 @dataclass
-class Stage:
+class IngestHarness:
     """A folder of raws, a repository, a job queue, and ingest processes."""
 
     url: str
     raws: Path
     repo: Path
     board: AsyncBoard
-    processes: list[Process] = field(default_factory=list)
+    processes: list[IngestProcess] = field(default_factory=list)
 
-    async def start(self, name: str = "ingest.test", *, writer: ButlerWriter | None = None, **options: Any) -> Process:
+    async def start(
+        self, name: str = "ingest.test", *, writer: ButlerWriter | None = None, **options: Any
+    ) -> IngestProcess:
         source = DirectorySource(
             self.raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0), full_listing_interval_s=1.0
         )
@@ -111,7 +113,7 @@ class Stage:
             **options,
         )
         stop = asyncio.Event()
-        process = Process(ingester, stop, asyncio.create_task(ingester.run(stop)))
+        process = IngestProcess(ingester, stop, asyncio.create_task(ingester.run(stop)))
         self.processes.append(process)
         return process
 
@@ -162,7 +164,7 @@ def blank_repo(tmp_path_factory) -> Path:
 async def stage(valkey, tmp_path, blank_repo):
     shutil.copytree(blank_repo, tmp_path / "repo")
     board = AsyncBoard(valkey.url, "LSSTCam")
-    setup = Stage(valkey.url, tmp_path / "raws", tmp_path / "repo", board)
+    setup = IngestHarness(valkey.url, tmp_path / "raws", tmp_path / "repo", board)
     yield setup
     for process in setup.processes:
         process.stop.set()

@@ -11,9 +11,9 @@ from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.wait import wait_for_ingested
 from tests.integration.rapid.ingest.conftest import (
     CAMERA,
-    NAMES,
     QUICK_RETRIES,
     RUN,
+    SCIENCE_DETECTOR_NAMES,
     exposure_id,
     make_writer,
     raws_in,
@@ -24,10 +24,10 @@ from tests.support.raws import make_raw, raw_name
 
 async def test_raws_are_read_back_by_a_plain_client_with_all_their_metadata(stage) -> None:
     await stage.start()
-    for name in NAMES[:3]:
+    for name in SCIENCE_DETECTOR_NAMES[:3]:
         write_raw(stage.raws, 7, name)
     detectors = await stage.wait_for_announced(7, 3)
-    assert detectors == {CAMERA.by_name[name].id for name in NAMES[:3]}
+    assert detectors == {CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:3]}
     with Butler.from_config(str(stage.repo)) as butler:
         data_id = {"instrument": "LSSTCam", "exposure": exposure_id(7), "detector": min(detectors)}
         raw = butler.get("raw", data_id, collections=RUN)
@@ -48,19 +48,19 @@ async def test_raws_are_read_back_by_a_plain_client_with_all_their_metadata(stag
 
 async def test_a_restart_in_the_middle_loses_and_duplicates_nothing(stage) -> None:
     first = await stage.start()
-    for name in NAMES[:30]:
+    for name in SCIENCE_DETECTOR_NAMES[:30]:
         write_raw(stage.raws, 1, name)
     await stage.wait_for_announced(1, 1)
     first.task.cancel()  # like a kill: the current batch is lost
     await asyncio.gather(first.task, return_exceptions=True)
     stage.processes.remove(first)
-    for name in NAMES[30:40]:
+    for name in SCIENCE_DETECTOR_NAMES[30:40]:
         write_raw(stage.raws, 1, name)
     await stage.start()
     assert len(await stage.wait_for_announced(1, 40)) == 40
     assert len(raws_in(stage.repo)) == 40
     announced = [number for message in await stage.messages() for number in message.detectors]
-    assert set(announced) == {CAMERA.by_name[name].id for name in NAMES[:40]}
+    assert set(announced) == {CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:40]}
 
 
 async def test_a_raw_that_was_ingested_but_not_announced_is_announced_by_the_next_process(stage) -> None:
@@ -154,7 +154,7 @@ async def test_an_exposure_the_repository_refuses_fails_and_does_not_stop_others
     )
     repository.close()
     write_raw(stage.raws, 6, "R22_S11")
-    for name in NAMES[:4]:
+    for name in SCIENCE_DETECTOR_NAMES[:4]:
         write_raw(stage.raws, 8, name)
     await stage.start()
     await stage.wait_for_announced(8, 4)
@@ -184,7 +184,7 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
 
     writer._ingest_raws = ingest_if_there
     process = await stage.start(writer=writer, policy=RetryPolicy(max_attempts=2, backoff_s=0.01, max_backoff_s=0.05))
-    for name in NAMES[:3]:
+    for name in SCIENCE_DETECTOR_NAMES[:3]:
         write_raw(stage.raws, 9, name)
     for _ in range(6):
         assert await asyncio.to_thread(n_refused.acquire, timeout=30)
@@ -221,12 +221,12 @@ async def test_a_repository_that_cannot_be_opened_at_first_is_tried_again(stage)
 
 async def test_a_wait_for_an_exposure_ends_when_it_is_ingested(stage) -> None:
     await stage.start()
-    expected = frozenset(CAMERA.by_name[name].id for name in NAMES[:2])
+    expected = frozenset(CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:2])
     waiting = asyncio.create_task(wait_for_ingested(stage.board, exposure_id(11), expected, timeout_s=60))
-    write_raw(stage.raws, 11, NAMES[0])
+    write_raw(stage.raws, 11, SCIENCE_DETECTOR_NAMES[0])
     await stage.wait_for_announced(11, 1)
     assert not waiting.done()
-    write_raw(stage.raws, 11, NAMES[1])
+    write_raw(stage.raws, 11, SCIENCE_DETECTOR_NAMES[1])
     assert await waiting == expected
 
 

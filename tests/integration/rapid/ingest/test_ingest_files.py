@@ -33,7 +33,7 @@ rules:
 TABLE = "# %ECSV 1.0\n# ---\n# datatype:\n# - {name: force, datatype: float64}\nforce\n1.5\n2.5\n"
 
 
-class Hook:
+class MockWebhook:
     """A webhook that responds with 503 to the first ``n_refused`` requests, and accepts the others."""
 
     def __init__(self) -> None:
@@ -64,7 +64,7 @@ class Hook:
 
 @pytest.fixture
 def hook():
-    webhook = Hook()
+    webhook = MockWebhook()
     yield webhook
     webhook.close()
 

@@ -18,10 +18,10 @@ from rapid.ingest.models import IngestStatus
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
 from rapid.stores.products.s3 import parse_store_url
-from tests.integration.rapid.ingest.conftest import CAMERA, NAMES, RUN, exposure_id, raws_in, write_raw
+from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, raws_in, write_raw
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
-from tests.support.users import add_users, remove_users, url_of
+from tests.support.users import add_users, remove_users, url_for_role
 
 
 @pytest.fixture(scope="module")
@@ -68,7 +68,7 @@ async def test_notifications_of_every_spelling_are_ingested_and_bad_records_stop
     endpoint = NotificationEndpoint(
         CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
     )
-    keys = [put(s3, bucket, 1, NAMES[n], folder="a+b & c #1") for n in range(2)]
+    keys = [put(s3, bucket, 1, SCIENCE_DETECTOR_NAMES[n], folder="a+b & c #1") for n in range(2)]
     async with make_client(endpoint) as client:
         response = await client.post(
             "/notify",
@@ -113,7 +113,7 @@ async def test_a_batch_of_kafka_records_is_taken_and_a_bad_one_counts(stage, s3,
     endpoint = NotificationEndpoint(
         CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), endpoint_url=bucket.endpoint_url)
     )
-    keys = [put(s3, bucket, 2, NAMES[n]) for n in range(3)]
+    keys = [put(s3, bucket, 2, SCIENCE_DETECTOR_NAMES[n]) for n in range(3)]
     first, second, third = ({"Records": [make_record(bucket.bucket, key)]} for key in keys)
     batch = [
         {"topic": "rubin-summit", "partition": 0, "offset": 1, "key": None, "value": first},
@@ -136,7 +136,7 @@ async def test_a_wrong_secret_is_refused_and_the_right_one_is_not(stage, s3, buc
     endpoint = NotificationEndpoint(
         CAMERA, stage.board, NotificationSettings(frozenset({bucket.bucket}), secret="agreed")
     )
-    key = put(s3, bucket, 3, NAMES[0])
+    key = put(s3, bucket, 3, SCIENCE_DETECTOR_NAMES[0])
     async with make_client(endpoint) as client:
         wrong = {"Records": [make_record(bucket.bucket, key, opaqueData="guessed")]}
         assert (await client.post("/notify", json=wrong)).status_code == 403
@@ -161,7 +161,7 @@ async def test_without_redis_the_sender_is_asked_to_retry(bucket) -> None:
 
 
 async def test_embargo_butlers_lists_are_emptied_and_a_dead_workers_files_go_first(stage, s3, bucket) -> None:
-    keys = [put(s3, bucket, 4, NAMES[n]) for n in range(3)]
+    keys = [put(s3, bucket, 4, SCIENCE_DETECTOR_NAMES[n]) for n in range(3)]
     queue = store.embargo_butler_queue(bucket.bucket, "ingest.test")
     nonsense = [b"\xff\xfe", b"", bucket.bucket.encode(), f"{bucket.bucket}/".encode(), b"/x.fits"]
     with redis.Redis.from_url(stage.url) as client:
@@ -208,7 +208,7 @@ async def test_the_files_of_a_dead_process_go_to_the_others(stage, tmp_path) -> 
 
 
 async def test_the_files_that_a_dead_process_took_from_embargo_butlers_list_go_to_the_others(stage, s3, bucket) -> None:
-    key = put(s3, bucket, 8, NAMES[1])
+    key = put(s3, bucket, 8, SCIENCE_DETECTOR_NAMES[1])
     dead = store.embargo_butler_queue(bucket.bucket, "ingest.dead")
     status = IngestStatus(
         name="ingest.dead", camera="LSSTCam", repository="", at_ms=0, is_up=True, n_waiting=1
@@ -231,7 +231,7 @@ async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage,
         await stage.board.execute(store.queue_files, [unreachable, "s3://A bucket/x.fits"])
         assert [failed.code for failed in await stage.wait_for_failed(1)] == ["raw_unusable"]
         for n in range(2):
-            uri = bucket.uri(put(s3, bucket, 11, NAMES[n]))
+            uri = bucket.uri(put(s3, bucket, 11, SCIENCE_DETECTOR_NAMES[n]))
             await stage.board.execute(store.queue_files, [uri])
             await stage.wait_for_announced(11, n + 1)
 
@@ -245,13 +245,13 @@ async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage,
 
 
 async def test_a_watched_bucket_is_ingested_by_listing_and_by_notification(stage, s3, bucket) -> None:
-    before = put(s3, bucket, 9, NAMES[0])
+    before = put(s3, bucket, 9, SCIENCE_DETECTOR_NAMES[0])
     source = BucketSource(bucket, camera=CAMERA, full_listing_interval_s=600.0)
     await stage.start(sources=(source,))
     await stage.wait_for_announced(9, 1)
     source.has_notifications = True  # from now on listing takes ten minutes: only a notification can be in time
     endpoint = NotificationEndpoint(CAMERA, stage.board, NotificationSettings(), source=source)
-    after = put(s3, bucket, 9, NAMES[1])
+    after = put(s3, bucket, 9, SCIENCE_DETECTOR_NAMES[1])
     async with make_client(endpoint) as client:
         response = await client.post(
             "/notify", json={"Records": [make_record(bucket.bucket, key) for key in (before, after)]}
@@ -284,8 +284,8 @@ async def test_the_role_needs_only_the_permissions_of_its_redis_user(stage, s3, 
     add_users(stage.url, "LSSTCam")
     try:
         with redis.Redis.from_url(stage.url) as client:
-            client.lpush(queue.queue, f"{bucket.bucket}/{put(s3, bucket, 10, NAMES[0])}")
-        async with AsyncBoard(url_of("ingest", stage.url), "LSSTCam", outage_s=5.0) as restricted:
+            client.lpush(queue.queue, f"{bucket.bucket}/{put(s3, bucket, 10, SCIENCE_DETECTOR_NAMES[0])}")
+        async with AsyncBoard(url_for_role("ingest", stage.url), "LSSTCam", outage_s=5.0) as restricted:
             unrestricted, stage.board = stage.board, restricted
             process = await stage.start(queues=(queue,))
             stage.raws.mkdir(exist_ok=True)
@@ -301,19 +301,19 @@ async def test_the_role_needs_only_the_permissions_of_its_redis_user(stage, s3, 
 async def test_a_restart_reads_no_ingested_object_and_lists_only_the_newest_days(
     stage, s3, bucket, monkeypatch
 ) -> None:
-    old = put(s3, bucket, 5, NAMES[9], folder="LSSTCam/20261118")
-    keys = [put(s3, bucket, 5, NAMES[n]) for n in range(2)]
+    old = put(s3, bucket, 5, SCIENCE_DETECTOR_NAMES[9], folder="LSSTCam/20261118")
+    keys = [put(s3, bucket, 5, SCIENCE_DETECTOR_NAMES[n]) for n in range(2)]
     first = await stage.start(sources=(BucketSource(bucket, camera=CAMERA, n_days=1),))
     announced = await stage.wait_for_announced(5, 2)
     await first.end()
-    assert announced == {CAMERA.by_name[name].id for name in NAMES[:2]}, f"{old} is of an older folder"
+    assert announced == {CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:2]}, f"{old} is of an older folder"
     ingested_files = IngestedFiles(str(stage.repo), CAMERA, run=RUN, read_announced=lambda _exposure, _kind: announced)
     fetched: list[str] = []
     fetch = BucketSource._fetch
     monkeypatch.setattr(
         BucketSource, "_fetch", lambda self, key, *arguments: fetched.append(key) or fetch(self, key, *arguments)
     )
-    put(s3, bucket, 6, NAMES[0])
+    put(s3, bucket, 6, SCIENCE_DETECTOR_NAMES[0])
     again = await stage.start(sources=(BucketSource(bucket, camera=CAMERA, is_done=ingested_files.contains),))
     await stage.wait_for_announced(6, 1)
     await stage.wait_for_announced(5, 3)

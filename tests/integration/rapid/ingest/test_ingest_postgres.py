@@ -10,7 +10,7 @@ import pytest
 from rapid.errors import ConfigurationError
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.outside.butler.repository import RepositorySettings, open_repository
-from tests.integration.rapid.ingest.conftest import CAMERA, NAMES, RUN, raws_in, write_raw
+from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, raws_in, write_raw
 from tests.support.postgres import serve_postgres
 
 
@@ -30,7 +30,7 @@ async def test_raws_go_into_a_repository_in_postgresql_also_by_two_processes_at_
     writers = [ButlerWriter(CAMERA, lambda: open_repository(settings, CAMERA), run=RUN) for _ in range(2)]
     for number, writer in enumerate(writers):
         await stage.start(f"ingest.{number}", writer=writer)
-    for name in NAMES[:30]:
+    for name in SCIENCE_DETECTOR_NAMES[:30]:
         write_raw(stage.raws, 1, name)
     assert len(await stage.wait_for_announced(1, 30)) == 30
 

@@ -11,7 +11,15 @@ from rapid.ingest.already_ingested import IngestedFiles
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import RawVersion
-from tests.integration.rapid.ingest.conftest import CAMERA, NAMES, RUN, Stage, exposure_id, raws_in, write_raw
+from tests.integration.rapid.ingest.conftest import (
+    CAMERA,
+    RUN,
+    SCIENCE_DETECTOR_NAMES,
+    IngestHarness,
+    exposure_id,
+    raws_in,
+    write_raw,
+)
 
 
 class RecordingIngestedFiles(IngestedFiles):
@@ -27,7 +35,7 @@ class RecordingIngestedFiles(IngestedFiles):
 
 
 @pytest.fixture
-def make_archive(stage: Stage):
+def make_archive(stage: IngestHarness):
     instances = []
 
     def make() -> RecordingIngestedFiles:
@@ -49,7 +57,7 @@ def make_archive(stage: Stage):
         archive.close()
 
 
-def make_sources(stage: Stage, archive: IngestedFiles) -> tuple[DirectorySource]:
+def make_sources(stage: IngestHarness, archive: IngestedFiles) -> tuple[DirectorySource]:
     source = DirectorySource(
         stage.raws,
         camera=CAMERA,
@@ -60,14 +68,14 @@ def make_sources(stage: Stage, archive: IngestedFiles) -> tuple[DirectorySource]
     return (source,)
 
 
-async def test_a_restart_reads_only_new_and_changed_files(stage: Stage, make_archive) -> None:
+async def test_a_restart_reads_only_new_and_changed_files(stage: IngestHarness, make_archive) -> None:
     first = await stage.start(sources=make_sources(stage, make_archive()))
-    paths = [write_raw(stage.raws, 1, name) for name in NAMES[:6]]
+    paths = [write_raw(stage.raws, 1, name) for name in SCIENCE_DETECTOR_NAMES[:6]]
     await stage.wait_for_announced(1, 6)
     await first.end()
-    write_raw(stage.raws, 1, NAMES[0], width=60)  # rewritten while no process was running
-    write_raw(stage.raws, 1, NAMES[6])
-    write_raw(stage.raws, 2, NAMES[0])
+    write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[0], width=60)  # rewritten while no process was running
+    write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[6])
+    write_raw(stage.raws, 2, SCIENCE_DETECTOR_NAMES[0])
     archive = make_archive()
     again = await stage.start(sources=make_sources(stage, archive))
     await stage.wait_for_announced(2, 1)
@@ -78,13 +86,13 @@ async def test_a_restart_reads_only_new_and_changed_files(stage: Stage, make_arc
     assert len(raws_in(stage.repo)) == 8
 
 
-async def test_a_raw_that_was_ingested_but_not_announced_is_not_skipped(stage: Stage, make_archive) -> None:
+async def test_a_raw_that_was_ingested_but_not_announced_is_not_skipped(stage: IngestHarness, make_archive) -> None:
     first = await stage.start(sources=make_sources(stage, make_archive()))
-    write_raw(stage.raws, 1, NAMES[0])
-    announced_path = write_raw(stage.raws, 1, NAMES[1])
+    write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[0])
+    announced_path = write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[1])
     await stage.wait_for_announced(1, 2)
     await first.end()
-    unannounced = CAMERA.by_name[NAMES[0]].id
+    unannounced = CAMERA.by_name[SCIENCE_DETECTOR_NAMES[0]].id
     key = f"{stage.board.prefix}{store.ANNOUNCED_KEY_PREFIX}{exposure_id(1)}"
     await stage.board.connection.run(_forget(key, unannounced))
     archive = make_archive()
@@ -98,10 +106,10 @@ def _forget(key: str, detector: int):
 
 
 async def test_a_raw_whose_announcement_has_expired_is_skipped(
-    stage: Stage, make_archive, monkeypatch: pytest.MonkeyPatch
+    stage: IngestHarness, make_archive, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first = await stage.start()
-    path = write_raw(stage.raws, 1, NAMES[0])
+    path = write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[0])
     await stage.wait_for_announced(1, 1)
     await first.end()
     size = path.stat().st_size
@@ -119,9 +127,9 @@ def _delete(key: str):
     yield store.Command(("DEL", key))
 
 
-async def test_a_repository_that_cannot_be_read_contains_nothing(tmp_path, stage: Stage) -> None:
+async def test_a_repository_that_cannot_be_read_contains_nothing(tmp_path, stage: IngestHarness) -> None:
     archive = IngestedFiles(
         str(tmp_path / "nowhere"), CAMERA, run=RUN, read_announced=lambda _exposure, _kind: frozenset()
     )
-    path = write_raw(stage.raws, 1, NAMES[0])
+    path = write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[0])
     assert not await asyncio.to_thread(archive.contains, RawVersion(str(path), path.stat().st_size, ""))

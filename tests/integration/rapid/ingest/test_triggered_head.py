@@ -8,7 +8,7 @@ from rapid.errors import StoreError
 from rapid.ingest import butler_source
 from rapid.ingest.butler_source import ButlerSource
 from rapid.outside.arrival.models import RawArrived
-from tests.integration.rapid.ingest.conftest import CAMERA, NAMES, RUN, WAIT_S, exposure_id, write_raw
+from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, WAIT_S, exposure_id, write_raw
 
 
 async def next_arrival(arrivals) -> RawArrived:
@@ -22,8 +22,8 @@ async def test_a_raw_that_cannot_be_read_does_not_delay_others_and_arrives_later
     stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await stage.start()
-    refused = str(write_raw(stage.raws, 1, NAMES[0]))
-    write_raw(stage.raws, 1, NAMES[1])
+    refused = str(write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[0]))
+    write_raw(stage.raws, 1, SCIENCE_DETECTOR_NAMES[1])
     await stage.wait_for_announced(1, 2)
     inspect_raw, refusals = butler_source.inspect_raw, []
 
@@ -38,10 +38,10 @@ async def test_a_raw_that_cannot_be_read_does_not_delay_others_and_arrives_later
     source = ButlerSource(f"butler:{stage.repo}", CAMERA, stage.board, run=RUN, sweep_s=600.0)
     arrivals = source.arrivals()
     try:
-        assert (await next_arrival(arrivals)).uri.endswith(f"{NAMES[1]}.fits")
+        assert (await next_arrival(arrivals)).uri.endswith(f"{SCIENCE_DETECTOR_NAMES[1]}.fits")
         assert (await next_arrival(arrivals)).uri == refused
         assert len(refusals) == 2
-        write_raw(stage.raws, 2, NAMES[2])
+        write_raw(stage.raws, 2, SCIENCE_DETECTOR_NAMES[2])
         assert (await next_arrival(arrivals)).exposure_id == exposure_id(2)
     finally:
         await arrivals.aclose()

@@ -14,7 +14,7 @@ from rapid.stores.results.models import ExposureSummary
 from tests.support.records import make_summary
 
 CHAIN = "LSSTCam/runs/quickLook"
-HERE = {"instrument": "LSSTCam"}
+INSTRUMENT_DATA_ID = {"instrument": "LSSTCam"}
 
 
 class AosRepository:
@@ -24,17 +24,26 @@ class AosRepository:
         with Butler.from_config(self.root, writeable=True) as butler:
             insert = butler.registry.insertDimensionData
             insert("instrument", {"name": "LSSTCam"})
-            insert("physical_filter", {**HERE, "name": "r_57", "band": "r"})
-            insert("day_obs", {**HERE, "id": 20261120})
+            insert("physical_filter", {**INSTRUMENT_DATA_ID, "name": "r_57", "band": "r"})
+            insert("day_obs", {**INSTRUMENT_DATA_ID, "id": 20261120})
             insert(
                 "detector",
-                *({**HERE, "id": item.id, "full_name": item.name} for item in load_camera("LSSTCam").detectors),
+                *(
+                    {**INSTRUMENT_DATA_ID, "id": item.id, "full_name": item.name}
+                    for item in load_camera("LSSTCam").detectors
+                ),
             )
         self.destination = ActiveOptics(self.root, CHAIN, self.products)
 
     def define_visit(self, visit: int) -> None:
         with Butler.from_config(self.root, writeable=True) as butler:
-            record = {**HERE, "id": visit, "name": str(visit), "day_obs": 20261120, "physical_filter": "r_57"}
+            record = {
+                **INSTRUMENT_DATA_ID,
+                "id": visit,
+                "name": str(visit),
+                "day_obs": 20261120,
+                "physical_filter": "r_57",
+            }
             butler.registry.insertDimensionData("visit", record)
 
     def summary_with(self, report: JointReport, seq_num: int, **changes) -> ExposureSummary:

@@ -36,7 +36,7 @@ TABLES = {
     },
 }  # fmt: skip
 
-ASKED = re.compile(r'SELECT (.*) FROM "cdb_lsstcam"\."(\w+)" WHERE day_obs = (\d+) AND seq_num = (\d+)')
+QUERY_PATTERN = re.compile(r'SELECT (.*) FROM "cdb_lsstcam"\."(\w+)" WHERE day_obs = (\d+) AND seq_num = (\d+)')
 
 
 class ConsDBServer:
@@ -116,7 +116,7 @@ class ConsDBServer:
 
     def answer_query(self, text: str) -> dict:
         """Report which columns of an exposure's rows have a value."""
-        selection, table, *place = ASKED.fullmatch(text).groups()
+        selection, table, *place = QUERY_PATTERN.fullmatch(text).groups()
         columns = [one.split('"')[1] for one in selection.split(", ") if '"' in one]
         rows = {key: row for key, row in self.rows.items() if key[:3] == (table, *map(int, place))}
         data = [[column in row for column in columns] + [*key[3:]] for key, row in rows.items()]

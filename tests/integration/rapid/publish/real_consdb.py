@@ -25,7 +25,7 @@ INSTRUMENTS = ("latiss", "lsstcam", "lsstcomcam")
 START_S = 120.0
 
 
-def missing() -> str | None:
+def find_skip_reason() -> str | None:
     """Return the reason why the server cannot run here, or None if it can."""
     for name in (CONSDB, SCHEMAS, PYTHON):
         if not Path(os.environ.get(name, "/nowhere")).exists():

@@ -77,7 +77,7 @@ def night_plan() -> NightPlan:
     )
 
 
-def as_lsstcam(folder: Path) -> Path:
+def write_lsstcam_channels(folder: Path) -> Path:
     """Write a table of channels that publishes the small camera as LSSTCam."""
     text = (resources.files("rapid.publish") / "data" / "rubintv.yaml").read_text(encoding="utf-8")
     document = yaml.safe_load(text)
@@ -112,7 +112,7 @@ def python_of_rubintv() -> Path:
     return Path(os.environ.get("RUBINTV_PYTHON") or checkout_folder() / "venv" / "bin" / "python")
 
 
-def missing(*, with_pages: bool = True) -> str | None:
+def find_skip_reason(*, with_pages: bool = True) -> str | None:
     """Return the reason why RubinTV cannot run here, or None if it can. Its parsers alone need no built pages."""
     checkout = checkout_folder()
     if not (checkout / "python" / "lsst" / "ts" / "rubintv").is_dir():
@@ -140,7 +140,7 @@ def run_rubintv(folder: Path, *, n_workers: int = 2) -> Iterator[RealRubinTV]:
             raws=str(raws),
             data=folder / "data",
             publish_rubintv=f"s3://{BUCKET}?endpoint_url={s3.endpoint_url}",
-            publish_channels=as_lsstcam(folder),
+            publish_channels=write_lsstcam_channels(folder),
             publish_report_interval_s=2.0,
             movie_period_s=5.0,
             publish_display_url="http://localhost:8080",
@@ -166,7 +166,7 @@ def _play(redis_url: str, raws: Path) -> list[int]:
             for exposure in simulator.exposures:
                 for _ in simulator.take(exposure):
                     pass
-            _guide(simulator.exposures[-1], raws)
+            _write_guider_files(simulator.exposures[-1], raws)
             expected = {exposure.exposure_id for exposure in simulator.exposures}
             deadline = datetime.now(UTC) + timedelta(seconds=NIGHT_S)
             while expected - done and datetime.now(UTC) < deadline:
@@ -181,7 +181,7 @@ def _play(redis_url: str, raws: Path) -> list[int]:
             simulator.close()
 
 
-def _guide(exposure: PlannedExposure, raws: Path) -> None:
+def _write_guider_files(exposure: PlannedExposure, raws: Path) -> None:
     """Write the files of two guiders beside an exposure's raws; their stars drift."""
     camera = load_camera(CAMERA)
     x = 25 + 0.1 * np.arange(20)
@@ -255,7 +255,7 @@ def main() -> int:
     parser.add_argument("--pictures", type=Path, default=None, help="Save pictures of the pages here.")
     parser.add_argument("--serve", action="store_true", help="Go on serving until Enter is pressed.")
     given = parser.parse_args()
-    if (reason := missing()) is not None:
+    if (reason := find_skip_reason()) is not None:
         print(reason, file=sys.stderr)
         return 2
     with run_rubintv(given.folder) as rubintv:

@@ -13,13 +13,13 @@ from tests.integration.rapid.publish.real_rubintv import BUCKET, LOCATION, RealR
 from tests.support.browser import open_browser
 from tests.support.s3 import CREDENTIALS
 
-SHOWN_MS = 400_000
+PAGE_TIMEOUT_MS = 400_000
 """Timeout for a page to show something. RubinTV polls the bucket about once a second, and slower on a busy machine."""
 
-LOADED = "image => image.complete && image.naturalWidth > 0"
+IS_IMAGE_LOADED = "image => image.complete && image.naturalWidth > 0"
 
 
-class Walk:
+class PageVisitor:
     """A browser tab that visits the pages and records their errors."""
 
     def __init__(self, page: Page, rubintv: RealRubinTV, pictures: Path | None) -> None:
@@ -27,7 +27,7 @@ class Walk:
         self.rubintv = rubintv
         self.pictures = pictures
         self.complaints: list[str] = []
-        page.set_default_timeout(SHOWN_MS)
+        page.set_default_timeout(PAGE_TIMEOUT_MS)
         page.on("pageerror", lambda error: self.complaints.append(f"error on {page.url}: {error}"))
         page.on(
             "response",
@@ -44,7 +44,7 @@ class Walk:
 
     def wait_for_image(self, selector: str) -> None:
         self.page.wait_for_function(
-            f"selector => [...document.querySelectorAll(selector)].some({LOADED})", arg=selector
+            f"selector => [...document.querySelectorAll(selector)].some({IS_IMAGE_LOADED})", arg=selector
         )
 
 
@@ -65,32 +65,42 @@ def walk_through(rubintv: RealRubinTV, *, pictures: Path | None = None) -> Itera
     """Go through the pages; yield a line for each that shows what it should."""
     with open_browser() as browser:
         page = browser.new_page(viewport={"width": 1500, "height": 900})
-        walk = Walk(page, rubintv, pictures)
-        for step in (_table, _columns, _picture, _movie, _report, _aos, _guider, _cluster, _admin):
+        walk = PageVisitor(page, rubintv, pictures)
+        for step in (
+            _check_table,
+            _check_columns,
+            _check_image,
+            _check_movie,
+            _check_report,
+            _check_aos,
+            _check_guider,
+            _check_cluster,
+            _check_admin,
+        ):
             yield step(walk)
         assert walk.complaints == []
 
 
-def _table(walk: Walk) -> str:
+def _check_table(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/lsstcam")
     rows = walk.page.locator("table.camera-table tbody tr")
-    expect(rows).to_have_count(len(walk.rubintv.exposures), timeout=SHOWN_MS)
+    expect(rows).to_have_count(len(walk.rubintv.exposures), timeout=PAGE_TIMEOUT_MS)
     numbers = [int(text) for text in walk.page.locator("td.grid-cell.seq").all_inner_texts()]
     assert numbers == sorted((exposure % 100_000 for exposure in walk.rubintv.exposures), reverse=True)
     mosaics = walk.page.locator("a.button-table.focal_plane_mosaic")
-    expect(mosaics).to_have_count(len(numbers), timeout=SHOWN_MS)
+    expect(mosaics).to_have_count(len(numbers), timeout=PAGE_TIMEOUT_MS)
     n_sky = sum(row["Image type"] not in {"bias", "flat"} for row in read_metadata(walk.rubintv).values())
     for channel in ("psf_shape_azel", "fwhm_focal_plane", "calexp_mosaic", "imexam"):
-        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(n_sky, timeout=SHOWN_MS)
+        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(n_sky, timeout=PAGE_TIMEOUT_MS)
     for channel in ("witness_detector", "event_timeline"):
-        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(len(numbers), timeout=SHOWN_MS)
+        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(len(numbers), timeout=PAGE_TIMEOUT_MS)
     # The clock since the last image needs these. The clock itself is not checked, as it sometimes misses its first message.
     assert all({"Date begin", "Exposure time"} <= row.keys() for row in read_metadata(walk.rubintv).values())
     walk.picture("table")
     return f"table: {len(numbers)} exposures, newest first, with their channels"
 
 
-def _columns(walk: Walk) -> str:
+def _check_columns(walk: PageVisitor) -> str:
     """Show every column, and compare it with the bucket."""
     table = read_metadata(walk.rubintv)
     names = sorted({name for row in table.values() for name in row if name[0] not in "_@"})
@@ -101,7 +111,7 @@ def _columns(walk: Walk) -> str:
     )
     walk.page.reload()
     header = walk.page.locator(".grid-title.meta")
-    expect(header).to_have_count(len(names), timeout=SHOWN_MS)
+    expect(header).to_have_count(len(names), timeout=PAGE_TIMEOUT_MS)
     newest = str(max(map(int, table)))
     cells = walk.page.locator("table.camera-table tbody tr").first.locator("td.meta")
     titles = [text.strip() for text in header.all_inner_texts()]
@@ -120,7 +130,7 @@ def _columns(walk: Walk) -> str:
     return f"columns: {len(names)}, as in the bucket; a fold-out of {n_rows} numbers opens"
 
 
-def _picture(walk: Walk) -> str:
+def _check_image(walk: PageVisitor) -> str:
     newest = max(walk.rubintv.exposures) % 100_000
     for channel in ("focal_plane_mosaic", "calexp_mosaic", "psf_shape_azel", "witness_detector", "event_timeline"):
         walk.go(f"{LOCATION}/lsstcam/current/{channel}")
@@ -129,7 +139,7 @@ def _picture(walk: Walk) -> str:
     return f"current images of exposure {newest}"
 
 
-def _movie(walk: Walk) -> str:
+def _check_movie(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/lsstcam/mosaic")
     walk.page.wait_for_function(
         "() => { const video = document.querySelector('video'); return video && video.readyState >= 2 && video.duration > 0 }"
@@ -139,12 +149,12 @@ def _movie(walk: Walk) -> str:
     return f"movie of the night: {seconds:.1f} s, plays"
 
 
-def _report(walk: Walk) -> str:
+def _check_report(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/lsstcam/night_report")
-    expect(walk.page.locator("#tabtitle-efficiency")).to_be_visible(timeout=SHOWN_MS)
+    expect(walk.page.locator("#tabtitle-efficiency")).to_be_visible(timeout=PAGE_TIMEOUT_MS)
     walk.page.locator("#tabtitle-efficiency").click()
     expect(walk.page.locator("#tabgroup-efficiency")).to_contain_text(
-        f"{len(walk.rubintv.exposures)} exposures", timeout=SHOWN_MS
+        f"{len(walk.rubintv.exposures)} exposures", timeout=PAGE_TIMEOUT_MS
     )
     walk.picture("night_report")
     walk.page.locator("#tabtitle-image_quality").click()
@@ -154,18 +164,18 @@ def _report(walk: Walk) -> str:
     return f"night report: texts and {n_plots} plots of image quality"
 
 
-def _aos(walk: Walk) -> str:
+def _check_aos(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/lsstcam_aos")
     sweeps = walk.page.locator("a.button-table.focus_sweep")
-    expect(sweeps.first).to_be_visible(timeout=SHOWN_MS)
+    expect(sweeps.first).to_be_visible(timeout=PAGE_TIMEOUT_MS)
     walk.picture("aos")
     return f"active optics: {sweeps.count()} plots of the focus sweep"
 
 
-def _guider(walk: Walk) -> str:
+def _check_guider(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/lsstcam_guider")
     for channel in ("full_movie", "star_movie", "centroid_alt_az", "flux_trend", "psf_trend"):
-        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(1, timeout=SHOWN_MS)
+        expect(walk.page.locator(f"a.button-table.{channel}")).to_have_count(1, timeout=PAGE_TIMEOUT_MS)
     walk.picture("guider")
     walk.go(f"{LOCATION}/lsstcam_guider/current/full_movie")
     walk.page.wait_for_function(
@@ -177,23 +187,23 @@ def _guider(walk: Walk) -> str:
     return "guiders: movies and trends of an exposure"
 
 
-def _cluster(walk: Walk) -> str:
+def _check_cluster(walk: PageVisitor) -> str:
     walk.go(f"{LOCATION}/cluster-status")
-    expect(walk.page.get_by_role("cell", name="science: backlog", exact=True)).to_be_visible(timeout=SHOWN_MS)
+    expect(walk.page.get_by_role("cell", name="science: backlog", exact=True)).to_be_visible(timeout=PAGE_TIMEOUT_MS)
     cells = walk.page.locator(".spareworkers-cells .detector-cell.status-free")
-    expect(cells.first).to_be_visible(timeout=SHOWN_MS)
+    expect(cells.first).to_be_visible(timeout=PAGE_TIMEOUT_MS)
     walk.picture("cluster")
     return f"cluster status: {cells.count()} free workers, queues"
 
 
-def _admin(walk: Walk) -> str:
+def _check_admin(walk: PageVisitor) -> str:
     walk.go("admin")
     menus = walk.page.locator(".dropdown-menu")
-    expect(menus.first).to_be_visible(timeout=SHOWN_MS)
+    expect(menus.first).to_be_visible(timeout=PAGE_TIMEOUT_MS)
     chips = menus.nth(1)
     chips.locator("button").first.click()
     chips.locator("li", has_text=re.compile("^RAFT_CHECKERBOARD$")).click()
-    expect(walk.page.locator("body")).to_contain_text("RAFT_CHECKERBOARD", timeout=SHOWN_MS)
+    expect(walk.page.locator("body")).to_contain_text("RAFT_CHECKERBOARD", timeout=PAGE_TIMEOUT_MS)
     walk.page.wait_for_function(
         """async url => { const got = await (await fetch(url)).json();
              return got.some(entry => entry.value === "RAFT_CHECKERBOARD") }""",

@@ -19,7 +19,7 @@ def worker(name: str, state: str = "parked", job: str = "", *, pools: str = "sci
     return WorkerState(worker_id=name, state=state, jobs=jobs, seen_ms=0, pools=pools, pinned=pinned)
 
 
-def view(*workers: WorkerState, queued: tuple[int, ...] = (), **status) -> ClusterView:
+def make_cluster_view(*workers: WorkerState, queued: tuple[int, ...] = (), **status) -> ClusterView:
     batch = BatchState(
         key=BatchKey(exposure_id=NEW, pipeline="quicklook"),
         camera="LSSTCam",
@@ -39,18 +39,18 @@ def view(*workers: WorkerState, queued: tuple[int, ...] = (), **status) -> Clust
     return ClusterView(board, (batch,))
 
 
-def cells(streams: dict, name: str) -> dict[str, str]:
+def read_statuses(streams: dict, name: str) -> dict[str, str]:
     return {cell: entry["status"] for cell, entry in streams[name].items() if entry["type"] == "worker_status"}
 
 
 def test_pooled_workers_show_the_detectors_they_run():
-    snapshot = view(
+    snapshot = make_cluster_view(
         worker("w0", "busy", f"prompt.{NEW}.quicklook.094"),
         worker("w1", "busy", f"prompt.{OLD}.quicklook.004"),
         worker("w2"),
         queued=(7, 8),
     )
-    states = cells(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")
+    states = read_statuses(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")
 
     assert states["94"] == "busy"
     assert states["4"] == "busy"
@@ -60,16 +60,16 @@ def test_pooled_workers_show_the_detectors_they_run():
 
 
 def test_without_workers_everything_is_missing():
-    streams = decide_streams(LSSTCAM, view())
+    streams = decide_streams(LSSTCAM, make_cluster_view())
 
-    assert set(cells(streams, "SFM_SET_0").values()) == {"missing"}
-    assert cells(streams, "SPAREWORKERS_SET_0") == {}
+    assert set(read_statuses(streams, "SFM_SET_0").values()) == {"missing"}
+    assert read_statuses(streams, "SPAREWORKERS_SET_0") == {}
     assert streams["SPAREWORKERS_SET_0"]["numWorkers"] == {"type": "worker_count", "status": "0"}
 
 
 def test_pinned_workers_stand_for_their_detectors():
-    snapshot = view(worker("w4", pinned="4"), worker("w5", "silent", pinned="5"))
-    states = cells(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")
+    snapshot = make_cluster_view(worker("w4", pinned="4"), worker("w5", "silent", pinned="5"))
+    states = read_statuses(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")
 
     assert states["4"] == "free"
     assert states["5"] == "missing"
@@ -77,17 +77,17 @@ def test_pinned_workers_stand_for_their_detectors():
 
 
 def test_corner_sensors_show_the_wavefront_workers():
-    snapshot = view(worker("w0", "busy", f"prompt.{NEW}.wavefront.191", pools="wavefront"), worker("w1"))
+    snapshot = make_cluster_view(worker("w0", "busy", f"prompt.{NEW}.wavefront.191", pools="wavefront"), worker("w1"))
     streams = decide_streams(LSSTCAM, snapshot)
 
-    corners = cells(streams, "AOS_SET_0")
+    corners = read_statuses(streams, "AOS_SET_0")
     assert corners["191"] == "busy"
     assert set(corners) == {"191", "192", "195", "196", "199", "200", "203", "204"}
-    assert cells(streams, "SPAREWORKERS_SET_0") == {"0": "busy", "1": "free"}
+    assert read_statuses(streams, "SPAREWORKERS_SET_0") == {"0": "busy", "1": "free"}
 
 
 def test_queues_and_destinations_are_texts():
-    snapshot = view(
+    snapshot = make_cluster_view(
         queues=(QueueDepth(pool="science", current=3, backlog=40, parked=0),), dead_letters=2, gathers_due=1
     )  # fmt: skip
     down = DestinationStatus(name="rubintv", is_up=False, n_waiting=12, n_dead=1)
@@ -101,9 +101,9 @@ def test_queues_and_destinations_are_texts():
 
 
 def test_an_invalid_job_id_is_ignored():
-    snapshot = view(worker("w0", "busy", "garbage"), worker("w1", "busy", "a.b.c.d.007"))
+    snapshot = make_cluster_view(worker("w0", "busy", "garbage"), worker("w1", "busy", "a.b.c.d.007"))
 
-    assert cells(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")["7"] == "busy"
+    assert read_statuses(decide_streams(LSSTCAM, snapshot), "SFM_SET_0")["7"] == "busy"
 
 
 def test_streams_are_trimmed_and_expire():

@@ -22,7 +22,7 @@ from tests.support.deliver import delivering, until_delivered
 from tests.support.records import make_result, make_summary
 from tests.support.traced_donuts import nominal_telescope, wavefront_um, with_mirror_figure
 
-LONG_S = 60.0
+TIMEOUT_S = 60.0
 METRICS = {"psf_sigma_px": 1.7, "psf_fwhm_zenith_arcsec": 0.81, "n_psf_stars": 120, "image_median_electron": 880.0}
 
 
@@ -44,7 +44,7 @@ def send(sink: Delivery, results: ResultsStore, *summaries, meanwhile=None, then
             results.put_summary(summary)
         async with delivering(sink):
             if meanwhile is not None:
-                await asyncio.wait_for(asyncio.to_thread(meanwhile), LONG_S)
+                await asyncio.wait_for(asyncio.to_thread(meanwhile), TIMEOUT_S)
             await until_delivered(sink, results)
             for summary in then:
                 results.put_summary(summary)
@@ -54,7 +54,7 @@ def send(sink: Delivery, results: ResultsStore, *summaries, meanwhile=None, then
     asyncio.run(scenario())
 
 
-def put_three(results: ResultsStore, **changes) -> None:
+def store_three_results(results: ResultsStore, **changes) -> None:
     for detector in range(3):
         metrics = METRICS | {"psf_sigma_px": 1.7 + detector / 10} | changes
         results.put_result(make_result(12, detector, detector_name=f"R00_S0{detector}", metrics=metrics))
@@ -67,7 +67,7 @@ def test_effective_time_is_relative_to_the_fiducial_conditions(consdb, sink, res
         "zero_point_mag": 28.5 - 1.25,
         "magnitude_limit_5sigma": 23.27,
     }
-    put_three(results, **measured)
+    store_three_results(results, **measured)
     send(sink, results, make_summary(12, n_finished=3, n_expected=3, info={"band": "r", "exposure_time_s": 15.0}))
     row = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 1]
     assert [row[name] for name in EFFECTIVE_TIME] == pytest.approx([3.0, 0.25, 0.25, 0.1])
@@ -112,7 +112,7 @@ def test_the_guiders_and_the_wavefront_do_not_withdraw_each_others_columns(consd
 
 
 def test_an_exposure_becomes_rows_of_its_detectors_and_a_visit(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
     send(sink, results, make_summary(12, n_finished=3, n_expected=3))
 
     detector = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 1]
@@ -130,7 +130,7 @@ def test_an_exposure_becomes_rows_of_its_detectors_and_a_visit(consdb, sink, res
 
 
 def test_the_verdict_is_written_beside_the_exposure(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
     bad = Verdict(judgement=Judgement.BAD, reason="2.2″, of which focus 2.0″.", advice="Take a focus sweep.")
     send(
         sink, results, make_summary(12, verdict=bad), then=[make_summary(13, verdict=Verdict(judgement=Judgement.GOOD))]
@@ -142,11 +142,11 @@ def test_the_verdict_is_written_beside_the_exposure(consdb, sink, results):
 
 
 def test_an_outdated_number_becomes_nan_and_an_outdated_count_0(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
 
     def withdraw() -> None:
         consdb.wait_for_rows(8)
-        put_three(results, psf_sigma_px=None, n_psf_stars=None)
+        store_three_results(results, psf_sigma_px=None, n_psf_stars=None)
 
     send(sink, results, make_summary(12), meanwhile=withdraw, then=[make_summary(12, version=2)])
 
@@ -157,7 +157,7 @@ def test_an_outdated_number_becomes_nan_and_an_outdated_count_0(consdb, sink, re
 
 
 def test_unmeasured_values_are_omitted(consdb, sink, results):
-    put_three(results, psf_fwhm_zenith_arcsec=None, zero_point_mag=float("nan"), sky_level_e=float("inf"))
+    store_three_results(results, psf_fwhm_zenith_arcsec=None, zero_point_mag=float("nan"), sky_level_e=float("inf"))
     send(sink, results, make_summary(12))
 
     row = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 0]
@@ -166,7 +166,7 @@ def test_unmeasured_values_are_omitted(consdb, sink, results):
 
 def test_columns_of_other_writers_are_unchanged(consdb, sink, results):
     consdb.rows["visit1_quicklook", 20261120, 12] = {"z4": 0.5}
-    put_three(results)
+    store_three_results(results)
     send(sink, results, make_summary(12))
 
     assert consdb.rows["visit1_quicklook", 20261120, 12]["z4"] == 0.5
@@ -175,7 +175,7 @@ def test_columns_of_other_writers_are_unchanged(consdb, sink, results):
 @pytest.mark.parametrize("hides_schema", [False, True], ids=["schema is told", "schema is not told"])
 def test_columns_the_server_lacks_are_dropped_and_reported(consdb, sink, results, hides_schema):
     consdb.hides_schema = hides_schema
-    put_three(results, psf_coma1=0.01)
+    store_three_results(results, psf_coma1=0.01)
     send(sink, results, make_summary(12))
 
     assert consdb.rows["ccdvisit1_quicklook", 20261120, 12, 0]["psf_sigma"] == 1.7
@@ -193,7 +193,7 @@ def test_a_bias_has_no_numbers_of_a_visit(consdb, sink, results):
 
 
 def test_wavefront_sensors_and_guiders_leave_the_rows_of_the_science_detectors(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
     results.put_result(make_result(12, 191, detector_name="R00_SW0", pipeline="donut", metrics={"psf_sigma_px": 9.0}))
     guiding = {"guider_az_drift_arcsec": 0.12, "guider_n_stars": 7, "guider_alt_drift_arcsec": None}
     of = {number: DetectorStatus(state=DetectorState.FINISHED) for number in (0, 1, 2)}
@@ -213,7 +213,7 @@ def test_wavefront_sensors_and_guiders_leave_the_rows_of_the_science_detectors(c
 
 
 def test_an_outage_is_waited_out(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
     consdb.status = 503
 
     def come_back() -> None:
@@ -237,7 +237,7 @@ def test_an_outage_is_waited_out(consdb, sink, results):
     ],
 )
 def test_a_response_from_another_service_is_an_outage_that_is_logged_once(consdb, sink, results, instead, told):
-    put_three(results)
+    store_three_results(results)
     consdb.instead = instead
     errors = []
 
@@ -258,7 +258,7 @@ def test_a_response_from_another_service_is_an_outage_that_is_logged_once(consdb
 
 
 def test_a_refusal_ends_an_outage(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
     consdb.status, consdb.bad_detectors = 503, {1}
 
     def come_back() -> None:
@@ -289,7 +289,7 @@ def test_an_exposure_that_the_server_does_not_know_yet_waits_alone(consdb, sink,
 
 def test_a_refused_row_is_reported_and_blocks_no_other(consdb, sink, results):
     consdb.bad_detectors = {1}
-    put_three(results)
+    store_three_results(results)
     send(sink, results, make_summary(12))
 
     assert {key[3] for key in consdb.rows if key[0] == "ccdvisit1_quicklook"} == {0, 2}
@@ -300,11 +300,11 @@ def test_a_refused_row_is_reported_and_blocks_no_other(consdb, sink, results):
 
 
 def test_a_newer_version_replaces_the_rows(consdb, sink, results):
-    put_three(results)
+    store_three_results(results)
 
     def change() -> None:
         consdb.wait_for_rows(8)
-        put_three(results, n_psf_stars=99)
+        store_three_results(results, n_psf_stars=99)
 
     send(
         sink,

@@ -13,7 +13,16 @@ from rapid.board.dispatch.leadership import Leadership
 from rapid.board.publishing.store import get_sent
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-from tests.integration.rapid.publish.test_role import DAY, LONG_S, MOSAIC, board, running, store, tell, valkey
+from tests.integration.rapid.publish.test_role import (
+    DAY,
+    MOSAIC,
+    TIMEOUT_S,
+    board,
+    publish_event,
+    running,
+    store_summary,
+    valkey,
+)
 
 __all__ = ["board", "valkey"]  # fixtures
 
@@ -29,24 +38,24 @@ def test_the_leader_sends_and_the_standby_takes_over_when_it_stops(valkey, board
         async with AsyncExitStack() as stopped_last, AsyncExitStack() as stopped_first:
             first = await stopped_first.enter_async_context(running(valkey.url, target, results, products))
             second = await stopped_last.enter_async_context(running(valkey.url, target, results, products))
-            store(results, products, 1)
-            tell(board, 1)
+            store_summary(results, products, 1)
+            publish_event(board, 1)
             await rows_of(first, 1)
             assert second.outbox.status.n_sent == 0
-            store(results, products, 2)  # the next leader finds it even without an event
+            store_summary(results, products, 2)  # the next leader finds it even without an event
             await stopped_first.aclose()
             await rows_of(second, 2)
-            assert await second.outbox.drain(LONG_S)
+            assert await second.outbox.drain(TIMEOUT_S)
             assert second.outbox.status.n_sent > 0
 
     asyncio.run(scenario())
 
 
 def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, board, results, products, tmp_path):
-    store(results, products, 1)
+    store_summary(results, products, 1)
 
     async def scenario():
-        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=LONG_S) as theirs:
+        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as theirs:
             dead = Leadership(theirs, "publish.test", role="publish", ttl_s=1.0)
             assert await dead.take()  # and it is never renewed
             async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
@@ -59,8 +68,8 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
 @pytest.mark.parametrize("role", ["head", "publish"])
 def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
     async def scenario():
-        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=LONG_S) as board_:
-            one, other = (Leadership(board_, "same", role=role, ttl_s=10 * LONG_S) for _ in range(2))
+        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as board_:
+            one, other = (Leadership(board_, "same", role=role, ttl_s=10 * TIMEOUT_S) for _ in range(2))
             assert await one.take()
             assert not await other.take()
             assert (one.is_held(), other.is_held()) == (True, False)
@@ -68,7 +77,7 @@ def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
             assert await one.take()
             waiting = asyncio.create_task(other.wait_until_free())
             await one.resign()
-            await asyncio.wait_for(waiting, LONG_S / 2)
+            await asyncio.wait_for(waiting, TIMEOUT_S / 2)
             assert await other.take()
 
     asyncio.run(scenario())
@@ -99,15 +108,15 @@ def test_nothing_is_sent_while_another_publisher_is_the_leader():
         outbox = Outbox(place, may_send=may_send)
         outbox.offer(OutboxMessage("a", lambda: b"a"))
         task = asyncio.create_task(outbox.run(stop))
-        await asyncio.wait_for(asked.wait(), LONG_S)
+        await asyncio.wait_for(asked.wait(), TIMEOUT_S)
         assert not await outbox.drain(0.05)
         assert place.got == []
         is_mine[0] = True
         outbox.wake()
-        assert await outbox.drain(LONG_S)
+        assert await outbox.drain(TIMEOUT_S)
         assert place.got == ["a"]
         stop.set()
-        await asyncio.wait_for(task, LONG_S)
+        await asyncio.wait_for(task, TIMEOUT_S)
 
     asyncio.run(scenario())
 
@@ -151,15 +160,15 @@ def test_a_late_write_of_the_former_leader_is_corrected_by_a_second_comparison(
 ):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
-            store(results, products, 1)
-            tell(board, 1)
+            store_summary(results, products, 1)
+            publish_event(board, 1)
             key = MOSAIC.format(1)
             await stage.place.wait_for(lambda: key in stage.names())
             right = stage.bucket.get(key)
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             stage.bucket.put(key, b"of an older version", content_type="image/jpeg")
             await stage.publisher.read_night(DAY)
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             assert stage.bucket.get(key) == right
 
     asyncio.run(scenario())
@@ -178,12 +187,12 @@ def test_the_second_comparison_runs_once_the_former_leaders_last_put_must_have_e
         return list_checksums(self, day_obs)
 
     monkeypatch.setattr(RubinTVPublisher, "list_checksums", counted)
-    store(results, products, 1)
+    store_summary(results, products, 1)
 
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products, settle_s=0.1):
             for _ in range(2):  # at the start, and once more
-                assert await asyncio.to_thread(looks.acquire, timeout=LONG_S)
+                assert await asyncio.to_thread(looks.acquire, timeout=TIMEOUT_S)
 
     asyncio.run(scenario())
 
@@ -193,16 +202,16 @@ def test_redis_records_when_a_row_was_sent(valkey, board, results, products, tmp
 
     async def scenario():
         async with (
-            AsyncBoard(valkey.url, "LSSTCam", outage_s=LONG_S) as ours,
+            AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as ours,
             running(valkey.url, str(tmp_path / "bucket"), results, products) as stage,
         ):
             sent = asyncio.Event()
             stage.rubintv.on_row = lambda row: (stage.publisher.record_row(row), sent.set())
-            store(results, products, 1, gathered_at=datetime.now(UTC))
-            tell(board, 1)
-            await asyncio.wait_for(sent.wait(), LONG_S)
+            store_summary(results, products, 1, gathered_at=datetime.now(UTC))
+            publish_event(board, 1)
+            await asyncio.wait_for(sent.wait(), TIMEOUT_S)
             rows = []
-            async with asyncio.timeout(LONG_S):
+            async with asyncio.timeout(TIMEOUT_S):
                 while not rows:  # it is recorded with the next periodic status
                     await ours.events("$", timeout_s=0.05)
                     rows = await ours.connection.run(get_sent(ours.prefix, DAY))

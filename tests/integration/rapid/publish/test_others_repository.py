@@ -20,7 +20,7 @@ from tests.support.deliver import delivering, until_delivered
 CAMERA = load_camera("LSSTCam")
 EXPOSURE = 2026112000007
 
-READ = """
+READ_PROGRAM = """
 import json, sys
 from lsst.daf.butler import Butler
 butler = Butler.from_config(sys.argv[1], collections="LSSTCam/rapid/defaults", instrument="LSSTCam")
@@ -38,7 +38,7 @@ print(json.dumps({
 }))
 """
 
-OPEN = """
+OPEN_PROGRAM = """
 import sys
 from rapid.definitions.camera.store import load_camera
 from rapid.outside.butler.repository import RepositorySettings, open_repository
@@ -109,7 +109,7 @@ async def test_published_datasets_can_be_read_without_this_package(night) -> Non
     calibrated = write_calibrated(image, np.eye(6, 8, dtype=np.int32), image + 1, header_cards={}, noise_fraction=0.0)
     night.take(7, value=0.75, calibs={"bias": night.certify("bias")}, more={"calibrated": ("fits.fz", calibrated)})
     await night.send_all()
-    created = json.loads(run(READ, str(night.repo), seed=1))
+    created = json.loads(run(READ_PROGRAM, str(night.repo), seed=1))
     assert created.pop("types") == [
         "rapid_bias", "rapid_quicklook_binned", "rapid_quicklook_calibrated", "rapid_quicklook_metrics",
         "rapid_quicklook_provenance", "rapid_quicklook_stars", "rapid_quicklook_summary",
@@ -124,7 +124,7 @@ async def test_published_datasets_can_be_read_without_this_package(night) -> Non
 @pytest.mark.parametrize("seed", [0, 3])
 def test_the_repository_opens_with_any_hash_seed(tmp_path, seed) -> None:
     Butler.makeRepo(str(tmp_path))
-    run(OPEN, str(tmp_path), seed=seed)
+    run(OPEN_PROGRAM, str(tmp_path), seed=seed)
 
 
 async def test_results_wait_until_the_observatory_has_ingested_the_exposure(night) -> None:

@@ -10,11 +10,11 @@ from rapid.definitions.metrics import metric_catalogue
 from rapid.publish.consdb import ConsDBClient
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.integration.rapid.publish.real_consdb import RealConsDB, missing, serve_real_consdb
+from tests.integration.rapid.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
 from tests.integration.rapid.publish.test_active_optics import make_report
 from tests.support.records import make_result, make_summary
 
-pytestmark = pytest.mark.skipif(missing() is not None, reason=str(missing()))
+pytestmark = pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_skip_reason()))
 
 DAY = 20261120
 METRICS = {

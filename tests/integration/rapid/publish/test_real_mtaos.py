@@ -31,7 +31,7 @@ pytestmark = [
     pytest.mark.skipif(not all(path.exists() for path in CHECKOUTS), reason="needs MTAOS_CHECKOUT and OFC_CHECKOUT"),
     pytest.mark.filterwarnings("ignore"),  # of the observatory's code
 ]
-ABSENT = (
+MOCKED_MODULES = (
     "lsst.afw.cameraGeom", "lsst.obs.lsst", "lsst.ts.salobj", "lsst.ts.utils", "lsst.ts.wep.task.donutStamps",
     "lsst.ts.wep.utils", "lsst.ts.mtaos.utility", "lsst.ts.mtaos.config_schema", "ruamel", "ruamel.yaml",
 )  # fmt: skip
@@ -52,10 +52,10 @@ def observatory(monkeypatch):
     ):
         sys.modules[name] = types.ModuleType(name)
         sys.modules[name].__path__ = [str(folder)]
-    sys.modules.update({name: MagicMock() for name in ABSENT})
+    sys.modules.update({name: MagicMock() for name in MOCKED_MODULES})
     yield importlib.import_module("lsst.ts.mtaos.model"), importlib.import_module("lsst.ts.ofc")
     for name in sys.modules.keys() - before:
-        if name in ABSENT or name.startswith("lsst.ts"):
+        if name in MOCKED_MODULES or name.startswith("lsst.ts"):
             del sys.modules[name]
 
 

@@ -20,7 +20,7 @@ from rapid.system.settings import make_settings
 from tests.integration.rapid.publish.real_rubintv import (
     BUCKET,
     checkout_folder,
-    missing,
+    find_skip_reason,
     python_of_rubintv,
     run_rubintv,
     serving,
@@ -31,11 +31,13 @@ from tests.support.s3 import serve_s3
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.skipif(missing(with_pages=False) is not None, reason=str(missing(with_pages=False)))
+pytestmark = pytest.mark.skipif(
+    find_skip_reason(with_pages=False) is not None, reason=str(find_skip_reason(with_pages=False))
+)
 
 SUMMIT_PAGES = ("lsstcam", "lsstcam_aos", "lsstcam_guider", "ra_performance", "tma", "auxtel", "allsky")
 
-PARSE = """
+PARSE_PROGRAM = """
 import json, sys
 from lsst.ts.rubintv.models.models import Event, NightReportData
 from lsst.ts.rubintv.models.models_init import ModelsInitiator
@@ -50,7 +52,7 @@ json.dump(answer, sys.stdout)
 def ask_rubintv(**asked: list[str]) -> dict:
     """Have RubinTV's own code parse keys, with its own Python."""
     done = subprocess.run(
-        [str(python_of_rubintv()), "-c", PARSE],
+        [str(python_of_rubintv()), "-c", PARSE_PROGRAM],
         input=json.dumps({"events": [], "reports": []} | asked),
         env=os.environ | {"PYTHONPATH": str(checkout_folder() / "python")},
         capture_output=True,
@@ -146,7 +148,7 @@ def test_the_server_has_the_row_and_the_picture_of_each_camera(summit, camera, c
 
 
 @pytest.mark.timeout(3600)
-@pytest.mark.skipif(missing() is not None, reason=str(missing()))
+@pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_skip_reason()))
 def test_rubintv_shows_our_night_on_every_page(tmp_path: Path, monkeypatch):
     from tests.integration.rapid.publish.rubintv_pages import walk_through
 

@@ -26,10 +26,10 @@ from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import ResultsStore
 from tests.support.records import make_result, make_summary
 from tests.support.s3 import S3Server
-from tests.support.users import add_users, remove_users, url_of
+from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.waiting import wait_until
 
-LONG_S = 60.0
+TIMEOUT_S = 60.0
 DAY = 20261120
 TABLE = "lsstcam/2026-11-20/metadata.json"
 MOSAIC = "lsstcam/2026-11-20/focal_plane_mosaic/{0:06d}/lsstcam_focal_plane_mosaic_2026-11-20_{0:06d}.jpg"
@@ -64,18 +64,18 @@ class WatchedBucket(BucketDestination):
         if self.is_down:
             raise StoreError("bucket away")
         super().send(parcel, data)
-        asyncio.run_coroutine_threadsafe(self._tell(), self.loop).result(LONG_S)
+        asyncio.run_coroutine_threadsafe(self._tell(), self.loop).result(TIMEOUT_S)
 
     async def _tell(self) -> None:
         async with self.came:
             self.came.notify_all()
 
     async def wait_for(self, is_so: Callable[[], bool]) -> None:
-        async with asyncio.timeout(LONG_S), self.came:
+        async with asyncio.timeout(TIMEOUT_S), self.came:
             await self.came.wait_for(is_so)
 
 
-class Stage:
+class PublishHarness:
     """A running publish role with its bucket and outbox."""
 
     def __init__(
@@ -94,13 +94,13 @@ class Stage:
 
 
 @asynccontextmanager
-async def running(url: str, target: str, results: ResultsStore, products, **more) -> AsyncIterator[Stage]:
+async def running(url: str, target: str, results: ResultsStore, products, **more) -> AsyncIterator[PublishHarness]:
     camera = load_camera("LSSTCam")
     bucket = open_bucket(target)
     place = WatchedBucket(bucket)
     outbox = Outbox(place, pause_s=0.02, pause_max_s=0.1)
     rubintv = RubinTVPublisher(load_catalogue("LSSTCam"), camera, results, products, bucket, outbox)
-    async with AsyncBoard(url, "LSSTCam", outage_s=LONG_S) as board:
+    async with AsyncBoard(url, "LSSTCam", outage_s=TIMEOUT_S) as board:
         publisher = Publisher(
             "publish.test", board, results, camera="LSSTCam", rubintv=rubintv, outbox=outbox,
             **{"report_s": 0.0, "cluster_s": 0.05, "today": lambda: DAY} | more,
@@ -108,14 +108,14 @@ async def running(url: str, target: str, results: ResultsStore, products, **more
         stop = asyncio.Event()
         task = asyncio.create_task(publisher.run(stop))
         try:
-            await asyncio.wait_for(publisher.ready.wait(), LONG_S)
-            yield Stage(publisher, rubintv, outbox, place, bucket)
+            await asyncio.wait_for(publisher.ready.wait(), TIMEOUT_S)
+            yield PublishHarness(publisher, rubintv, outbox, place, bucket)
         finally:
             stop.set()
-            await asyncio.wait_for(task, LONG_S)
+            await asyncio.wait_for(task, TIMEOUT_S)
 
 
-def store(results: ResultsStore, products, seq_num: int, version: int = 1, **changes):
+def store_summary(results: ResultsStore, products, seq_num: int, version: int = 1, **changes):
     """Put a summary with a mosaic into the stores, as a gather does."""
     key = f"LSSTCam/{DAY}/{seq_num:06d}/prompt/quicklook/mosaic.v{version}.jpg"
     products.put(key, f"mosaic {seq_num} version {version}".encode())
@@ -124,7 +124,7 @@ def store(results: ResultsStore, products, seq_num: int, version: int = 1, **cha
     return summary
 
 
-def tell(board: Board, seq_num: int, kind: EventKind = EventKind.SUMMARY_READY) -> None:
+def publish_event(board: Board, seq_num: int, kind: EventKind = EventKind.SUMMARY_READY) -> None:
     key = BatchKey(exposure_id=DAY * 100_000 + seq_num, pipeline="quicklook")
     board.publish(kind, batch=key)
 
@@ -140,13 +140,13 @@ def target(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 def test_a_summary_is_a_row_and_a_picture(valkey, board, results, products, target):
     async def scenario():
         async with running(valkey.url, target, results, products) as stage:
-            store(results, products, 12)
-            tell(board, 12)
+            store_summary(results, products, 12)
+            publish_event(board, 12)
             await stage.place.wait_for(lambda: MOSAIC.format(12) in stage.names() and "12" in stage.table())
             assert stage.bucket.get(MOSAIC.format(12)) == b"mosaic 12 version 1"
             assert stage.table()["12"]["PSF FWHM"] == 0.8
-            store(results, products, 12, 2, metrics={"psf_fwhm_arcsec_median": 0.6})
-            tell(board, 12)
+            store_summary(results, products, 12, 2, metrics={"psf_fwhm_arcsec_median": 0.6})
+            publish_event(board, 12)
             await stage.place.wait_for(
                 lambda: (
                     stage.table()["12"]["PSF FWHM"] == 0.6
@@ -180,17 +180,17 @@ def test_an_exposure_is_in_the_table_before_it_is_processed(valkey, board, resul
 def test_a_restart_sends_what_is_missing_and_nothing_else(valkey, board, results, products, target):
     async def scenario():
         for number in (1, 2, 3):
-            store(results, products, number)
+            store_summary(results, products, number)
         async with running(valkey.url, target, results, products) as stage:
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             assert stage.outbox.status.n_sent > 4
             assert set(stage.table()) == {"1", "2", "3"}
-        store(results, products, 4)
+        store_summary(results, products, 4)
         bucket = open_bucket(target)
         bucket.delete(MOSAIC.format(2))
         bucket.put(MOSAIC.format(3), b"of somebody else", content_type="image/jpeg")
         async with running(valkey.url, target, results, products, report_s=0.0) as stage:
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             assert set(stage.table()) == {"1", "2", "3", "4"}
             assert stage.bucket.get(MOSAIC.format(2)) == b"mosaic 2 version 1"
             assert stage.bucket.get(MOSAIC.format(3)) == b"mosaic 3 version 1"
@@ -207,9 +207,9 @@ def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products
             stage.place.is_down = True
             stage.outbox.on_change = down.set
             for number in range(1, 11):
-                store(results, products, number)
-                tell(board, number)
-            async with asyncio.timeout(LONG_S):
+                store_summary(results, products, number)
+                publish_event(board, number)
+            async with asyncio.timeout(TIMEOUT_S):
                 await down.wait()
             assert not stage.outbox.status.is_up
             stage.place.is_down = False
@@ -224,13 +224,13 @@ def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products
 def test_a_missing_product_blocks_nothing(valkey, board, results, products, tmp_path):
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
-            gone = store(results, products, 1)
+            gone = store_summary(results, products, 1)
             products.delete(gone.products["mosaic"])
-            tell(board, 1)
-            store(results, products, 2)
-            tell(board, 2)
+            publish_event(board, 1)
+            store_summary(results, products, 2)
+            publish_event(board, 2)
             await stage.place.wait_for(lambda: {"1", "2"} <= stage.table().keys() and MOSAIC.format(2) in stage.names())
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             assert [letter.key for letter in stage.outbox.status.dead] == [MOSAIC.format(1)]
 
     asyncio.run(scenario())
@@ -245,15 +245,15 @@ def test_the_cluster_status_and_the_roles_status_are_written(valkey, board, resu
             running(valkey.url, str(tmp_path / "bucket"), results, products) as stage,
             AsyncBoard(valkey.url, "LSSTCam") as other,
         ):
-            store(results, products, 12, n_finished=0, is_complete=False, detectors={
+            store_summary(results, products, 12, n_finished=0, is_complete=False, detectors={
                 94: DetectorStatus(state=DetectorState.FAILED, reason="broken")
             })  # fmt: skip
-            tell(board, 12)
+            publish_event(board, 12)
             await stage.place.wait_for(lambda: stage.table().get("12", {}).get("State") == "failed")
             status = None
-            async with asyncio.timeout(LONG_S):
+            async with asyncio.timeout(TIMEOUT_S):
                 while status is None or status.n_exposures == 0 or not status.destinations[0].n_sent:
-                    tell(board, 12, EventKind.JOB_STARTED)  # an event makes the role write the status again
+                    publish_event(board, 12, EventKind.JOB_STARTED)  # an event makes the role write the status again
                     status = await other.connection.run(get_status(other.prefix))
                     await other.now_ms()
             assert status.night == DAY
@@ -293,16 +293,16 @@ def test_the_permissions_of_its_redis_user_are_enough(valkey, board, results, pr
     try:
 
         async def scenario():
-            url = url_of("publish", valkey.url)
+            url = url_for_role("publish", valkey.url)
             assert user_name("publish") in url
             async with running(url, str(tmp_path / "bucket"), results, products) as stage:
-                store(results, products, 12)
-                tell(board, 12)
+                store_summary(results, products, 12)
+                publish_event(board, 12)
                 await stage.place.wait_for(lambda: "12" in stage.table())
                 with redis.Redis.from_url(valkey.url) as client:
-                    async with asyncio.timeout(LONG_S):
+                    async with asyncio.timeout(TIMEOUT_S):
                         while not client.exists("stream:CLUSTER_STATUS_SFM_SET_0"):
-                            tell(board, 12, EventKind.JOB_STARTED)
+                            publish_event(board, 12, EventKind.JOB_STARTED)
                             await asyncio.to_thread(client.ping)
 
         asyncio.run(scenario())
@@ -318,11 +318,11 @@ def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, board, resu
         today = DAY
         async with running(valkey.url, str(tmp_path / "bucket"), results, products, today=lambda: today) as stage:
             for number in (1, 2):
-                store(results, products, number, info=info | {"begin": f"2026-11-21T03:0{number}:00"})
+                store_summary(results, products, number, info=info | {"begin": f"2026-11-21T03:0{number}:00"})
             products.put(f"{movie}.mp4", b"a movie")
             products.put(f"{movie}.json", json.dumps({"exposures": [DAY * 100_000 + 1, DAY * 100_000 + 2]}).encode())
-            tell(board, 1)
-            tell(board, 2)
+            publish_event(board, 1)
+            publish_event(board, 2)
             folder = "lsstcam/2026-11-20/day_movie"
             shown = f"{folder}/000002/lsstcam_day_movie_2026-11-20_000002.mp4"
             await stage.place.wait_for(lambda: shown in stage.names())
@@ -337,7 +337,7 @@ def test_a_night_has_a_report_and_a_movie_that_ends_as_final(valkey, board, resu
             board.publish(EventKind.PRODUCTS_ADDED, data={"day_obs": DAY})
             final = f"{folder}/final/lsstcam_day_movie_2026-11-20_final.mp4"
             await stage.place.wait_for(lambda: final in stage.names())
-            assert await stage.outbox.drain(LONG_S)
+            assert await stage.outbox.drain(TIMEOUT_S)
             assert shown not in stage.names()
 
     asyncio.run(scenario())
@@ -385,15 +385,15 @@ def test_campaign_results_go_to_the_sinks_for_all_runs_and_into_no_table(valkey,
     own, every = RecordingSink(), SearchingSink()
 
     def tell_run(run: str, seq_num: int) -> None:
-        store(results, products, seq_num, run=run)
+        store_summary(results, products, seq_num, run=run)
         key = BatchKey(run=run, exposure_id=DAY * 100_000 + seq_num, pipeline="quicklook")
         board.publish(EventKind.SUMMARY_READY, batch=key)
 
     async def scenario():
-        store(results, products, 3, run="newpsf")
+        store_summary(results, products, 3, run="newpsf")
         more = {"sinks": (own, every), "campaign_sinks": (every,)}
         async with running(valkey.url, str(tmp_path / "bucket"), results, products, **more) as stage:
-            await asyncio.wait_for(every.begun.wait(), LONG_S)
+            await asyncio.wait_for(every.begun.wait(), TIMEOUT_S)
             assert (own.told, every.told) == ([], []), "what is stored it finds by itself"
             tell_run("newpsf", 4)
             tell_run("request-17-0", 5)
@@ -404,7 +404,7 @@ def test_campaign_results_go_to_the_sinks_for_all_runs_and_into_no_table(valkey,
             assert every.n_looks == 3, "a campaign's and a request's too"
             every.asked.clear()
             board.publish(EventKind.CALIB_CERTIFIED, data={"calib_id": "x"})
-            await asyncio.wait_for(every.asked.wait(), LONG_S)
+            await asyncio.wait_for(every.asked.wait(), TIMEOUT_S)
 
     asyncio.run(scenario())
 
@@ -424,8 +424,8 @@ def test_the_witness_channel_shows_the_configured_detector(valkey, board, result
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             result = make_result(12, 94, products={"binned": "LSSTCam/binned.fits"}, timings={"total_s": 1.5})
             results.put_result(result)
-            store(results, products, 12)
-            tell(board, 12)
+            store_summary(results, products, 12)
+            publish_event(board, 12)
             key = "lsstcam/2026-11-20/witness_detector/000012/lsstcam_witness_detector_2026-11-20_000012.jpg"
             timeline = "lsstcam/2026-11-20/event_timeline/000012/lsstcam_event_timeline_2026-11-20_000012.png"
             await stage.place.wait_for(lambda: {key, timeline} <= stage.names())
@@ -443,8 +443,8 @@ def test_the_image_analysis_plots_the_stars_of_the_witness(valkey, board, result
     async def scenario():
         async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
             results.put_result(make_result(12, 94, products={"stars": "LSSTCam/stars.json"}))
-            store(results, products, 12, metrics={"n_psf_stars_median": 2.0})
-            tell(board, 12)
+            store_summary(results, products, 12, metrics={"n_psf_stars_median": 2.0})
+            publish_event(board, 12)
             key = "lsstcam/2026-11-20/imexam/000012/lsstcam_imexam_2026-11-20_000012.png"
             await stage.place.wait_for(lambda: key in stage.names())
             assert stage.bucket.get(key)[:4] == b"\x89PNG"

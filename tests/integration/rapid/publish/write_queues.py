@@ -36,7 +36,7 @@ DAY = 20261120
 MARKS = "rapid:{LSSTCam}:publish_marks"
 
 
-class Metrics:
+class MockMetricServer:
     """A mock of InfluxDB and Sasquatch, which records what each accepted and can refuse requests."""
 
     def __init__(self) -> None:
@@ -60,9 +60,9 @@ class Metrics:
 
 
 @contextmanager
-def serve_metrics() -> Iterator[Metrics]:
+def serve_metrics() -> Iterator[MockMetricServer]:
     """Run the server on a free loopback port."""
-    recorded = Metrics()
+    recorded = MockMetricServer()
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -85,7 +85,7 @@ def serve_metrics() -> Iterator[Metrics]:
         server.server_close()
 
 
-def settings_for(folder: Path, board: str, consdb: ConsDBServer, metrics: Metrics) -> RoleSettings:
+def settings_for(folder: Path, board: str, consdb: ConsDBServer, metrics: MockMetricServer) -> RoleSettings:
     """Return the settings of a publish role with three destinations."""
     return make_settings(
         camera="LSSTCam",

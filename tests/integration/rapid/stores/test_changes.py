@@ -154,12 +154,12 @@ def test_calibs_are_due_when_their_state_changes(results, changes, tmp_path):
 
 def test_results_from_before_the_counters_existed_are_due(results_url):
     from rapid.stores.results.store import open_results
-    from tests.support.older_results import take_back
+    from tests.support.older_results import downgrade_to
 
     store = open_results(results_url)
     put(store, 1)
     put(store, 1, version=2)
-    take_back(store, "0008")
+    downgrade_to(store, "0008")
     store.close()
     store = open_results(results_url)
     try:

@@ -52,7 +52,7 @@ def test_nights_are_counted_again_only_after_a_change(results, monkeypatch):
         pytest.param(summary(20261117, 3, n_finished=0, is_complete=False), id="one without any result"),
     ],
 )
-def test_a_nights_change_marker_changes_with_its_summaries(results, change):
+def test_a_nights_change_marker_changes_with_its_contents(results, change):
     results.put_summary(summary(20261117, 1))
     before = results.night_stamp("LSSTCam", day_obs=20261117)
     assert results.night_stamp("LSSTCam", day_obs=20261117) == before

@@ -19,7 +19,7 @@ from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import open_results
-from tests.support.older_results import take_back
+from tests.support.older_results import downgrade_to
 from tests.support.records import WHEN, make_result, make_summary
 
 EXPOSURE = 2026112000001
@@ -27,7 +27,7 @@ EXPOSURE = 2026112000001
 
 @pytest.mark.parametrize("revision", ["0001", "0005", "0010"])
 def test_an_older_database_gets_the_present_tables(results, results_url, revision):
-    take_back(results, revision)
+    downgrade_to(results, revision)
     results.close()
     again = open_results(results_url)
     with again.engine.connect() as connection:

@@ -18,7 +18,7 @@ from rapid.system.supervisor import VALKEY, Supervisor
 from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
 
-TO_BE_KILLED = """
+SUPERVISOR_PROGRAM = """
 import json, sys
 from pathlib import Path
 from rapid.stores.results.models import DetectorState
@@ -75,7 +75,10 @@ def wait_for_disk(url: str) -> None:
 
 def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
     with subprocess.Popen(
-        [sys.executable, "-c", TO_BE_KILLED, str(folder)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        [sys.executable, "-c", SUPERVISOR_PROGRAM, str(folder)],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
     ) as supervisor:
         line = supervisor.stdout.readline().strip()
         text, _, url = line.rpartition(" ")

@@ -78,9 +78,9 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
 def test_the_table_is_that_of_batoids_telescope(camera: str, radius_deg: float) -> None:
     traced = TracedCamera(camera)
     telescope = Telescope.at_field_angles(camera, "r", np.array([radius_deg]), np.zeros(1))
-    expected = traced.terms("r", traced.best_focus_um("r"), radius_deg)
+    expected = traced.fit_zernikes("r", traced.best_focus_um("r"), radius_deg)
     assert telescope.design[0, [TERMS.index(j) for j in EVEN_TERMS]] == pytest.approx(expected, abs=0.002)
-    inner, outer = traced.edges(radius_deg)
+    inner, outer = traced.pupil_edges(radius_deg)
     reach = np.hypot(*telescope.slopes[:, 0, 0].reshape(2, -1, 3)) / telescope.slopes[0, 0, 0].max()
     assert np.all(np.diff(reach, axis=1) >= 0.0)
     lit = telescope.light.reshape(-1, 3).sum(axis=1)[: len(inner)]

@@ -19,7 +19,7 @@ from rapid.board.requests.store import RequestBoard
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.results.models import DetectorState
 from tests.support.paths import ROOT
-from tests.support.users import PASSWORDS, add_users, remove_users, url_of
+from tests.support.users import PASSWORDS, add_users, remove_users, url_for_role
 
 PERMISSION_ERROR_PATTERN = r"(?i)permission"
 KEY = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
@@ -43,7 +43,7 @@ def make_role_board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Cal
     boards: list[Board] = []
 
     def make(role: str) -> Board:
-        boards.append(Board(url_of(role, valkey.url), "LSSTCam", outage_s=2))
+        boards.append(Board(url_for_role(role, valkey.url), "LSSTCam", outage_s=2))
         return boards[-1]
 
     make("head").load()
@@ -55,7 +55,7 @@ def make_role_board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Cal
 
 @pytest.fixture
 def make_role_client(valkey: EmbeddedValkey, make_role_board: Callable[[str], Board]) -> Callable[[str], redis.Redis]:
-    return lambda role: redis.Redis.from_url(url_of(role, valkey.url), decode_responses=True)
+    return lambda role: redis.Redis.from_url(url_for_role(role, valkey.url), decode_responses=True)
 
 
 def test_each_role_can_do_its_part_of_an_exposure(make_role_board, make_store):
@@ -239,13 +239,13 @@ def test_a_server_accepts_the_acl_file_and_refuses_other_users(tmp_path):
         url = f"redis://127.0.0.1:{port}"
         with redis.Redis.from_url(url) as stranger, pytest.raises(AuthenticationError):
             stranger.ping()
-        wrong = url_of("worker", url).replace(PASSWORDS["worker"], "something-else-entirely")
+        wrong = url_for_role("worker", url).replace(PASSWORDS["worker"], "something-else-entirely")
         with redis.Redis.from_url(wrong) as stranger, pytest.raises(AuthenticationError):
             stranger.ping()
-        with Board(url_of("head", url), "LATISS") as head, Board(url_of("worker", url), "LATISS") as worker:
+        with Board(url_for_role("head", url), "LATISS") as head, Board(url_for_role("worker", url), "LATISS") as worker:
             head.load()
             assert worker.claim(WorkerSpec(worker_id="w")) is None
-        with redis.Redis.from_url(url_of("admin", url)) as admin:
+        with redis.Redis.from_url(url_for_role("admin", url)) as admin:
             assert len(admin.acl_users()) == len(ROLES) + 1
     finally:
         server.terminate()

@@ -15,7 +15,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.control_log import ControlLog
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import adopt_small_camera, make_plan, take_all
-from tests.support.users import add_users, url_of
+from tests.support.users import add_users, url_for_role
 from tests.system.rapid.conftest import Roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
@@ -46,13 +46,13 @@ def test_roles_with_their_own_users_are_controlled_from_rubintv_and_survive_a_fl
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.execute_command("FUNCTION", "FLUSH")  # only the head may load them
     for role in ("worker", "gather", "head"):
-        roles.start(role, role, redis_url=url_of(role, roles.valkey.url))
+        roles.start(role, role, redis_url=url_for_role(role, roles.valkey.url))
     roles.wait_for(lambda e: e.kind is EventKind.WORKER_JOINED, timeout_s=240)
     (taken,) = take_all(make_plan(SCIENCE), roles.raws)
     assert roles.wait_for_summary(taken, timeout_s=240).data["is_complete"]
 
     store = ControlStore(roles.board.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
-    rubintv = redis.Redis.from_url(url_of("rubintv", roles.valkey.url), decode_responses=True)
+    rubintv = redis.Redis.from_url(url_for_role("rubintv", roles.valkey.url), decode_responses=True)
     with rubintv, rubintv.pubsub(ignore_subscribe_messages=True) as page:
         controls = ("CHIP_SELECTION", "WITNESS_DETECTOR", "RESET_SFM_SET_0", "RESET_HEAD_NODE")
         page.subscribe(*(f"__keyspace@0__:RUBINTV_CONTROL_{name}_READBACK" for name in controls))
@@ -87,7 +87,7 @@ def test_roles_with_their_own_users_are_controlled_from_rubintv_and_survive_a_fl
         assert time.monotonic() < deadline, _log(roles, "head")[-2000:]
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.flushdb()
-    roles.hear_from_the_beginning()
+    roles.rewind_events()
     roles.wait_for(lambda e: e.kind is EventKind.CONTROL_CHANGED and e.data.get("restored"))
     after = store.read()
     assert changed_fields(before.state.model_dump(mode="json"), after.state.model_dump(mode="json")) == {}, after

@@ -18,7 +18,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, Order, WorkerOrder,
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from tests.support.users import add_users, remove_users, url_of
+from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.valkey import serve_valkey
 
 WAIT_S = 30.0
@@ -266,7 +266,7 @@ async def test_if_events_are_off_and_cannot_be_enabled_the_log_explains_how(tmp_
         with redis.Redis.from_url(server.url) as other:
             other.config_set("notify-keyspace-events", "")
         add_users(server.url, "LSSTCam")
-        url = url_of("head", server.url)
+        url = url_for_role("head", server.url)
         async with AsyncBoard(url, "LSSTCam") as board:
             await board.load()
             store = AsyncControlStore(board.connection, camera, default_pipeline_registry())

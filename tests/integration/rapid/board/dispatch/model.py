@@ -1,6 +1,6 @@
 """A slow and obvious model of the job queue in plain Python, with which the real one must agree.
 
-Times are in seconds. The milliseconds that pass on the real clock never matter, because all timeouts differ by whole seconds.
+Times are in seconds. Milliseconds on the real clock never matter, because all timeouts differ by whole seconds.
 """
 
 from dataclasses import dataclass, field

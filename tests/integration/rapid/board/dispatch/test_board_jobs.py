@@ -93,7 +93,7 @@ def test_the_millennium_offset_does_not_make_a_simulated_exposure_newer(board: B
     assert board.post(make_spec(2, [0])).priority is Priority.CURRENT
 
 
-def test_i3_a_completion_counts_once_and_may_be_repeated(board: Board) -> None:
+def test_a_completion_counts_once_and_may_be_repeated(board: Board) -> None:
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
     following = board.complete(job, {"n": 1}, claim_next=True)
@@ -103,7 +103,7 @@ def test_i3_a_completion_counts_once_and_may_be_repeated(board: Board) -> None:
     assert board.state(make_key(1)).metrics == {0: {"n": 1}} or board.state(make_key(1)).metrics == {1: {"n": 1}}
 
 
-def test_i3_the_completion_of_a_lost_lease_is_refused(board: Board) -> None:
+def test_the_completion_of_a_lost_lease_is_refused(board: Board) -> None:
     board.post(make_spec(1, [0]))
     frozen = board.claim(worker("frozen"))
     board.advance_clock(LEASE_MS + 1)
@@ -124,7 +124,7 @@ def test_i3_the_completion_of_a_lost_lease_is_refused(board: Board) -> None:
     assert board.state(make_key(1)).metrics == {0: {"who": "other"}}
 
 
-def test_i3_a_token_from_before_a_flush_is_not_valid_after_it(board: Board) -> None:
+def test_a_token_from_before_a_flush_is_not_valid_after_it(board: Board) -> None:
     board.post(make_spec(1, [0]))
     before = board.claim(worker("old"))
     board._connection._client.flushall()
@@ -136,7 +136,7 @@ def test_i3_a_token_from_before_a_flush_is_not_valid_after_it(board: Board) -> N
     board.complete(after, {})
 
 
-def test_i7_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartbeats(board: Board) -> None:
+def test_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartbeats(board: Board) -> None:
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     for _ in range(20):
@@ -146,7 +146,7 @@ def test_i7_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartb
     board.complete(job, {})
 
 
-def test_i7_completions_count_as_heartbeats(board: Board) -> None:
+def test_completions_count_as_heartbeats(board: Board) -> None:
     board.post(make_spec(1, range(12)))
     job = board.claim(worker())
     for _ in range(11):
@@ -160,7 +160,7 @@ def test_i7_completions_count_as_heartbeats(board: Board) -> None:
 
 
 @pytest.mark.parametrize("end", ["fail", "release"])
-def test_i7_a_released_job_counts_as_a_heartbeat(board: Board, end: str) -> None:
+def test_a_released_job_counts_as_a_heartbeat(board: Board, end: str) -> None:
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     board.advance_clock(LEASE_MS // 3)
@@ -173,7 +173,7 @@ def test_i7_a_released_job_counts_as_a_heartbeat(board: Board, end: str) -> None
     assert [state.worker_id for state in board.workers()] == ["w0"]
 
 
-def test_i7_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., Board]) -> None:
+def test_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., Board]) -> None:
     board = make_board()
     board.post(make_spec(1, [0]))
     board.claim(worker())  # the reply was lost, so the worker does not know of the job
@@ -184,7 +184,7 @@ def test_i7_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., B
     assert make_board().claim(worker("w1")).attempt == 2
 
 
-def test_i7_a_dead_worker_leaves_and_its_job_returns(board: Board) -> None:
+def test_a_dead_worker_leaves_and_its_job_returns(board: Board) -> None:
     board.post(make_spec(1, [0]))
     board.claim(worker("dead"))
     board.advance_clock(3 * LEASE_MS + 1)
@@ -220,7 +220,7 @@ def test_a_transient_failure_is_retried_after_a_backoff(board: Board) -> None:
     assert board.claim(worker()).attempt == 2
 
 
-def test_repeated_failures_end_in_a_dead_letter_with_all_details(board: Board) -> None:
+def test_repeated_failures_end_as_a_failed_job_with_all_details(board: Board) -> None:
     board.post(make_spec(1, [94], retry_backoff_ms=0, max_attempts=3, config={"isr": {"a": 1}}))
     error = {"code": "payload_crashed", "message": "boom", "traceback": "Traceback...", "retry": "later"}
     outcomes = [board.fail(board.claim(worker()), error) for _ in range(3)]
@@ -240,14 +240,14 @@ def test_a_permanent_error_is_not_retried(board: Board) -> None:
     assert board.claim(worker()) is None
 
 
-def test_an_error_to_ignore_settles_without_a_dead_letter(board: Board) -> None:
+def test_an_error_to_ignore_settles_without_a_failed_job(board: Board) -> None:
     board.post(make_spec(1, [0]))
     assert board.fail(board.claim(worker()), {"code": "x", "message": "not needed", "retry": "ignore"}) == "settled"
     assert board.dead_letters() == []
     assert board.state(make_key(1)).detectors[0].state is DetectorState.EXCLUDED
 
 
-def test_a_dead_letter_is_retried_or_dropped(board: Board) -> None:
+def test_a_failed_job_is_retried_or_dropped(board: Board) -> None:
     board.post(make_spec(1, [0, 1]))
     for _ in range(2):
         board.fail(board.claim(worker()), {"code": "bad", "retry": "never"})
@@ -263,7 +263,7 @@ def test_a_dead_letter_is_retried_or_dropped(board: Board) -> None:
         board.retry_dead_letter(first)
 
 
-def test_a_dead_letter_of_an_expired_batch_cannot_be_retried(board: Board) -> None:
+def test_a_failed_job_of_an_expired_batch_cannot_be_retried(board: Board) -> None:
     board.post(make_spec(1, [0], ttl_ms=60_000))
     job = board.claim(worker())
     board.fail(job, {"code": "bad", "retry": "never"})
@@ -369,7 +369,7 @@ def test_status_gives_queue_depths_by_class_and_the_oldest_exposure(board: Board
     assert (status.workers[0].state, status.workers[0].job_id) == ("busy", job.job_id)
 
 
-def test_a_dead_letter_expires_after_ten_days_and_a_new_one_of_the_same_job_has_its_own_expiry(board: Board) -> None:
+def test_a_failed_job_expires_after_ten_days_and_a_new_one_of_the_same_job_has_its_own_expiry(board: Board) -> None:
     day_ms = 86_400_000
     board.post(make_spec(1, [0], ttl_ms=30 * day_ms))
     bad = {"code": "bad", "message": "bad", "retry": "never"}

@@ -195,7 +195,7 @@ def preempting(board: Board) -> Board:
     return board
 
 
-def test_i5_a_current_job_preempts_a_backlog_job(preempting: Board) -> None:
+def test_a_current_job_preempts_a_backlog_job(preempting: Board) -> None:
     board = preempting
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
@@ -214,7 +214,7 @@ def test_i5_a_current_job_preempts_a_backlog_job(preempting: Board) -> None:
     assert following.attempt == 1
 
 
-def test_i5_a_current_job_is_never_preempted(preempting: Board) -> None:
+def test_a_current_job_is_never_preempted(preempting: Board) -> None:
     board = preempting
     board.post(make_spec(6, [0]))
     job = board.claim(worker())
@@ -224,7 +224,7 @@ def test_i5_a_current_job_is_never_preempted(preempting: Board) -> None:
     assert board.wait_for_order("w0", timeout_s=0.01) is None
 
 
-def test_i5_no_more_workers_are_preempted_than_current_jobs_wait(preempting: Board) -> None:
+def test_no_more_workers_are_preempted_than_current_jobs_wait(preempting: Board) -> None:
     board = preempting
     board.post(make_spec(1, range(4)))
     jobs = {name: board.claim(worker(name)) for name in ("a", "b", "c", "d")}
@@ -236,7 +236,7 @@ def test_i5_no_more_workers_are_preempted_than_current_jobs_wait(preempting: Boa
     assert board.status().counters["preemptions"] == 2
 
 
-def test_i5_a_free_worker_goes_before_a_preemption(preempting: Board) -> None:
+def test_a_free_worker_goes_before_a_preemption(preempting: Board) -> None:
     board = preempting
     board.post(make_spec(1, [0]))
     job = board.claim(worker("busy"))
@@ -246,7 +246,7 @@ def test_i5_a_free_worker_goes_before_a_preemption(preempting: Board) -> None:
     assert board.claim(worker("free")).batch == make_key(6)
 
 
-def test_i5_the_worker_with_the_calibs_is_preempted_for_its_detector(preempting: Board) -> None:
+def test_the_worker_with_the_calibs_is_preempted_for_its_detector(preempting: Board) -> None:
     board = preempting
     run_once(board, 6, ["a", "b"], range(2))
     board.post(make_spec(1, range(20, 24)))

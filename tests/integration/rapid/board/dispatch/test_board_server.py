@@ -49,7 +49,7 @@ def restart(server: EmbeddedValkey) -> None:
     server.start()
 
 
-def test_i1_a_killed_server_comes_back_with_jobs_leases_and_timers(own_valkey: EmbeddedValkey) -> None:
+def test_a_killed_server_comes_back_with_jobs_leases_and_timers(own_valkey: EmbeddedValkey) -> None:
     with Board(own_valkey.url, "LSSTCam") as board:
         board.set_mode(WorkerMode.PREEMPTING)
         board.post(make_spec(1, range(4), gather_timeout_ms=60_000))
@@ -115,7 +115,7 @@ async def test_a_value_that_redis_cannot_store_is_not_reported_as_an_outage(
     assert raws == {"/raws/1/0.fits", "/raws/Müller.fits"}
 
 
-def test_i2_a_server_that_comes_back_empty_is_given_its_functions_again(own_valkey: EmbeddedValkey) -> None:
+def test_a_server_that_comes_back_empty_is_given_its_functions_again(own_valkey: EmbeddedValkey) -> None:
     with Board(own_valkey.url, "LSSTCam") as board:
         board.post(make_spec(1, [0]))
         job = board.claim(worker())
@@ -155,7 +155,7 @@ def test_a_server_that_outlived_its_owner_is_stopped_first(own_valkey: EmbeddedV
 
 
 @pytest.mark.parametrize("n_detectors", [1, 205])
-def test_i6_a_fan_out_is_one_round_trip(
+def test_a_fan_out_is_one_round_trip(
     make_board: Callable[..., Board], valkey: EmbeddedValkey, n_detectors: int
 ) -> None:
     board = make_board()
@@ -164,7 +164,7 @@ def test_i6_a_fan_out_is_one_round_trip(
     assert calls_between(valkey, lambda: board.post(make_spec(1, range(n_detectors)))) == ["FCALL rapid_v1_post"]
 
 
-def test_i6_a_job_is_one_round_trip(board: Board, valkey: EmbeddedValkey) -> None:
+def test_a_job_is_one_round_trip(board: Board, valkey: EmbeddedValkey) -> None:
     board.post(make_spec(1, range(205)))
     job = board.claim(worker())
 
@@ -182,7 +182,7 @@ def wait_until_blocked(server: EmbeddedValkey, n: int) -> None:
         wait_until(lambda: client.info("clients")["blocked_clients"] == n, f"{n} blocked clients")
 
 
-def test_i6_a_waiting_client_sends_nothing(make_board: Callable[..., Board], valkey: EmbeddedValkey) -> None:
+def test_a_waiting_client_sends_nothing(make_board: Callable[..., Board], valkey: EmbeddedValkey) -> None:
     board = make_board()
     waiters = [make_board() for _ in range(4)]
     with ThreadPoolExecutor() as pool:
@@ -198,7 +198,7 @@ def test_i6_a_waiting_client_sends_nothing(make_board: Callable[..., Board], val
     assert sent == [], "a waiting role polls"
 
 
-def test_i6_memory_is_bounded_and_nothing_outlives_its_batch(
+def test_memory_is_bounded_and_nothing_outlives_its_batch(
     make_board: Callable[..., Board], valkey: EmbeddedValkey
 ) -> None:
     board = make_board()
@@ -222,7 +222,7 @@ def test_i6_memory_is_bounded_and_nothing_outlives_its_batch(
     assert board.recent() == []
 
 
-def test_i8_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., Board]) -> None:
+def test_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., Board]) -> None:
     first, second = make_board(), make_board()
     token, lasts_s = first.acquire_leadership("h1", ttl_ms=5_000)
     assert token > 0
@@ -239,7 +239,7 @@ def test_i8_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..
     assert second.post(make_spec(1, [0]), fencing_token=newer).created
 
 
-def test_i8_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callable[..., Board]) -> None:
+def test_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callable[..., Board]) -> None:
     first, second = make_board(), make_board()
     token, _ = first.acquire_leadership("h1", ttl_ms=60_000)
     with ThreadPoolExecutor() as pool:

@@ -23,7 +23,14 @@ from rapid.errors import LeaseLostError, NotFoundError, RefusedError
 from rapid.stores.results.models import DetectorState
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.integration.rapid.board.dispatch.invariants import check_board
-from tests.integration.rapid.board.dispatch.model import GATHER_LEASE_S, LEASE_S, NEWEST_S, Batch, Model, Slot
+from tests.integration.rapid.board.dispatch.model import (
+    GATHER_LEASE_S,
+    LEASE_S,
+    NEWEST_EXPOSURE_TTL_S,
+    Batch,
+    Model,
+    Slot,
+)
 from tests.support.valkey import flush
 
 WORKERS = ("w0", "w1", "w2")
@@ -354,7 +361,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                     )
                 )
                 if seq_num >= self.model.newest[0]:
-                    self.model.newest = (seq_num, NEWEST_S)
+                    self.model.newest = (seq_num, NEWEST_EXPOSURE_TTL_S)
                 new = Batch(seq_num, 0, 0, version=batch.version, gathered=batch.gathered)
                 new.slots = {d: Slot("finished" if d in finished else "waiting") for d in batch.slots}
                 new.first = 0 if finished else None

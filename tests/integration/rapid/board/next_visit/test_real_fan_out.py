@@ -19,8 +19,8 @@ from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.http import visit_router
 from rapid.board.next_visit.stream import VisitStream
-from tests.integration.rapid.board.next_visit.test_announcements import FROM_THE_SUMMIT, GROUP, TOKEN
-from tests.support.neighbours import listening, needs
+from tests.integration.rapid.board.next_visit.test_announcements import GROUP, SUMMIT_MESSAGE, TOKEN
+from tests.support.neighbours import needs, serve_app
 from tests.support.valkey import serve_valkey
 
 pytestmark = needs("FAN_OUT_CHECKOUT", "FAN_OUT_PYTHON")
@@ -70,13 +70,13 @@ def configure(source: Path, folder: Path, *, url: str, platform: str) -> dict[st
 @pytest.mark.parametrize("platform", ["knative", "keda"])
 async def test_the_messages_for_all_detectors_become_one_visit(platform, tmp_path):
     source, now = Path(os.environ["FAN_OUT_CHECKOUT"]) / "src", datetime.now(UTC).timestamp()
-    visit = FROM_THE_SUMMIT | dict.fromkeys(("startTime", "private_sndStamp", "private_efdStamp"), now)
+    visit = SUMMIT_MESSAGE | dict.fromkeys(("startTime", "private_sndStamp", "private_efdStamp"), now)
     with serve_valkey(tmp_path / "valkey") as valkey:
         async with AsyncBoard(valkey.url, "LSSTCam") as board:
             await board.load()
             visits, app, stop = VisitAnnouncements("LSSTCam", board), FastAPI(), asyncio.Event()
             app.include_router(visit_router(visits, Access(AccessSettings(token=TOKEN))))
-            async with listening(app) as address, asyncio.timeout(120), asyncio.TaskGroup() as tasks:
+            async with serve_app(app) as address, asyncio.timeout(120), asyncio.TaskGroup() as tasks:
                 tasks.create_task(VisitStream(f"{valkey.url}?stream=instrument:lsstcam", visits).run(stop))
                 service = await asyncio.create_subprocess_exec(
                     os.environ["FAN_OUT_PYTHON"], "-c", WITHOUT_KAFKA, str(valkey.port), cwd=source,

@@ -10,7 +10,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.system.camera import load_and_register_camera
 from tests.integration.rapid.display.stage import Stage, serve_display
 from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import CCD, SITE
+from tests.integration.rapid.display.viewer.helpers import CCD_API_PATH, SITE_SETTINGS
 from tests.integration.rapid.display.viewer.page_reading import (
     find_viewer_centre,
     wait_until_drawn,
@@ -31,8 +31,10 @@ def night(tmp_path_factory):
 
 @pytest.fixture(scope="package")
 def address(night):
-    with serve_display(DisplaySettings(**night.settings.model_dump() | SITE)) as url:
-        httpx.get(f"{url}{CCD}/image", timeout=300).raise_for_status()  # on a busy machine its process starts slowly
+    with serve_display(DisplaySettings(**night.settings.model_dump() | SITE_SETTINGS)) as url:
+        httpx.get(
+            f"{url}{CCD_API_PATH}/image", timeout=300
+        ).raise_for_status()  # on a busy machine its process starts slowly
         yield url
 
 

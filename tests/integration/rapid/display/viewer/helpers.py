@@ -13,8 +13,8 @@ from tests.integration.rapid.display.viewer.page_reading import (
 from tests.integration.rapid.display.viewer.simulated_night import FIELD
 
 TOKEN = "a-token-of-some-length"
-CCD = f"/api/exposures/{FIELD}/detectors/{sky.DETECTOR}"
-SITE = {
+CCD_API_PATH = f"/api/exposures/{FIELD}/detectors/{sky.DETECTOR}"
+SITE_SETTINGS = {
     "token": TOKEN,
     "viewer_links": {"Atlas": "https://atlas.example/?at={ra_deg},{dec_deg}&file={fits_url}"},
     "viewer_copies": {"pixel": "go: {ccd: {detector_name}, x: {x}}"},

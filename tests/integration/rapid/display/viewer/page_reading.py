@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 NUMBER = r"[-+]?\d+(?:\.\d+)?"
 
 
-def plain(text: str) -> str:
+def normalise_number_text(text: str) -> str:
     return text.replace("\u2212", "-").replace("\u202f", "")
 
 
@@ -22,10 +22,10 @@ def wait_until_drawn(page: Page) -> Page:
     return page
 
 
-def read_out(page: Page) -> tuple[int, int, dict[str, float]]:
+def read_pixel_value(page: Page) -> tuple[int, int, dict[str, float]]:
     """Return the pixel below the pointer, and its exact value by unit."""
     expect(page.locator("#value")).to_have_text(re.compile(r"^(?!.*(mean|—)).*\d ADU"))
-    readout = plain(page.locator("#value").text_content())
+    readout = normalise_number_text(page.locator("#value").text_content())
     x, y = re.search(r"x (\d+) +y (\d+)", readout).groups()
     return (
         int(x),
@@ -36,7 +36,10 @@ def read_out(page: Page) -> tuple[int, int, dict[str, float]]:
 
 def read_sky_position(page: Page) -> SkyCoord:
     """Return the sky position below the pointer."""
-    return SkyCoord(re.search(r"\d\d:\S+ \S+", plain(page.locator("#value").text_content()))[0], unit=("hour", "deg"))
+    return SkyCoord(
+        re.search(r"\d\d:\S+ \S+", normalise_number_text(page.locator("#value").text_content()))[0],
+        unit=("hour", "deg"),
+    )
 
 
 def read_card(page: Page, title: str) -> dict[str, list[float]]:
@@ -44,7 +47,10 @@ def read_card(page: Page, title: str) -> dict[str, list[float]]:
     card = page.locator("#mosaic .card:visible")
     expect(card.locator("header b")).to_have_text(re.compile(f"^{title}"))
     rows = zip(card.locator("dt").all_inner_texts(), card.locator("dd").all_inner_texts(), strict=True)
-    return {name: [float(item) for item in re.findall(rf"(?<![\w.]){NUMBER}", plain(text))] for name, text in rows}
+    return {
+        name: [float(item) for item in re.findall(rf"(?<![\w.]){NUMBER}", normalise_number_text(text))]
+        for name, text in rows
+    }
 
 
 def find_viewer_centre(page: Page) -> tuple[float, float]:
@@ -53,7 +59,7 @@ def find_viewer_centre(page: Page) -> tuple[float, float]:
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
 
 
-def keep_screenshot(page: Page, name: str) -> None:
+def save_screenshot(page: Page, name: str) -> None:
     """Save a screenshot of the page, if the environment variable SCREENSHOTS names a folder."""
     if folder := os.environ.get("SCREENSHOTS"):
         wait_until_drawn(page).screenshot(path=Path(folder) / f"{name}.png")

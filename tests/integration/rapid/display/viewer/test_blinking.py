@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.helpers import read_colours
 from tests.integration.rapid.display.viewer.page_reading import (
-    keep_screenshot,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD
@@ -46,7 +46,7 @@ def test_blinking_keeps_a_star_in_place_despite_dither_rotation_and_a_wrong_head
         x, y = (round(float(item)) for item in sky.pixel_in(BEFORE, 510, 514))
         expect(page.locator("#value")).to_contain_text(re.compile(rf"x ({x - 1}|{x}|{x + 1}) +y ({y - 1}|{y}|{y + 1})"))
     shown = read_colours(page)
-    keep_screenshot(page, f"blink_{other}")
+    save_screenshot(page, f"blink_{other}")
     assert 0.9 < np.corrcoef(own.ravel(), shown.ravel())[0, 1] < 0.999
     assert shown.mean() == pytest.approx(own.mean(), rel=0.05)
     page.keyboard.up("b")

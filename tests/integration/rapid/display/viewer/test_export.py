@@ -16,10 +16,10 @@ from playwright.sync_api import expect
 from rapid.client import RapidClient
 from rapid.display.settings import DisplayOptions
 from tests.integration.rapid.display.viewer import simulated_night as sky
-from tests.integration.rapid.display.viewer.helpers import CCD, TOKEN, read_colours, true_offset
+from tests.integration.rapid.display.viewer.helpers import CCD_API_PATH, TOKEN, read_colours, true_offset
 from tests.integration.rapid.display.viewer.page_reading import (
-    keep_screenshot,
     read_card,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
@@ -53,7 +53,10 @@ def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, open_vi
     assert (position.detector_name, position.aim) == ("R22_S11", "slit")
     assert "observer" in position.by
     response = httpx.post(
-        f"{address}{CCD}/places", json={"x": 5, "y": 1000}, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=60
+        f"{address}{CCD_API_PATH}/places",
+        json={"x": 5, "y": 1000},
+        headers={"Authorization": f"Bearer {TOKEN}"},
+        timeout=60,
     )
     assert (response.status_code, response.json()["error"]["field"]) == (422, "y")
 
@@ -67,7 +70,7 @@ def test_without_the_cameras_angle_no_offset_is_offered(address, open_viewer):
     wait_until_drawn(page).keyboard.press("r")
     assert read_card(page, "Star")["offset"] == []
     expect(page.locator("#zoom-note")).to_contain_text("north is only assumed")
-    keep_screenshot(page, "no_angle")
+    save_screenshot(page, "no_angle")
     url = f"{address}/api/exposures/{sky.NO_ANGLE}/detectors/94/places"
     position = httpx.post(url, json={"x": 5, "y": 6}, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=60).json()
     assert (position["x"], position["ra_deg"], position["offset_east_arcsec"]) == (5, None, None)
@@ -76,7 +79,7 @@ def test_without_the_cameras_angle_no_offset_is_offered(address, open_viewer):
 def test_a_fits_file_has_the_pixels_the_mask_and_the_true_wcs(night, address):
     for correction, pixels in (("raw", night.counts[FIELD]), ("post_isr", night.frames[FIELD].image)):
         with fits.open(
-            io.BytesIO(httpx.get(f"{address}{CCD}/image.fits?correction={correction}", timeout=120).content)
+            io.BytesIO(httpx.get(f"{address}{CCD_API_PATH}/image.fits?correction={correction}", timeout=120).content)
         ) as file:
             file.verify("exception")
             np.testing.assert_array_equal(file[0].data, pixels)
@@ -136,7 +139,7 @@ def test_invalid_viewer_settings_are_rejected(settings, words):
 
 
 def test_the_header_is_that_of_the_raw_and_can_be_searched(night, address, open_viewer):
-    response = httpx.get(f"{address}{CCD}/header", timeout=60).json()
+    response = httpx.get(f"{address}{CCD_API_PATH}/header", timeout=60).json()
     raw = night.stage.results.results(FIELD)[0].provenance.raw
     with fits.open(raw, disable_image_compression=True) as hdus:
         assert [hdu["cards"] for hdu in response["hdus"]] == [[c.image.rstrip() for c in h.header.cards] for h in hdus]

@@ -15,10 +15,10 @@ from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.helpers import drag, true_offset
 from tests.integration.rapid.display.viewer.page_reading import (
     find_viewer_centre,
-    keep_screenshot,
     read_card,
-    read_out,
+    read_pixel_value,
     read_sky_position,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
@@ -29,7 +29,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 @pytest.mark.slow("its fixtures process five exposures and start the low-priority image process")
 def test_the_pointer_shows_the_true_pixel_in_electrons_and_counts(night, open_viewer):
     page = open_viewer((300, 120), zoom=8)
-    x, y, values = read_out(page)
+    x, y, values = read_pixel_value(page)
     electrons = night.frames[FIELD].image[120, 300]
     assert (x, y) == (300, 120)
     assert values == pytest.approx({"e⁻": electrons, "ADU": electrons / sky.GAIN}, abs=0.06)
@@ -38,7 +38,7 @@ def test_the_pointer_shows_the_true_pixel_in_electrons_and_counts(night, open_vi
     expect(page.locator("#value")).to_contain_text("R22_S11 C02 x 300 y 121")
     page.get_by_role("button", name="raw", exact=True).click()
     wait_until_drawn(page).mouse.move(*find_viewer_centre(page))
-    assert read_out(page)[2]["ADU"] == night.counts[FIELD][120, 300]
+    assert read_pixel_value(page)[2]["ADU"] == night.counts[FIELD][120, 300]
 
 
 def test_a_click_measures_a_star_as_photutils_does_and_does_not_scroll(night, open_viewer):
@@ -58,7 +58,7 @@ def test_a_click_measures_a_star_as_photutils_does_and_does_not_scroll(night, op
     assert card["peak"][1] == round(100 * (card["peak"][0] + sky.SKY_E) / 130_000)
     assert card["from slit"] == pytest.approx(true_offset(sky.SLIT, STAR), abs=0.07)
     assert page.evaluate("scrollY") == scrolled
-    keep_screenshot(page, "star")
+    save_screenshot(page, "star")
 
     def copied(name):
         page.get_by_role("button", name=name, exact=True).click()
@@ -97,7 +97,7 @@ def test_box_line_and_cuts_agree_with_numpy_and_astropy(night, open_viewer):
         page.keyboard.press(key)
         theirs = fitting.TRFLSQFitter()(models.Gaussian1D(3e4, 30, 2), np.arange(61), cut - sky.SKY_E)
         assert read_card(page, title)["FWHM"][1] == pytest.approx(theirs.fwhm, rel=0.005)
-    keep_screenshot(page, "cut")
+    save_screenshot(page, "cut")
     for key, title in (
         ("l", "Cut along row"),
         ("h", "Box"),
@@ -107,7 +107,7 @@ def test_box_line_and_cuts_agree_with_numpy_and_astropy(night, open_viewer):
     ):
         page.keyboard.press(key)
         read_card(page, title)
-    keep_screenshot(page, "contours")
+    save_screenshot(page, "contours")
     page.keyboard.press("Escape")
     drag(page, "Control", (-200, 120), (40, -84))
     card, box = read_card(page, "Box of 61 . 52"), image[484:536, 460:521]
@@ -119,7 +119,7 @@ def test_box_line_and_cuts_agree_with_numpy_and_astropy(night, open_viewer):
     card, (east, north) = read_card(page, "Line"), true_offset((470, 484), (530, 529))
     assert card["distance"] == pytest.approx([15, 75], abs=0.1)
     assert card["angle"][0] == pytest.approx(np.degrees(np.arctan2(east, north)), abs=0.2)
-    keep_screenshot(page, "line")
+    save_screenshot(page, "line")
     page.mouse.move(2, 2)
     page.keyboard.press("r")
     expect(page).to_have_url(re.compile("/requests$"))

@@ -9,8 +9,8 @@ from tests.integration.rapid.display.test_accessibility import axe_source, viola
 from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.page_reading import (
     find_viewer_centre,
-    keep_screenshot,
     read_card,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
@@ -45,7 +45,7 @@ def test_on_a_phone_a_tap_opens_a_sheet_a_pinch_zooms_and_a_long_press_marks(ope
     assert read_card(page, "Star")["this pixel"][0] > 20_000
     sheet = page.locator("#mosaic .card").bounding_box()
     assert (sheet["width"], sheet["y"] + sheet["height"]) == pytest.approx((390, 800))
-    keep_screenshot(page, "phone")
+    save_screenshot(page, "phone")
     page.get_by_role("button", name="Close (Esc)").tap()
     fingers = page.context.new_cdp_session(page)
     for kind, offsets in (("Start", (-30, 30)), ("Move", (-60, 60)), ("End", ()), ("Start", (0,))):
@@ -62,7 +62,7 @@ def test_on_a_phone_in_landscape_everything_fits_and_the_star_stays_visible(open
     expect(page).not_to_have_url(re.compile("view=-1.2,"))
     assert page.locator("#mosaic .card").bounding_box()["x"] >= 390
     expect(page.locator("#histogram")).to_be_in_viewport(ratio=1)
-    keep_screenshot(page, "phone_on_its_side")
+    save_screenshot(page, "phone_on_its_side")
 
 
 def test_the_keyboard_alone_measures_and_both_themes_are_accessible(open_viewer):
@@ -79,7 +79,7 @@ def test_the_keyboard_alone_measures_and_both_themes_are_accessible(open_viewer)
     assert violations(page) == []
     page.keyboard.press("t")
     page.get_by_text("more ▾", exact=True).click()
-    keep_screenshot(page, "light")
+    save_screenshot(page, "light")
     assert violations(page) == []
     page.keyboard.press("?")
     expect(page.locator("dialog h2")).to_have_text(["In the image viewer", "Elsewhere"])

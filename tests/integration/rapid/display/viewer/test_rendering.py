@@ -13,9 +13,9 @@ from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.helpers import drag, read_colours
 from tests.integration.rapid.display.viewer.page_reading import (
     find_viewer_centre,
-    keep_screenshot,
     read_card,
     read_sky_position,
+    save_screenshot,
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import BEFORE, BIAS, FIELD, FLAT
@@ -40,7 +40,7 @@ def test_each_image_type_has_contrast_and_a_measurement_card(open_viewer, name, 
     assert name != "saturated" or colours[5, 60, 1] > colours[5, 60, 0] + 100, "the bleed trail is green"
     page.keyboard.press("r")
     read_card(page, title)
-    keep_screenshot(page, name)
+    save_screenshot(page, name)
 
 
 def test_mask_planes_are_switched_one_by_one(open_viewer):

@@ -26,7 +26,7 @@ from rapid.stores.results.models import DetectorResult
 from replay.simulated.night import NightSimulator, directory_sink
 from tests.integration.rapid.publish.metric_stores.conftest import Call, Recorder, recorder
 from tests.support.fork_server import run_rapid
-from tests.support.night import THREE, make_plan
+from tests.support.night import THREE_DETECTORS, make_plan
 from tests.system.rapid.conftest import Roles, roles
 
 __all__ = ["recorder", "roles"]
@@ -196,7 +196,7 @@ class Night:
 
 @pytest.fixture
 def detectors() -> str:
-    return THREE
+    return THREE_DETECTORS
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from rapid.stores.results.store import open_results
 from tests.support.night import adopt_small_camera
 
 NIGHT = datetime(2026, 11, 21, 3)  # noqa: DTZ001 - TAI has no zone
-THEIR_GAIN = 1.9
+IMPORTED_GAIN = 1.9
 
 
 class Observatory:
@@ -82,7 +82,7 @@ def observatory(tmp_path, monkeypatch):
 def test_the_calibs_that_a_pipeline_would_use_are_imported_in_our_units(observatory):
     amps = observatory.detector.amps
     gains = np.array([amp.gain for amp in amps])
-    their_gains = THEIR_GAIN + 0.1 * np.arange(len(amps))
+    their_gains = IMPORTED_GAIN + 0.1 * np.arange(len(amps))
     electrons = {"LSST ISR UNITS": "electron"} | {
         f"LSST ISR GAIN {amp.name}": gain for amp, gain in zip(amps, their_gains, strict=True)
     }

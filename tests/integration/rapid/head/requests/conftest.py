@@ -32,7 +32,7 @@ from tests.support.valkey import flush, serve_valkey
 DAY_OBS = 20261120
 WHEN = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
 WAIT_S = 30.0
-PIPELINE = {
+PIPELINE_BY_IMAGE_TYPE = {
     "focus": "quicklook",
     "science": "quicklook",
     "cwfs": "donut",
@@ -130,7 +130,7 @@ class RequestHarness:
             raws = {d.id: f"/raws/{seq_num}/{d.name}.fits" for d in self.camera.detectors}
             await self.board.post(
                 BatchSpec(
-                    key=BatchKey(exposure_id=info.exposure_id, pipeline=PIPELINE[image_type]),
+                    key=BatchKey(exposure_id=info.exposure_id, pipeline=PIPELINE_BY_IMAGE_TYPE[image_type]),
                     camera=self.camera.name,
                     image_type=image_type,
                     expected=self.camera.science_ids,

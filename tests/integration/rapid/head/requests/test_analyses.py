@@ -20,7 +20,7 @@ from tests.support.telemetry import WIND, write_mount, write_series
 BEGIN = datetime(2025, 11, 21, 3, tzinfo=UTC)
 WAIT_S = 100
 
-OWN = """
+CUSTOM_ANALYSIS_SOURCE = """
 import os, threading
 import numpy as np
 from payloads.analyses import Report
@@ -53,7 +53,7 @@ def lead(stage, tmp_path, monkeypatch):
     package.mkdir(parents=True)
     (package / "METADATA").write_text("Name: own\nVersion: 1\n")
     (package / "entry_points.txt").write_text("[rapid.analyses]\nown = own_analysis:own\n")
-    (package.parent / "own_analysis.py").write_text(OWN)
+    (package.parent / "own_analysis.py").write_text(CUSTOM_ANALYSIS_SOURCE)
     monkeypatch.syspath_prepend(package.parent)
     monkeypatch.setenv("PYTHONPATH", str(package.parent), prepend=":")
     list_entry_points.cache_clear()

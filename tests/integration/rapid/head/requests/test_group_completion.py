@@ -36,7 +36,7 @@ async def wait_until_missing(stage, request, words: str):
     """Wait until a request reports that something is missing."""
     seen = ""
     async for change in request.follow(WAIT_S):
-        seen = change.progress.wait_until_missing
+        seen = change.progress.lacks
         if words in seen:
             return await request.record()
         assert not change.state.is_final, change

@@ -12,7 +12,7 @@ from rapid.display.settings import DisplaySettings
 from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, make_script, start_ocps
 from tests.integration.rapid.head.requests.test_pushed import next_record
-from tests.support.neighbours import listening, needs
+from tests.support.neighbours import needs, serve_app
 
 pytestmark = needs("OCPS_CHECKOUT", "EXTERNALSCRIPTS_CHECKOUT")
 
@@ -28,7 +28,7 @@ def in_own_loop(commands) -> asyncio.Task:
 async def ocps(stage, tmp_path, monkeypatch):
     stores = {"results_url": str(tmp_path / "results.sqlite"), "products_url": str(tmp_path / "products")}
     app = create_app(DisplaySettings(camera="SmallCam9", redis_url=stage.url, token=SecretStr(TOKEN), **stores))
-    async with listening(app) as address:
+    async with serve_app(app) as address:
         started = await start_ocps(SalIndex.LSSTCam, f"http://ocps:{TOKEN}@{address}/", monkeypatch)
         with started.connection:
             yield started

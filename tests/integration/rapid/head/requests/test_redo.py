@@ -147,12 +147,12 @@ async def night(stage: RequestHarness):
     return stage
 
 
-BAD = "SmallCam-*-flat-20261120T220000-v1"
+BAD_FLAT_PATTERN = "SmallCam-*-flat-20261120T220000-v1"
 
 
 async def test_what_used_a_bad_flat_is_found(night: RequestHarness):
     store = ProvenanceStore(night.results.engine)
-    affected = store.affected(night.camera.name, calib=BAD.replace("SmallCam", night.camera.name))
+    affected = store.affected(night.camera.name, calib=BAD_FLAT_PATTERN.replace("SmallCam", night.camera.name))
     assert {(batch.exposure, batch.detectors) for batch in affected.batches} == {
         (exposure(seq_num), tuple(sorted(night.camera.science_ids))) for seq_num in (2, 3)
     }
@@ -160,7 +160,7 @@ async def test_what_used_a_bad_flat_is_found(night: RequestHarness):
 
 
 async def test_results_of_a_withdrawn_flat_are_recomputed_and_nothing_else_is_touched(night: RequestHarness):
-    bad = BAD.replace("SmallCam", night.camera.name)
+    bad = BAD_FLAT_PATTERN.replace("SmallCam", night.camera.name)
     before = read_rows(night)
     versions = {
         seq_num: night.results.latest_summary(night.camera.name, exposure(seq_num)).version for seq_num in (1, 2, 3)
@@ -192,7 +192,7 @@ async def test_results_of_a_withdrawn_flat_are_recomputed_and_nothing_else_is_to
 
 
 async def test_a_flat_that_is_still_certified_is_not_redone(night: RequestHarness):
-    bad = BAD.replace("SmallCam", night.camera.name)
+    bad = BAD_FLAT_PATTERN.replace("SmallCam", night.camera.name)
     before = read_rows(night)
     record = await night.wait_for_state(await redo(night, calib=bad), "failed")
     assert record.error.code == "not_bad"
@@ -202,7 +202,7 @@ async def test_a_flat_that_is_still_certified_is_not_redone(night: RequestHarnes
 
 async def test_a_replacement_takes_the_place_of_the_bad_flat(night: RequestHarness):
     camera = night.camera.name
-    bad, good = BAD.replace("SmallCam", camera), f"{camera}-*-flat-20261120T200000-v1"
+    bad, good = BAD_FLAT_PATTERN.replace("SmallCam", camera), f"{camera}-*-flat-20261120T200000-v1"
     record = await work_until(night, await redo(night, calib=bad, replacement=good), "done")
     assert record.answer.is_complete
     for result in night.results.results(exposure(3)):
@@ -266,7 +266,7 @@ async def test_masters_are_rebuilt_before_what_used_them_when_an_exposure_is_bad
 
 
 async def test_batches_that_expired_from_redis_are_posted_again(night: RequestHarness):
-    bad = BAD.replace("SmallCam", night.camera.name)
+    bad = BAD_FLAT_PATTERN.replace("SmallCam", night.camera.name)
     some = sorted(night.camera.science_ids)[0]
     calib_id = bad.replace("*", f"{some:03d}")
     await night.kill()

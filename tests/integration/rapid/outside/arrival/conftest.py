@@ -11,7 +11,7 @@ from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 from tests.support.s3 import serve_s3
 
 
-class Watched:
+class ArrivalCollector:
     """Collects the arrivals of a source, and waits for them."""
 
     def __init__(self, source) -> None:
@@ -74,10 +74,10 @@ class Watched:
 @pytest.fixture
 async def watch():
     """Return a function that starts collecting the arrivals of a source, until the test ends."""
-    watches: list[Watched] = []
+    watches: list[ArrivalCollector] = []
 
-    def begin(source) -> Watched:
-        watches.append(Watched(source))
+    def begin(source) -> ArrivalCollector:
+        watches.append(ArrivalCollector(source))
         return watches[-1]
 
     yield begin

@@ -8,7 +8,7 @@ from confluent_kafka import Producer
 
 from rapid.outside.kafka.models import KafkaConfig
 
-QUICK = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
+SHORT_TIMEOUTS = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
 
 
 class Broker:
@@ -28,7 +28,7 @@ class Broker:
         assert producer.flush(60) == 0
 
     def config(self, **fields: Any) -> KafkaConfig:
-        return KafkaConfig(servers=self.servers, options=QUICK, **fields)
+        return KafkaConfig(servers=self.servers, options=SHORT_TIMEOUTS, **fields)
 
 
 @pytest.fixture(scope="module")

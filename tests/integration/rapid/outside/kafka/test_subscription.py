@@ -11,7 +11,7 @@ from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 
 
-def taken(subscription: Subscription, n: int) -> list[Record]:
+def wait_for_records(subscription: Subscription, n: int) -> list[Record]:
     """Wait for a number of records and return them."""
     records: list[Record] = []
     for _ in range(120):
@@ -28,19 +28,19 @@ def test_only_uncommitted_records_are_redelivered(broker) -> None:
     broker.put("one", *range(5))
     config = broker.config()
     with closing(Subscription(config, ["one"], group="g1")) as first:
-        records = taken(first, 5)
+        records = wait_for_records(first, 5)
         assert [record.value for record in records] == [b"0", b"1", b"2", b"3", b"4"]
         first.put_back(records[3:])
-        assert [record.value for record in taken(first, 2)] == [b"3", b"4"]
+        assert [record.value for record in wait_for_records(first, 2)] == [b"3", b"4"]
         first.commit(records[:3])
     with closing(Subscription(config, ["one"], group="g1")) as second:
-        assert [record.value for record in taken(second, 2)] == [b"3", b"4"]
+        assert [record.value for record in wait_for_records(second, 2)] == [b"3", b"4"]
 
 
 def test_a_single_record_is_returned_without_waiting_for_a_full_batch(broker) -> None:
     broker.put("single", 0)
     with closing(Subscription(broker.config(), ["single"], group="g2")) as subscription:
-        taken(subscription, 1)
+        wait_for_records(subscription, 1)
         broker.put("single", 1)
         # Waiting for a full batch would take the whole hour, and the test would time out.
         assert [record.value for record in subscription.take(500, timeout_s=3600.0)] == [b"1"]

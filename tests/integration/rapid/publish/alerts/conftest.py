@@ -17,9 +17,9 @@ from tests.support.records import make_summary
 
 CAMERA = load_camera("LSSTCam")
 START = datetime(2025, 11, 21, 3, tzinfo=UTC)
-WORDS = {"g": Judgement.GOOD, "u": Judgement.USABLE, "b": Judgement.BAD, "?": Judgement.CANNOT_TELL}
+GRADE_BY_LETTER = {"g": Judgement.GOOD, "u": Judgement.USABLE, "b": Judgement.BAD, "?": Judgement.CANNOT_TELL}
 
-EXAMPLE = """
+EXAMPLE_RULES = """
 alerts:
   - name: wind
     telemetry: {measurement: lsst.sal.ESS.airFlow, field: speed, last_s: 60, take: mean}
@@ -45,7 +45,7 @@ def make_verdict(letter: str, kind: str = "", *, components=(), is_provisional=F
     """Return a verdict with one cause, or with none."""
     evidence = (Evidence(what="size", value=1.0),)
     return Verdict(
-        judgement=WORDS[letter],
+        judgement=GRADE_BY_LETTER[letter],
         reason=f"Reason {kind}." if kind else "",
         advice=f"Action {kind}." if kind else "",
         causes=(Cause(kind=kind, text=kind, evidence=evidence, components=components),) if kind else (),
@@ -55,7 +55,7 @@ def make_verdict(letter: str, kind: str = "", *, components=(), is_provisional=F
     )
 
 
-def judged(seq_num: int, letter: str, *, at: datetime | None = None, info=None, **changes):
+def make_judged_summary(seq_num: int, letter: str, *, at: datetime | None = None, info=None, **changes):
     """Return a summary with a verdict, by default 40 s after the one before."""
     at = at or START + timedelta(seconds=40 * seq_num)
     end_tai = (at + timedelta(seconds=37)).replace(tzinfo=None).isoformat()

@@ -33,7 +33,7 @@ class Request:
 
 
 @dataclass
-class Web:
+class MockWebServer:
     """A server's address, the requests that it has received, and its next responses. After those it responds ``ok``."""
 
     url: str = ""
@@ -46,8 +46,8 @@ class Web:
 
 
 @contextlib.contextmanager
-def serve_web(answer: Callable | None = None, tls: ssl.SSLContext | None = None) -> Iterator[Web]:
-    web = Web()
+def serve_web(answer: Callable | None = None, tls: ssl.SSLContext | None = None) -> Iterator[MockWebServer]:
+    web = MockWebServer()
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:

@@ -6,7 +6,7 @@ from rapid.stores.alerts.exposures import AlertExposure, read_history
 from rapid.stores.alerts.monitor import Monitor
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, judged, make_verdict
+from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, make_judged_summary, make_verdict
 
 FRAMES = {
     ".": ("g", ""),
@@ -62,7 +62,9 @@ class Site:
         taken_at = self.now - self.lag
         day_obs = CAMERA.day_obs_at(taken_at)
         identity = {"day_obs": day_obs, "exposure": day_obs * 100_000 + self.seq_num, "version": 1 + is_again}
-        summary = judged(self.seq_num, "g", at=taken_at, gathered_at=self.now, verdict=verdict, **identity | changes)
+        summary = make_judged_summary(
+            self.seq_num, "g", at=taken_at, gathered_at=self.now, verdict=verdict, **identity | changes
+        )
         self.results.put_summary(summary)
         self.monitor.add_exposure(AlertExposure.from_summary(summary), now=self.now)
         self.decide()

@@ -11,7 +11,7 @@ from rapid.cli import app as root_app
 from rapid.cli.alerts import alerts_app
 from rapid.cli.night import night_app
 from rapid.errors import BadRequestError
-from tests.integration.rapid.publish.alerts.conftest import EXAMPLE, judged
+from tests.integration.rapid.publish.alerts.conftest import EXAMPLE_RULES, make_judged_summary
 from tests.integration.rapid.publish.alerts.test_messages import BAD, set_conditions
 from tests.support.telemetry import write_series
 from tests.support.valkey import serve_valkey
@@ -19,9 +19,11 @@ from tests.support.valkey import serve_valkey
 
 def test_a_file_is_checked_and_tried_without_a_running_system(results, tmp_path):
     rules = tmp_path / "alerts.yaml"
-    rules.write_text(EXAMPLE + "  - {name: own, summary: fog_index, when: {min: 1}, alert: SERIOUS}")
+    rules.write_text(EXAMPLE_RULES + "  - {name: own, summary: fog_index, when: {min: 1}, alert: SERIOUS}")
     for n, level in enumerate([3, 2e4, 5, 4], 1):
-        results.put_summary(judged(n, "g", image_type="flat", metrics={"image_median_electron_median": level}))
+        results.put_summary(
+            make_judged_summary(n, "g", image_type="flat", metrics={"image_median_electron_median": level})
+        )
 
     def run(*words: str) -> str:
         site = {"RAPID_ALERTS": str(rules), "RAPID_DATA": str(tmp_path), "RAPID_CAMERA": "LSSTCam"}

@@ -14,7 +14,7 @@ from rapid.stores.alerts.models import AlertCondition, Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import open_products
-from tests.integration.rapid.publish.alerts.conftest import judged, make_verdict
+from tests.integration.rapid.publish.alerts.conftest import make_judged_summary, make_verdict
 from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
 from tests.integration.rapid.publish.alerts.site import Site
 
@@ -206,7 +206,7 @@ def test_two_chats_on_one_server_and_the_watcher_each_get_their_format(results, 
 
 
 def test_the_webhook_of_the_settings_gets_only_series_of_poor_exposures(results, web, start_publisher):
-    results.put_summary(judged(3, "b"))
+    results.put_summary(make_judged_summary(3, "b"))
     send = start_publisher("", publish_webhook=web.url)
     for n in (3, 22, 23):
         exposures = tuple(range(2025112000001, 2025112000001 + n))

@@ -13,7 +13,7 @@ from rapid.stores.alerts.models import Reading
 from rapid.stores.alerts.past import try_rules
 from rapid.stores.alerts.rules import SystemValue, tolerance_rules
 from rapid.stores.alerts.store import AlertStore
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE, START, judged
+from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, START, make_judged_summary
 from tests.support.telemetry import WIND, write_series
 
 
@@ -21,7 +21,7 @@ def severity_letter(troubles) -> str:
     return "".join(trouble.severity[0] for trouble in troubles) or "."
 
 
-def course(rules, summaries) -> str:
+def severity_history(rules, summaries) -> str:
     """Return the first letter of the condition's severity after each summary, or a dot if there is no condition."""
     engine, recent, letters = RuleEngine(rules), RecentExposures(CAMERA), ""
     for summary in summaries:
@@ -42,46 +42,71 @@ def course(rules, summaries) -> str:
     ],
 )
 def test_poor_exposures_are_one_condition_until_three_good_ones(read, image_type, verdicts, expected):
-    summaries = [judged(n, letter, image_type=image_type) for n, letter in enumerate(verdicts, 1)]
-    assert course(read("").alerts, summaries) == expected
+    summaries = [make_judged_summary(n, letter, image_type=image_type) for n, letter in enumerate(verdicts, 1)]
+    assert severity_history(read("").alerts, summaries) == expected
 
 
 @pytest.mark.parametrize(
     ("summaries", "expected"),
     [
-        pytest.param([judged(2, "g"), judged(1, "b")], "..", id="a late summary of an older exposure"),
-        pytest.param([judged(1, "b"), judged(1, "u")], "w.", id="a verdict that was corrected"),
-        pytest.param([judged(9999, "g", at=START), judged(1, "b")], ".w", id="numbers that start again"),
-        pytest.param([judged(1, "b"), judged(1, "g", pipeline="guider", verdict=None)], "ww", id="two pipelines"),
-        pytest.param([judged(1, "b", image_type="flat"), judged(2, "g", image_type="bias")], "ss", id="another type"),
-        pytest.param([judged(1, "b", image_type="flat"), judged(50, "g")], "s.", id="a flat of half an hour ago"),
+        pytest.param(
+            [make_judged_summary(2, "g"), make_judged_summary(1, "b")], "..", id="a late summary of an older exposure"
+        ),
+        pytest.param(
+            [make_judged_summary(1, "b"), make_judged_summary(1, "u")], "w.", id="a verdict that was corrected"
+        ),
+        pytest.param(
+            [make_judged_summary(9999, "g", at=START), make_judged_summary(1, "b")], ".w", id="numbers that start again"
+        ),
+        pytest.param(
+            [make_judged_summary(1, "b"), make_judged_summary(1, "g", pipeline="guider", verdict=None)],
+            "ww",
+            id="two pipelines",
+        ),
+        pytest.param(
+            [make_judged_summary(1, "b", image_type="flat"), make_judged_summary(2, "g", image_type="bias")],
+            "ss",
+            id="another type",
+        ),
+        pytest.param(
+            [make_judged_summary(1, "b", image_type="flat"), make_judged_summary(50, "g")],
+            "s.",
+            id="a flat of half an hour ago",
+        ),
     ],
 )
 def test_only_recent_exposures_count(read, summaries, expected):
-    assert course(read("").alerts, summaries) == expected
+    assert severity_history(read("").alerts, summaries) == expected
 
 
 @pytest.mark.parametrize(("flats", "expected"), [("gg", "..ss."), ("bg", "s....")])
 def test_a_rejected_master_raises_an_alert_unless_its_exposures_did(read, flats, expected):
-    first, second, later = (judged(n, letter, image_type="flat") for n, letter in enumerate(f"{flats}g", 1))
-    master = judged(2, "b", image_type="flat", pipeline="build_flat")
-    assert course(read("").alerts, [first, second, master, second, later]) == expected
+    first, second, later = (
+        make_judged_summary(n, letter, image_type="flat") for n, letter in enumerate(f"{flats}g", 1)
+    )
+    master = make_judged_summary(2, "b", image_type="flat", pipeline="build_flat")
+    assert severity_history(read("").alerts, [first, second, master, second, later]) == expected
 
 
 def test_own_rules_use_metrics_and_headers_and_skip_missing_values(read):
     sky = [
-        judged(n, "g", metrics={"psf_fwhm_arcsec_median": 1.2}, info={"seeing_arcsec": seeing})
+        make_judged_summary(n, "g", metrics={"psf_fwhm_arcsec_median": 1.2}, info={"seeing_arcsec": seeing})
         for n, seeing in enumerate([0.8, 0.8, None, 1.1], 1)
     ]
-    flat = judged(5, "g", image_type="flat", metrics={"image_median_electron_median": 3.0})
-    assert course(read(EXAMPLE).alerts, [*sky, flat]) == ".ss.s"
+    flat = make_judged_summary(5, "g", image_type="flat", metrics={"image_median_electron_median": 3.0})
+    assert severity_history(read(EXAMPLE_RULES).alerts, [*sky, flat]) == ".ss.s"
 
 
 def test_the_tolerance_of_a_tile_is_a_rule_that_a_site_can_change(read):
     band = tolerance_rules("seeing", low=0.5, high=1.2, why="Sources blend.")
-    sky = [judged(n, "g", metrics={"psf_fwhm_arcsec_median": fwhm}) for n, fwhm in enumerate([1.2, 1.3, 0.5, 0.4], 1)]
-    assert course(read("", tolerances=band).alerts, sky) == ".w.w"
-    assert course(read("alerts: [{name: tolerance_seeing, alert: none}]", tolerances=band).alerts, sky) == ".n.n"
+    sky = [
+        make_judged_summary(n, "g", metrics={"psf_fwhm_arcsec_median": fwhm})
+        for n, fwhm in enumerate([1.2, 1.3, 0.5, 0.4], 1)
+    ]
+    assert severity_history(read("", tolerances=band).alerts, sky) == ".w.w"
+    assert (
+        severity_history(read("alerts: [{name: tolerance_seeing, alert: none}]", tolerances=band).alerts, sky) == ".n.n"
+    )
 
 
 @pytest.mark.parametrize("restarts", [False, True], ids=["one head", "a new head after each alert"])
@@ -132,17 +157,17 @@ def test_a_rule_on_one_value_per_minute_fires_and_resolves(read, results, fields
 def test_an_image_is_late_after_two_cadences_and_three_minutes(hour, cadence_s, silent_s, facts, is_late):
     recent, last = RecentExposures(CAMERA), START.replace(hour=hour)
     for n, at in enumerate((last - timedelta(seconds=cadence_s), last), 1):
-        recent.add(AlertExposure.from_summary(judged(n, "g", at=at, **facts)), now=at)
+        recent.add(AlertExposure.from_summary(make_judged_summary(n, "g", at=at, **facts)), now=at)
     assert (recent.missed_cadences(last + timedelta(seconds=silent_s)).value >= 2) is is_late
 
 
 def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read, results, influx):
     for n, letter in enumerate("gbgbbbggg", 1):
-        results.put_summary(judged(n, letter))
+        results.put_summary(make_judged_summary(n, letter))
     time_s = np.arange(5.0, 3600.0, 10.0)
     write_series(influx, WIND, START, time_s, speed=np.where(np.isin(time_s // 300, (1, 3, 9)), 15.0, 5.0))
     telemetry = open_telemetry({"url": influx.url}, read_s=60).statistics
-    trials = try_rules(read(EXAMPLE).alerts, results, CAMERA, 20251120, telemetry=telemetry)
+    trials = try_rules(read(EXAMPLE_RULES).alerts, results, CAMERA, 20251120, telemetry=telemetry)
     assert {name: [f"{call.at:%H:%M}" for call in trial.calls] for name, trial in trials.items() if trial.calls} == {
         "bad_exposure": ["03:01"],
         "no_image": ["03:09"],
@@ -175,7 +200,7 @@ def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read
 )
 def test_a_mistake_in_the_file_is_named(read, old, new, message):
     with pytest.raises(ConfigurationError, match=f"alerts.yaml: .*{message}") as caught:
-        read(EXAMPLE.replace(old, new, 1))
+        read(EXAMPLE_RULES.replace(old, new, 1))
     assert "SECRET" not in str(caught.value)
 
 

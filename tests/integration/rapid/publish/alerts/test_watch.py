@@ -24,7 +24,7 @@ from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
-from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE, judged
+from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
 from tests.support.telemetry import WIND, write_series
 from tests.support.valkey import serve_valkey
 
@@ -37,7 +37,7 @@ def make_alarm(now: datetime) -> Alarm:
     )  # fmt: skip
 
 
-class Night:
+class AlertHarness:
     """A job queue, and the events that a script receives from its stream."""
 
     def __init__(self, board, results, read) -> None:
@@ -57,12 +57,12 @@ class Night:
         return background_tasks(AlertService(context).run())
 
     async def expose(self, seq_num: int, letter: str, **changes) -> None:
-        summary = judged(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
+        summary = make_judged_summary(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
         self.results.put_summary(summary)
         key = BatchKey(exposure_id=summary.exposure, pipeline=summary.pipeline)
         await self.board.publish(EventKind.SUMMARY_READY, batch=key)
 
-    async def hear(self, rule: str, status: str = "trigger"):
+    async def wait_for_alert(self, rule: str, status: str = "trigger"):
         async with asyncio.timeout(90):
             while not (
                 news := [data for data in self._heard if (data.get("rule"), data.get("status")) == (rule, status)]
@@ -79,35 +79,35 @@ async def night(results, read, tmp_path):
     with serve_valkey(tmp_path / "valkey") as server:
         board = AsyncBoard(server.url, CAMERA.name)
         await board.load()
-        yield Night(board, results, read)
+        yield AlertHarness(board, results, read)
         await board.close()
 
 
 async def test_an_alert_outlives_its_head_and_notifies_again_when_it_gets_worse(night):
     async with night.head():
         await night.expose(1, "b")
-        first = await night.hear("bad_exposure")
+        first = await night.wait_for_alert("bad_exposure")
     for name in ("ann", "bob"):
         assert night.store.acknowledge(CAMERA.name, first.id, by=name, now=first.begun_at).seen_by == "ann"
     await night.expose(2, "u")
     async with night.head():
-        await night.hear("bad_exposure", "update")
+        await night.wait_for_alert("bad_exposure", "update")
         await night.expose(3, "u")
-        worse = await night.hear("poor_exposures")
+        worse = await night.wait_for_alert("poor_exposures")
         assert (worse.id, worse.seen_by, worse.trouble.severity) == (first.id, "", "serious")
         for seq_num in (4, 5, 6):
             await night.expose(seq_num, "g")
-        over = await night.hear("poor_exposures", "resolve")
+        over = await night.wait_for_alert("poor_exposures", "resolve")
     assert first.id in [alert.id for alert in night.store.of_night(CAMERA, 20251120)]
     assert night.store.list_firing(CAMERA.name, now=over.over_at) == []
 
 
 async def test_a_new_head_finds_the_newest_exposure_after_the_numbers_have_started_again(night):
     for seq_num in range(9890, 10_000):
-        night.results.put_summary(judged(seq_num, "g"))
+        night.results.put_summary(make_judged_summary(seq_num, "g"))
     await night.expose(1, "b")
     async with night.head("alerts: [{name: no_worker, for_s: 0}]", worker_start_timeout_s=600):
-        alert = await night.hear("bad_exposure")
+        alert = await night.wait_for_alert("bad_exposure")
     assert [shown.id for shown in night.store.list_firing(CAMERA.name, now=alert.begun_at)] == [alert.id]
 
 
@@ -122,10 +122,10 @@ async def test_old_exposures_and_foreign_files_notify_nobody(night):
         for _ in range(5):
             await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
         await night.expose(1, "b", at=now - timedelta(hours=2), gathered_at=now)
-        assert (await night.hear("bad_exposure")).trouble.severity == "none"
+        assert (await night.wait_for_alert("bad_exposure")).trouble.severity == "none"
         assert night.store.list_firing(CAMERA.name, now=now) == []
         await night.expose(2, "b")
-        present = await night.hear("bad_exposure")
+        present = await night.wait_for_alert("bad_exposure")
     assert (present.trouble.severity, present.trouble.exposures) == ("warning", (2025112000002,))
 
 
@@ -134,9 +134,9 @@ async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_a
     for announced in (exposure_id, 2025112000007):  # the second is of an old night
         arriving.get(announced).read_out_names = frozenset({"R22_S11"})
     async with night.head(arriving=arriving, missing_after_s=0.0):
-        assert "arrived: 000007." in (await night.hear("missing_exposure")).trouble.text
+        assert "arrived: 000007." in (await night.wait_for_alert("missing_exposure")).trouble.text
         arriving.get(exposure_id).quarantine_reasons[94] = "truncated"
-        await night.hear("missing_exposure", "resolve")
+        await night.wait_for_alert("missing_exposure", "resolve")
 
 
 async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(results):
@@ -153,29 +153,31 @@ async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(result
 
 async def test_a_pause_resolves_the_alert_about_missing_images_and_the_next_exposure_resumes_the_night(night):
     for seq_num, minutes in ((1, 5), (2, 4)):
-        night.results.put_summary(judged(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes)))
+        night.results.put_summary(
+            make_judged_summary(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes))
+        )
     nights = NightStateStore(night.results.engine)
     async with night.head():
-        await night.hear("no_image")
+        await night.wait_for_alert("no_image")
         nights.put(CAMERA.name, NightStateChange(state="paused", reason="Humidity", by="ann", at=datetime.now(UTC)))
-        assert (await night.hear("no_image", "resolve")).resolution == "not_observing"
+        assert (await night.wait_for_alert("no_image", "resolve")).resolution == "not_observing"
         await night.expose(3, "b")
-        await night.hear("bad_exposure")
+        await night.wait_for_alert("bad_exposure")
     assert nights.current(CAMERA.name).state == "observing"
 
 
 async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_end_its_alert(night, influx):
-    rules = EXAMPLE.replace("last_s: 60", "last_s: 600, every_s: 1") + "  - {name: rules_without_data, for_s: 0}"
+    rules = EXAMPLE_RULES.replace("last_s: 60", "last_s: 600, every_s: 1") + "  - {name: rules_without_data, for_s: 0}"
     write_series(influx, WIND, datetime.now(UTC), [-2, -1], speed=[13.0, 15.0])
     async with night.head(rules, telemetry={"url": influx.url}):
-        alert = await night.hear("wind")
+        alert = await night.wait_for_alert("wind")
     assert alert.trouble.text == "Wind: mean speed is 14."
     async with night.head(rules, telemetry={"url": influx.url, "database": "gone"}):
-        assert "database not found" in (await night.hear("rules_without_data")).trouble.text
+        assert "database not found" in (await night.wait_for_alert("rules_without_data")).trouble.text
     assert night.store.get(CAMERA.name, alert.id).is_open
     async with night.head(rules, telemetry={"url": influx.url}):
         write_series(influx, WIND, datetime.now(UTC), [0], speed=1.0)
-        assert (await night.hear("wind", "resolve")).id == alert.id
+        assert (await night.wait_for_alert("wind", "resolve")).id == alert.id
     inbox = AsyncRequestBoard(night.board.connection, CAMERA.name)
     await inbox.open_inbox()
     (post,) = await inbox.next_posts()
@@ -194,8 +196,8 @@ async def test_messages_of_a_topic_start_and_end_alerts(night):
     broker.put("states", b"not JSON", [], *states)
     broker.put("quakes", {"magnitude": 5})
     async with night.head(rules, kafka=broker.config()):
-        assert (await night.hear("fault", "resolve")).trouble.text == "Fault: state.name is FAULT 2."
-        quake = await night.hear("quake", "resolve")
+        assert (await night.wait_for_alert("fault", "resolve")).trouble.text == "Fault: state.name is FAULT 2."
+        quake = await night.wait_for_alert("quake", "resolve")
     assert quake.request_id is not None
     assert quake.id not in [alert.id for alert in night.store.list_firing(CAMERA.name, now=quake.over_at)]
 
@@ -207,9 +209,9 @@ async def test_a_summary_that_no_gather_takes_raises_an_alert(night):
     gathers = f"{night.board.prefix}gathers"
     await night.board.connection.run(ask("ZADD", gathers, 1, "prompt.2025112000001.quicklook"))
     async with night.head("alerts: [{name: no_gather, for_s: 0}]"):
-        assert "Restart the gather" in (await night.hear("no_gather")).trouble.text
+        assert "Restart the gather" in (await night.wait_for_alert("no_gather")).trouble.text
         await night.board.connection.run(ask("DEL", gathers))
-        await night.hear("no_gather", "resolve")
+        await night.wait_for_alert("no_gather", "resolve")
 
 
 async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
@@ -223,20 +225,22 @@ async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
         yield Command(("CONFIG", "SET", "maxmemory-policy", policy))
 
     for seq_num, minutes in ((1, 5), (2, 4)):
-        night.results.put_summary(judged(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes)))
+        night.results.put_summary(
+            make_judged_summary(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes))
+        )
     async with night.head(rules, folders=[tmp_path, tmp_path / "valkey"]):
-        await night.hear("no_worker")
-        await night.hear("no_image")
-        assert (await night.hear("full_disk")).trouble.subject == str(tmp_path)
+        await night.wait_for_alert("no_worker")
+        await night.wait_for_alert("no_image")
+        assert (await night.wait_for_alert("full_disk")).trouble.subject == str(tmp_path)
         for _ in range(5):
             await night.board.publish(EventKind.RAW_QUARANTINED, data={"reason": "not FITS"})
-        assert "5 files cannot be read (not FITS)" in (await night.hear("unreadable_raws")).trouble.text
-        await night.hear("no_image", "resolve")
+        assert "5 files cannot be read (not FITS)" in (await night.wait_for_alert("unreadable_raws")).trouble.text
+        await night.wait_for_alert("no_image", "resolve")
         await night.board.publish(EventKind.JOB_FINISHED, batch=BatchKey(exposure_id=2025112000003, pipeline="bias"))
-        await night.hear("unreadable_raws", "resolve")
+        await night.wait_for_alert("unreadable_raws", "resolve")
         for policy, status in (("allkeys-lru", "trigger"), ("noeviction", "resolve")):
             await night.board.connection.run(set_policy(policy))
-            await night.hear("board_evicts_keys", status)
+            await night.wait_for_alert("board_evicts_keys", status)
 
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
@@ -245,9 +249,9 @@ async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(nig
     alarms = [alarm, alarm.model_copy(update={"amp": "C01", "significance": 20})]
     raised = store.reconcile(0, alarms, window_first_day=0, outliers_from=0, first_unsearched_day=None)
     async with night.head():
-        text = (await night.hear("trend_alarms")).trouble.text
+        text = (await night.wait_for_alert("trend_alarms")).trouble.text
         assert "(alarms: 2)" in text
         assert "R22_S11/C01" in text
         for alarm in raised:
             store.acknowledge("LSSTCam", alarm.id, by="ann", reason="repaired", now=now)
-        await night.hear("trend_alarms", "resolve")
+        await night.wait_for_alert("trend_alarms", "resolve")

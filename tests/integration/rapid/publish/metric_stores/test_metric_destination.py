@@ -99,7 +99,7 @@ async def test_results_held_up_by_an_outage_are_sent_when_it_ends_or_after_a_res
     assert again.status.n_dead == 0
 
 
-async def test_a_refused_result_is_a_dead_letter_until_the_next_start_and_blocks_nothing(results):
+async def test_a_refused_result_stays_failed_until_the_next_start_and_blocks_nothing(results):
     sink = ScriptedSink()
     sink.refuses = "detector"
     put(results, 1, 2)

@@ -13,7 +13,7 @@ from tests.support.records import make_result, make_summary
 BIAS = "LSSTCam-094-bias-20261120T200000-v1"
 
 
-def made(**origin):
+def make_result_with_provenance(**origin):
     result = make_result(1, 94)
     fields = {"payloads": {"isr": "3", "quality": "5"}, "applied": ["overscan", "bias"], "calibs": {"bias": BIAS}}
     result.provenance = result.provenance.model_copy(update=fields | origin)
@@ -21,13 +21,13 @@ def made(**origin):
 
 
 def with_afterburner():
-    after = made().model_copy(
+    after = make_result_with_provenance().model_copy(
         update={"metrics": {"ee50_arcsec": 0.4}, "amps": {}, "finished_at": datetime.now(UTC), "timings": {}}
     )
     after.provenance = after.provenance.model_copy(
         update={"pipeline": "quicklook+", "config_hash": "b" * 64, "payloads": {"encircled_energy": "2"}}
     )
-    return join_results(made(), after)
+    return join_results(make_result_with_provenance(), after)
 
 
 def documents(result, *, is_new: bool = True):
@@ -38,7 +38,7 @@ def documents(result, *, is_new: bool = True):
 
 
 def test_detectors_and_amps_have_software_configuration_calibs_and_raw():
-    by_level = documents(made())
+    by_level = documents(make_result_with_provenance())
     assert by_level["detector"].provenance == by_level["amp"].provenance
     assert by_level["detector"].provenance == {
         "software_version": "0.1.0",
@@ -52,18 +52,20 @@ def test_detectors_and_amps_have_software_configuration_calibs_and_raw():
 
 
 def test_an_exposure_has_the_provenance_of_its_detectors():
-    origin = documents(made())["exposure"].provenance
+    origin = documents(make_result_with_provenance())["exposure"].provenance
     assert origin["software_version"] == "9.9"
     assert (origin["config_hash"], origin["payloads"]) == ("0" * 64, "isr=3 quality=5")
     assert origin["calibs"] == "LSSTCam-*-bias-20261120T200000-v1"
     assert len(origin["raws_sha256"]) == 64
-    assert documents(made(), is_new=False)["exposure"].provenance == {}, "of before it was written down"
+    assert documents(make_result_with_provenance(), is_new=False)["exposure"].provenance == {}, (
+        "of before it was written down"
+    )
 
 
 def test_a_build_lists_its_exposures_with_their_checksums_and_no_sink_truncates_them():
     inputs = list(range(2026112000001, 2026112000101))
     checksums = {str(item): f"{item:064x}" for item in inputs}
-    detector = documents(made(inputs=inputs, input_sha256=checksums))["detector"]
+    detector = documents(make_result_with_provenance(inputs=inputs, input_sha256=checksums))["detector"]
     assert detector.provenance["inputs"].split() == [str(item) for item in inputs]
     assert detector.provenance["input_sha256"].split() == list(checksums.values())
     assert list(checksums.values())[-1] in to_line(detector)
