@@ -8,7 +8,7 @@ from rapid.definitions.calib_kinds import CALIB_KINDS, CalibKind
 from rapid.definitions.pipeline.store import find_payload
 from rapid.errors import PayloadError
 from rapid.worker.registry import payload_names
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 DETECTOR = detector()
 SIZE = (DETECTOR.height, DETECTOR.width)
@@ -26,11 +26,11 @@ def make_input_frame(electrons, rng, *, seq_num=1, calibs=None, gain_error=None,
                 level = np.int64(23000 + 10 * place)
                 stack[place] = level + np.rint((stack[place] - level) / gain_error[amp.name])
     info_fields = {"exposure_id": 2026112000000 + seq_num, "seq_num": seq_num, **info_fields}
-    return lambda: frame_of(raw_bytes(DETECTOR, stack), calibs=calibs, **info_fields)
+    return lambda: make_raw_frame(raw_bytes(DETECTOR, stack), calibs=calibs, **info_fields)
 
 
 def build_master(payload, inputs, **config):
-    frame = frame_of(None)
+    frame = make_raw_frame(None)
     frame.inputs = inputs
     payload(BuildConfig(parallel_overscan=False, **config)).run(frame)
     return frame
@@ -124,7 +124,7 @@ def test_gains_only_mode_uses_nominal_gains_even_with_a_certified_ptc():
         ptc=CalibPlane("ptc-1", np.empty((0, 0), np.float32), table={"C05": {"gain": 9.0, "read_noise": 5.0}})
     )
     flats = [rng.poisson(np.full(SIZE, 20_000.0)).astype(float) for _ in range(4)]
-    frame = frame_of(None)
+    frame = make_raw_frame(None)
     frame.inputs = [make_input_frame(flat, rng, seq_num=i, calibs=calibs) for i, flat in enumerate(flats, 1)]
     BuildFlat(FlatConfig(parallel_overscan=False, gains_only=True)).run(frame)
     for amp in DETECTOR.amps:

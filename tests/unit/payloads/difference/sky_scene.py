@@ -97,7 +97,7 @@ def to_pixels(pointing: Pointing, ra, dec):
     return guess[:, 0], guess[:, 1]
 
 
-def take(sky: Sky, exposure: Exposure, *, quality: bool = True) -> Frame:
+def simulate_frame(sky: Sky, exposure: Exposure, *, quality: bool = True) -> Frame:
     """Return a calibrated frame, measured by payload `quality`."""
     rng = np.random.default_rng(1000 + exposure.number)
     pointing = make_boresight(exposure)

@@ -16,8 +16,8 @@ from tests.unit.payloads.difference.sky_scene import (
     build,
     make_boresight,
     make_stars,
+    simulate_frame,
     subtract_from,
-    take,
     to_pixels,
 )
 
@@ -46,7 +46,7 @@ def templates(sky, tmp_path_factory):
     """A folder of templates built from four exposures, one of which has a transient."""
     folder = tmp_path_factory.mktemp("templates") / "store"
     exposures = [*TEMPLATE_INPUTS[:3], Exposure(**{**vars(TEMPLATE_INPUTS[3]), "new": [INPUT_TRANSIENT]})]
-    reports = build(folder, [take(sky, exposure) for exposure in exposures])
+    reports = build(folder, [simulate_frame(sky, exposure) for exposure in exposures])
     assert [report.reason for report in reports] == ["", ""]
     return folder
 
@@ -78,7 +78,7 @@ def transient_pixels(exposure):
 )
 def test_a_transient_is_detected_with_its_position_and_flux(sky, templates, conditions) -> None:
     exposure = Exposure(50, new=make_transients(), **conditions)
-    frame = subtract_from(templates, take(sky, exposure))
+    frame = subtract_from(templates, simulate_frame(sky, exposure))
     metrics, table = frame.metrics, frame.tables["difference_sources"]
     assert set(DIFFERENCE_METRICS) <= set(metrics)
     assert metrics["difference_note"] is None
@@ -100,7 +100,7 @@ def test_a_transient_is_detected_with_its_position_and_flux(sky, templates, cond
 def test_an_unchanged_sky_gives_no_sources(sky, templates) -> None:
     n_sources = 0
     for number, seeing in ((60, 0.8), (61, 0.65), (62, 1.2)):
-        frame = subtract_from(templates, take(sky, Exposure(number, seeing_arcsec=seeing)))
+        frame = subtract_from(templates, simulate_frame(sky, Exposure(number, seeing_arcsec=seeing)))
         n_sources += frame.metrics["n_difference_sources"]
         assert frame.metrics["difference_star_residual"] < 0.06
         assert frame.metrics["difference_usable_fraction"] > 0.7
@@ -108,7 +108,7 @@ def test_an_unchanged_sky_gives_no_sources(sky, templates) -> None:
 
 
 def test_a_transient_in_one_input_is_not_in_the_template(sky, templates) -> None:
-    frame = subtract_from(templates, take(sky, Exposure(63)))
+    frame = subtract_from(templates, simulate_frame(sky, Exposure(63)))
     table = frame.tables["difference_sources"]
     x, y = to_pixels(make_boresight(Exposure(63)), np.array(INPUT_TRANSIENT[:1]), np.array(INPUT_TRANSIENT[1:2]))
     assert not any(np.hypot(a - x[0], b - y[0]) < 10 for a, b in zip(table["x"], table["y"], strict=True))
@@ -121,7 +121,7 @@ def test_a_vanished_source_has_a_negative_flux(sky, templates) -> None:
     gone = int(np.flatnonzero(inside & alone & (sky.mag < 21.0) & (sky.mag > 20.0))[0])
     position = (float(x[gone]), float(y[gone]))
     remaining = type(sky)(*(np.delete(column, gone) for column in (sky.ra_deg, sky.dec_deg, sky.mag)))
-    frame = subtract_from(templates, take(remaining, Exposure(64)))
+    frame = subtract_from(templates, simulate_frame(remaining, Exposure(64)))
     table = frame.tables["difference_sources"]
     rows = [
         i
@@ -136,7 +136,7 @@ def test_a_vanished_source_has_a_negative_flux(sky, templates) -> None:
 
 def test_a_pointing_offset_is_corrected_by_the_stars(sky, templates) -> None:
     exposure = Exposure(65, header_error_arcsec=(14.0, -9.0), new=[(CENTRE[0] + 0.004, CENTRE[1] + 0.006, 15_000.0)])
-    frame = subtract_from(templates, take(sky, exposure))
+    frame = subtract_from(templates, simulate_frame(sky, exposure))
     table = frame.tables["difference_sources"]
     assert frame.metrics["difference_offset_arcsec"] == pytest.approx(np.hypot(14.0, 9.0), abs=0.3)
     assert frame.metrics["n_difference_sources"] == 1
@@ -146,7 +146,7 @@ def test_a_pointing_offset_is_corrected_by_the_stars(sky, templates) -> None:
 
 def test_the_binned_difference_is_stored_and_shows_the_transient(sky, templates) -> None:
     exposure = Exposure(66, new=[(CENTRE[0] + 0.004, CENTRE[1] + 0.006, 40_000.0)])
-    frame = subtract_from(templates, take(sky, exposure))
+    frame = subtract_from(templates, simulate_frame(sky, exposure))
     product = frame.files["difference"]
     with fits.open(io.BytesIO(product.data)) as hdus:
         image, header = hdus[0].data, hdus[0].header
@@ -160,8 +160,8 @@ def test_the_binned_difference_is_stored_and_shows_the_transient(sky, templates)
 
 def test_saturated_stars_and_bad_columns_are_not_detected_as_sources(templates, tmp_path) -> None:
     bright = make_stars(n=200, bright=12.5, faint=22.0, seed=9)
-    build(tmp_path / "store", [take(bright, exposure) for exposure in TEMPLATE_INPUTS])
-    frame = subtract_from(tmp_path / "store", take(bright, Exposure(67)))
+    build(tmp_path / "store", [simulate_frame(bright, exposure) for exposure in TEMPLATE_INPUTS])
+    frame = subtract_from(tmp_path / "store", simulate_frame(bright, Exposure(67)))
     assert frame.metrics["n_saturated_px"] > 10
     assert frame.metrics["difference_note"] is None
     assert frame.metrics["n_difference_sources"] <= 2
@@ -181,7 +181,7 @@ def test_saturated_stars_and_bad_columns_are_not_detected_as_sources(templates, 
 def test_a_missing_template_is_noted_and_is_not_a_failure(sky, templates, tmp_path, conditions, config, note) -> None:
     if "templates" in config:
         config = {"templates": tmp_path / config["templates"]}
-    frame = take(sky, Exposure(70, **conditions))
+    frame = simulate_frame(sky, Exposure(70, **conditions))
     SubtractTemplate(DifferenceConfig(**{"templates": templates, **config})).run(frame)
     assert note in frame.metrics["difference_note"]
     assert set(DIFFERENCE_METRICS) <= set(frame.metrics)
@@ -192,20 +192,20 @@ def test_a_missing_template_is_noted_and_is_not_a_failure(sky, templates, tmp_pa
 
 def test_without_a_folder_the_note_explains_how_to_set_one(sky, monkeypatch) -> None:
     monkeypatch.delenv("RAPID_TEMPLATES", raising=False)
-    frame = take(sky, Exposure(71))
+    frame = simulate_frame(sky, Exposure(71))
     SubtractTemplate(DifferenceConfig()).run(frame)
     assert "RAPID_TEMPLATES" in frame.metrics["difference_note"]
 
 
 def test_the_environment_may_name_the_folder(sky, templates, monkeypatch) -> None:
     monkeypatch.setenv("RAPID_TEMPLATES", str(templates))
-    frame = take(sky, Exposure(72))
+    frame = simulate_frame(sky, Exposure(72))
     SubtractTemplate(DifferenceConfig()).run(frame)
     assert frame.metrics["template_fraction"] > 0.8
 
 
 def test_an_image_that_is_not_calibrated_is_refused(sky) -> None:
-    frame = take(sky, Exposure(73), quality=False)
+    frame = simulate_frame(sky, Exposure(73), quality=False)
     with pytest.raises(PayloadError, match="after quality"):
         SubtractTemplate(DifferenceConfig()).run(frame)
     frame.unit = "ADU"

@@ -34,8 +34,8 @@ from tests.unit.payloads.difference.sky_scene import (
     make_boresight,
     make_contribution,
     make_stars,
+    simulate_frame,
     subtract_from,
-    take,
 )
 
 pytestmark = pytest.mark.timeout(900)
@@ -45,7 +45,10 @@ pytestmark = pytest.mark.timeout(900)
 @pytest.fixture(scope="module")
 def frames():
     sky = make_stars(n=160)
-    return [take(sky, Exposure(1 + i, dither_arcsec=(5.0 * i, -3.0 * i), transparency=1.0 - 0.1 * i)) for i in range(3)]
+    return [
+        simulate_frame(sky, Exposure(1 + i, dither_arcsec=(5.0 * i, -3.0 * i), transparency=1.0 - 0.1 * i))
+        for i in range(3)
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -163,7 +166,7 @@ def test_too_few_exposures_make_no_template(frames, tmp_path) -> None:
 
 
 def test_an_image_with_a_wrong_pointing_is_rejected(frames) -> None:
-    elsewhere = take(make_stars(n=160, seed=77), Exposure(9))
+    elsewhere = simulate_frame(make_stars(n=160, seed=77), Exposure(9))
     aligned, left_out = align([make_contribution(frame) for frame in (*frames, elsewhere)])
     assert len(aligned) == 3
     assert [rejected.exposure_id for rejected in left_out] == [2026112000009]

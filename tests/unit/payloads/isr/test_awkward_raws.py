@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD, SAT
 from payloads.verdict.features.amplifiers import find_amp_faults
 from rapid.definitions.exposure.models import ImageType
-from tests.unit.payloads.raw.amp_raws import detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import detector, expose, make_raw_frame, raw_bytes
 
 SKY_E = 300.0
 
@@ -19,7 +19,7 @@ def make_sky_counts(det, seed=31):
 
 
 def run_isr(det, stack, **info_fields):
-    frame = frame_of(raw_bytes(det, stack), **info_fields)
+    frame = make_raw_frame(raw_bytes(det, stack), **info_fields)
     Isr(IsrConfig()).run(frame)
     return frame
 

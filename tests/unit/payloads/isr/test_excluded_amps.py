@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD
 from payloads.plugin import CalibPlane
 from rapid.definitions.exposure.models import ImageType
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 EXCLUDED_AMPS = {"R22_S11": {"C10": "noisy (ann)"}}
 
@@ -22,7 +22,7 @@ def make_sky_raw(det, level=900.0, wild=50_000.0):
 
 
 def run_isr(raw, off=None, *, calibs=None, detector_id=94, **info_fields):
-    frame = frame_of(raw, detector_id=detector_id, calibs=calibs, **info_fields)
+    frame = make_raw_frame(raw, detector_id=detector_id, calibs=calibs, **info_fields)
     Isr(IsrConfig(parallel_overscan=False, excluded_amps=off or {})).run(frame)
     return frame
 
@@ -76,7 +76,7 @@ def test_amps_of_the_same_name_in_other_detectors_are_untouched():
         det = detector(detector_id=detector_id)
         rng = np.random.default_rng(22)
         sky = rng.poisson(900, (det.height, det.width)).astype(float)
-        frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=detector_id)
+        frame = make_raw_frame(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=detector_id)
         isr.run(frame)
         assert ((frame.mask & BAD) != 0).any() == (detector_id == 94)
 

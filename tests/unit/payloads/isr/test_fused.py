@@ -17,7 +17,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError, PayloadError
 from tests.unit.payloads.isr.test_isr_steps_and_kernels import make_faulty_counts, make_inputs_with_all_corrections
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 PLANES = ("image", "mask", "variance", "binned", "serial_levels", "overscan_noise", "parallel_levels", "flag_counts")
 
@@ -44,7 +44,7 @@ def test_damaged_row_is_named():
     hdu = next(hdu for hdu in scan(bytes(raw)).hdus if hdu.name.upper() == "SEGMENT13")
     raw[hdu.data_offset + 8 * 7 : hdu.data_offset + 8 * 7 + 8] = b"\x7f" * 8
     with pytest.raises(CorruptRawError, match=r"(?i)segment13: row 7 points outside its heap"):
-        Isr(IsrConfig()).run(frame_of(bytes(raw)))
+        Isr(IsrConfig()).run(make_raw_frame(bytes(raw)))
 
 
 def test_bands_that_share_rows_agree():
@@ -99,10 +99,10 @@ def test_no_plane_is_allocated_for_the_next_image():
         linearity=CalibPlane("l", empty, table={a.name: {"1e3": 1.0, "1e5": 100.0} for a in det.amps}),
     )
     payload = Isr(IsrConfig())
-    payload.run(frame_of(raw, camera="LSSTCam", calibs=calibs))
+    payload.run(make_raw_frame(raw, camera="LSSTCam", calibs=calibs))
     tracemalloc.start()
     try:
-        payload.run(frame_of(raw, camera="LSSTCam", calibs=calibs))
+        payload.run(make_raw_frame(raw, camera="LSSTCam", calibs=calibs))
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

@@ -13,7 +13,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, PayloadError
 from tests.support import paths
-from tests.unit.payloads.raw.amp_raws import DictCalibs, amp_pixels, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, amp_pixels, detector, expose, make_raw_frame, raw_bytes
 
 SHARED_DATA = paths.SHARED / "data"
 
@@ -30,7 +30,7 @@ def det(request):
 def test_sky_is_recovered_in_electrons_with_unit_pulls(det):
     rng = np.random.default_rng(11)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
-    frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=det.id)
+    frame = make_raw_frame(raw_bytes(det, expose(det, sky, rng=rng)), detector_id=det.id)
     make_isr(parallel_overscan=False).run(frame)
     pulls = (frame.image - 900.0) / np.sqrt(frame.variance)
     n = pulls.size
@@ -65,7 +65,7 @@ def test_applying_calibs_recovers_the_sky(det):
     size32 = {"bias": bias, "dark": dark, "flat": flat}
     calibs = {kind: CalibPlane(f"{kind}-1", plane.astype(np.float32)) for kind, plane in size32.items()}
     calibs["crosstalk"] = CalibPlane("ct-1", np.empty((0, 0), np.float32), table=crosstalk)
-    frame = frame_of(raw_bytes(det, stack), detector_id=det.id, calibs=DictCalibs(**calibs))
+    frame = make_raw_frame(raw_bytes(det, stack), detector_id=det.id, calibs=DictCalibs(**calibs))
     make_isr(parallel_overscan=False).run(frame)
     # Crosstalk of crosstalk, (2e-3)^2 of some tens of amps' signals, is left: the correction is linear.
     assert np.abs(frame.image / sky - 1).max() < 2e-3
@@ -95,7 +95,7 @@ def test_quadratic_crosstalk_is_corrected_when_configured():
     )
 
     def ghost(**config):
-        frame = frame_of(raw, detector_id=det.id, calibs=calibs)
+        frame = make_raw_frame(raw, detector_id=det.id, calibs=calibs)
         make_isr(parallel_overscan=False, **config).run(frame)
         target = amp_pixels(frame.image, det.amps[0])
         return target[20:40, 5:15].mean() - target[60:, 5:15].mean(), frame
@@ -120,10 +120,10 @@ def test_calibs_with_invalid_values():
     for kind in ("crosstalk", "crosstalk_quadratic"):
         calib = CalibPlane("ct-1", np.empty((0, 0), np.float32), table={first_amp: {second_amp: float("nan")}})
         with pytest.raises(PayloadError, match=f"crosstalk of {second_amp} into {first_amp} is nan"):
-            make_isr(quadratic_crosstalk=True).run(frame_of(raw, calibs=DictCalibs(**{kind: calib})))
+            make_isr(quadratic_crosstalk=True).run(make_raw_frame(raw, calibs=DictCalibs(**{kind: calib})))
     size = (det.height, det.width)
     variance = np.full(size, np.nan, np.float32)
-    frame = frame_of(raw, calibs=DictCalibs(bias=CalibPlane("b", np.zeros(size, np.float32), variance=variance)))
+    frame = make_raw_frame(raw, calibs=DictCalibs(bias=CalibPlane("b", np.zeros(size, np.float32), variance=variance)))
     make_isr().run(frame)
     assert frame.metrics["image_median_electron"] == pytest.approx(500, abs=3)
 
@@ -132,7 +132,7 @@ def test_an_invalid_kernel_leaves_the_image_uncorrected_and_is_reported():
     det = detector()
     raw = raw_bytes(det, expose(det, np.full((det.height, det.width), 500.0), rng=np.random.default_rng(3)))
     kernel = CalibPlane("bf-1", np.full((5, 5), -1.0, np.float32))
-    frame = frame_of(raw, calibs=DictCalibs(brighter_fatter=kernel))
+    frame = make_raw_frame(raw, calibs=DictCalibs(brighter_fatter=kernel))
     make_isr(brighter_fatter=True).run(frame)
     assert "brighter_fatter" not in frame.applied
     assert "brighter_fatter" not in frame.calib_ids
@@ -148,7 +148,7 @@ def test_parallel_overscan_removes_column_structure():
     for amp_index in range(len(stack)):
         x0 = det.amps[amp_index].data.x0
         stack[amp_index, :, x0 : x0 + len(pattern)] += np.minimum(pattern, 2)
-    frame = frame_of(raw_bytes(det, stack))
+    frame = make_raw_frame(raw_bytes(det, stack))
     make_isr().run(frame)
     box = det.amps[0].trimmed.slices
     columns = frame.image[box].mean(axis=0)
@@ -168,7 +168,7 @@ def test_saturation_and_ptc():
         "ptc-1", np.empty((0, 0), np.float32),
         table={amp.name: {"gain": amp.gain * 2, "read_noise": 9.0, "turnoff_electron": 80_000 * 2} for amp in det.amps},
     )  # fmt: skip
-    frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)), calibs=DictCalibs(ptc=ptc))
+    frame = make_raw_frame(raw_bytes(det, expose(det, sky, rng=rng)), calibs=DictCalibs(ptc=ptc))
     make_isr().run(frame)
     assert (frame.mask[30:33, 40:43] & SAT).all()
     assert (frame.mask[31, 39:44] & (SAT | INTRP)).all(), "saturation grows by one pixel"
@@ -184,7 +184,7 @@ def test_railed_amp_is_saturated_and_the_rest_is_fine():
     rng = np.random.default_rng(15)
     stack = expose(det, rng.poisson(500, (det.height, det.width)).astype(float), rng=rng)
     stack[3] = 262143
-    frame = frame_of(raw_bytes(det, stack))
+    frame = make_raw_frame(raw_bytes(det, stack))
     make_isr().run(frame)
     railed = det.amps[3]
     assert (frame.mask[railed.trimmed.slices] & SAT).all()
@@ -197,7 +197,7 @@ def test_railed_amp_is_saturated_and_the_rest_is_fine():
 def test_calib_of_another_size_is_an_error():
     det = detector()
     raw = raw_bytes(det, expose(det, np.zeros((det.height, det.width)), rng=np.random.default_rng(1)))
-    frame = frame_of(raw, calibs=DictCalibs(bias=CalibPlane("b-7", np.zeros((3, 3), np.float32))))
+    frame = make_raw_frame(raw, calibs=DictCalibs(bias=CalibPlane("b-7", np.zeros((3, 3), np.float32))))
     with pytest.raises(PayloadError, match="b-7"):
         make_isr().run(frame)
 
@@ -206,7 +206,7 @@ def test_dark_needs_a_time():
     det = detector()
     raw = raw_bytes(det, expose(det, np.zeros((det.height, det.width)), rng=np.random.default_rng(1)))
     dark = CalibPlane("d-1", np.ones((det.height, det.width), np.float32))
-    frame = frame_of(raw, calibs=DictCalibs(dark=dark), dark_time_s=None, exposure_time_s=None)
+    frame = make_raw_frame(raw, calibs=DictCalibs(dark=dark), dark_time_s=None, exposure_time_s=None)
     make_isr().run(frame)
     assert "dark" not in frame.applied
     assert "dark" not in frame.calib_ids
@@ -216,7 +216,7 @@ def test_adu_when_gain_is_off():
     det = detector()
     rng = np.random.default_rng(16)
     sky = rng.poisson(900, (det.height, det.width)).astype(float)
-    frame = frame_of(raw_bytes(det, expose(det, sky, rng=rng)))
+    frame = make_raw_frame(raw_bytes(det, expose(det, sky, rng=rng)))
     make_isr(gain=False, parallel_overscan=False).run(frame)
     assert frame.unit == "ADU"
     amp = det.amps[0]
@@ -231,30 +231,32 @@ def test_planes_in_use_are_not_overwritten():
     rng = np.random.default_rng(17)
     raws = [raw_bytes(det, expose(det, np.full((det.height, det.width), v), rng=rng)) for v in (100.0, 900.0)]
     isr = make_isr()
-    first = frame_of(raws[0])
+    first = make_raw_frame(raws[0])
     isr.run(first)
     part = first.image[3:5]
-    second = frame_of(raws[1])
+    second = make_raw_frame(raws[1])
     isr.run(second)
     assert np.median(part) < 300
     assert np.median(first.image) < 300
     buffer = second.image.__array_interface__["data"][0]
     del second
     gc.collect()
-    third = frame_of(raws[0])
+    third = make_raw_frame(raws[0])
     isr.run(third)
     assert third.image.__array_interface__["data"][0] == buffer, "a plane that nobody holds is used again"
 
 
 def test_raw_without_bytes():
     with pytest.raises(PayloadError):
-        make_isr().run(frame_of(None))
+        make_isr().run(make_raw_frame(None))
 
 
 def test_binned_is_the_mean_of_blocks():
     det = detector()
     rng = np.random.default_rng(18)
-    frame = frame_of(raw_bytes(det, expose(det, rng.poisson(900, (det.height, det.width)).astype(float), rng=rng)))
+    frame = make_raw_frame(
+        raw_bytes(det, expose(det, rng.poisson(900, (det.height, det.width)).astype(float), rng=rng))
+    )
     make_isr().run(frame)
     np.testing.assert_allclose(frame.binned, bin_image(frame.image, 8), rtol=1e-5)
 
@@ -266,7 +268,7 @@ def test_assemble_puts_every_count_in_place(camera_detector):
     stack = np.zeros((len(det.amps), det.amps[0].raw_height, det.amps[0].raw_width), dtype=np.int32)
     for place, amp in enumerate(det.amps):
         stack[place][amp.data.slices] = amp_pixels(image, amp)
-    frame = frame_of(raw_bytes(det, stack), detector_id=camera_detector)
+    frame = make_raw_frame(raw_bytes(det, stack), detector_id=camera_detector)
     AssembleRaw(AssembleRaw.Config()).run(frame)
     np.testing.assert_array_equal(frame.image, image)
     assert frame.applied == ["assemble"]
@@ -279,14 +281,14 @@ def test_damaged_raw_is_a_raw_error():
     for byte_offset in range(20_000, len(raw), 3000):
         damaged[byte_offset : byte_offset + 40] = b"\xff" * 40
     with pytest.raises(CorruptRawError):
-        make_isr().run(frame_of(bytes(damaged)))
+        make_isr().run(make_raw_frame(bytes(damaged)))
 
 
 def load_real_frame(name):
     data = (SHARED_DATA / name).read_bytes()
     info, structure = read_info(data, uri=name)
     camera = load_camera(info.camera)
-    frame = frame_of(structure.data)
+    frame = make_raw_frame(structure.data)
     frame.info, frame.camera, frame.detector = info, camera, camera.by_id[info.detector]
     return frame
 
@@ -362,7 +364,7 @@ def test_alternating_detectors_each_use_their_own_calibs():
             defects=CalibPlane(f"defects-{number}", bad),
             linearity=CalibPlane(f"linearity-{number}", np.empty((0, 0), np.float32), table=curves),
         )
-        frame = frame_of(raws[number], detector_id=number, calibs=calibs)
+        frame = make_raw_frame(raws[number], detector_id=number, calibs=calibs)
         isr.run(frame)
         return frame.image.copy(), frame.mask.copy()
 
@@ -390,7 +392,7 @@ def test_a_pixel_clipped_by_the_adc_is_saturated(of_camera, setting, dtype, n_sa
     box = det.amps[0].data
     for place, count in enumerate((65_535, 65_535, 60_000)):
         stack[0, box.y0 + 5, box.x0 + 2 + 3 * place] = count
-    frame = frame_of(raw_bytes(det, stack.astype(dtype)), detector_id=det.id)
+    frame = make_raw_frame(raw_bytes(det, stack.astype(dtype)), detector_id=det.id)
     # The full well is far above the range of the ADC, as is common for 16-bit cameras.
     amps = tuple(amp.model_copy(update={"saturation": 1e6}) for amp in det.amps)
     frame.detector = det.model_copy(update={"amps": amps})

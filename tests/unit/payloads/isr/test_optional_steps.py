@@ -8,7 +8,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, INTRP
 from payloads.plugin import CalibPlane
 from rapid.errors import PayloadError
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 DETECTOR = detector()
 SIZE = (DETECTOR.height, DETECTOR.width)
@@ -16,7 +16,7 @@ EMPTY = np.empty((0, 0), np.float32)
 
 
 def run_isr(stack, *, calibs=None, **config):
-    frame = frame_of(raw_bytes(DETECTOR, stack), calibs=DictCalibs(**(calibs or {})))
+    frame = make_raw_frame(raw_bytes(DETECTOR, stack), calibs=DictCalibs(**(calibs or {})))
     Isr(IsrConfig(parallel_overscan=False, **config)).run(frame)
     return frame
 

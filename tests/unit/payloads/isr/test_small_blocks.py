@@ -15,7 +15,7 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
-from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 
 def make_frame_with_defects(det, *, dead=None, defects=None):
@@ -28,7 +28,7 @@ def make_frame_with_defects(det, *, dead=None, defects=None):
     stack = expose(det, sky, rng=rng)
     if dead is not None:
         stack[dead] = 100
-    frame = frame_of(
+    frame = make_raw_frame(
         raw_bytes(det, stack),
         detector_id=det.id,
         calibs=DictCalibs(defects=CalibPlane("defects", defects)) if defects is not None else None,

@@ -5,7 +5,7 @@ import pytest
 
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.stability import correlate_levels, find_bias_shifts
-from tests.unit.payloads.raw.amp_raws import detector, expose, frame_of, raw_bytes
+from tests.unit.payloads.raw.amp_raws import detector, expose, make_raw_frame, raw_bytes
 
 
 def make_noisy_levels(seed, n=2048, sigma=0.6):
@@ -106,7 +106,7 @@ def test_the_payload_reports_shifts_and_correlations():
     stack[4, 60:] += 200
     common = np.rint(rng.normal(0, 12, stack.shape[1])).astype(int)
     stack[[1, 2]] += common[None, :, None]
-    frame = frame_of(raw_bytes(det, stack))
+    frame = make_raw_frame(raw_bytes(det, stack))
     Isr(IsrConfig()).run(frame)
     names = [amp.name for amp in det.amps]
     row = frame.amps[names[4]]

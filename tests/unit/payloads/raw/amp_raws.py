@@ -61,7 +61,7 @@ def raw_bytes(det: Detector, stack: np.ndarray, *, compressed: bool = False, **h
     return buffer.getvalue()
 
 
-def frame_of(
+def make_raw_frame(
     raw: bytes | None, *, camera: str = "TestCam205", detector_id: int = 94, calibs: Any = None, **fields: Any
 ) -> Frame:
     cam = load_camera(camera)

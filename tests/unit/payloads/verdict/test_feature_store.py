@@ -16,7 +16,7 @@ from rapid.stores.results.store import open_results
 from rapid.stores.results.verdicts import judge_summary
 from tests.support.features import make_features
 from tests.support.records import make_summary
-from tests.unit.payloads.verdict.test_reference import take
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 
 @pytest.fixture
@@ -71,7 +71,11 @@ def test_a_damaged_record_is_left_out(results):
 async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(results, tmp_path):
     announced = asyncio.Queue()
     later = LaterVerdictUpdater(results, open_products(str(tmp_path / "products")), announced.put)
-    for summary, result in (take(3, loss_mag=1.0), take(2, loss_mag=1.0), take(1)):
+    for summary, result in (
+        make_summary_and_result(3, loss_mag=1.0),
+        make_summary_and_result(2, loss_mag=1.0),
+        make_summary_and_result(1),
+    ):
         add_result_and_judge(results, summary, result)
         later.record_summary(summary)
     task = asyncio.create_task(later.run())
@@ -81,7 +85,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
 
 
 def test_a_night_is_judged_again_with_other_limits_and_nothing_is_stored(results, tmp_path):
-    for exposure in (take(1), take(2, loss_mag=0.2)):
+    for exposure in (make_summary_and_result(1), make_summary_and_result(2, loss_mag=0.2)):
         add_result_and_judge(results, *exposure)
     limits = tmp_path / "limits.yaml"
     limits.write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]", encoding="utf-8")

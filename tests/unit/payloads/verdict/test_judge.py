@@ -34,7 +34,7 @@ def results(tmp_path):
     store.close()
 
 
-def exposure(results, *, fwhm=0.9, pipeline="quicklook", **metrics):
+def store_exposure(results, *, fwhm=0.9, pipeline="quicklook", **metrics):
     """Store an exposure of round stars of one width; return its summary, not yet judged, and its detectors' results."""
     numbers = SHAPE | {"psf_fwhm_arcsec": fwhm, "sky_level_e": 600.0} | metrics
     rows = [make_result(SEQ_NUM, detector, metrics=dict(numbers)) for detector in SCIENCE]
@@ -51,7 +51,7 @@ def exposure(results, *, fwhm=0.9, pipeline="quicklook", **metrics):
 
 
 def test_a_summary_is_stored_with_its_verdict(results):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
     add_verdict(summary, results, rows)
     results.put_summary(summary)
     stored = results.latest_summary(summary.camera, summary.exposure)
@@ -62,7 +62,7 @@ def test_a_summary_is_stored_with_its_verdict(results):
 
 
 def test_an_old_summary_is_judged_when_it_is_read(results):
-    summary, _ = exposure(results, fwhm=1.9)
+    summary, _ = store_exposure(results, fwhm=1.9)
     results.put_summary(summary)
     stored = results.latest_summary(summary.camera, summary.exposure)
     assert stored.verdict is None
@@ -70,14 +70,14 @@ def test_an_old_summary_is_judged_when_it_is_read(results):
 
 
 def test_wavefronts_that_come_later_name_the_side_of_focus(results, tmp_path):
-    summary, rows = exposure(results, fwhm=1.5, psf_kurtosis=1.95)
+    summary, rows = store_exposure(results, fwhm=1.5, psf_kurtosis=1.95)
     # The stars are round across the field, so no band is given: its optical design would predict elongated stars.
     summary = summary.model_copy(update={"info": {}})
     for row in rows:
         results.put_result(row)
     add_verdict(summary, results, rows)
     results.put_summary(summary)
-    beside, _ = exposure(results, pipeline="wavefront")
+    beside, _ = store_exposure(results, pipeline="wavefront")
     offset = {"wavefront_focus_offset_um": 82.0, "wavefront_focus_offset_error_um": 3.0}
     beside = beside.model_copy(
         update={"metrics": offset, "detectors": {191: DetectorStatus(state=DetectorState.FINISHED)}}
@@ -93,7 +93,7 @@ def test_wavefronts_that_come_later_name_the_side_of_focus(results, tmp_path):
 
 
 def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
 
     def fail(*_args, **_facts):
         raise ZeroDivisionError("a number nobody foresaw")
@@ -109,7 +109,7 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
     [("pass", "good"), ("warn", "usable"), ("fail", "bad"), ("not_measured", "cannot_tell")],
 )
 def test_a_calibration_is_judged_by_its_verification(results, outcome, judgement):
-    summary, _ = exposure(results)
+    summary, _ = store_exposure(results)
     rows = {
         "verify_outcome": outcome,
         "verify_n_amps": 16,
@@ -124,7 +124,7 @@ def test_a_calibration_is_judged_by_its_verification(results, outcome, judgement
 
 @pytest.mark.parametrize(("n_ready", "judgement"), [(2, "cannot_tell"), (len(SCIENCE), "bad")])
 def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, judgement):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
     queued = dict.fromkeys(SCIENCE[n_ready:], DetectorStatus(state=DetectorState.QUEUED))
     summary = summary.model_copy(update={"metrics": {}, "detectors": summary.detectors | queued})
     blurred = {"n_psf_stars": 0, "n_sources": 90, "sky_level_e": 600.0}
@@ -143,7 +143,7 @@ def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, t
         "verify_n_failed_amps": 16,
         "verify_failures": f"C00 {test}",
     }
-    summary = exposure(results)[0].model_copy(
+    summary = store_exposure(results)[0].model_copy(
         update={"image_type": "flat", "metrics": rows | {"image_median_electron_median": level_e}}
     )
     assert judge(summary, load_camera("LSSTCam")).causes[0].variant == advice
@@ -151,7 +151,7 @@ def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, t
 
 @pytest.mark.parametrize(("band", "dark_e_s", "ratio"), [("r", 19.6, 10.0), ("g", 9.2, 25.0)])
 def test_a_full_moon_at_sixty_degrees_is_no_fault(results, band, dark_e_s, ratio):
-    summary, rows = exposure(results, sky_level_e=30 * dark_e_s * ratio)
+    summary, rows = store_exposure(results, sky_level_e=30 * dark_e_s * ratio)
     summary.info |= {"band": band, "physical_filter": band}
     moon = {"moon_separation_deg": 60, "moon_illuminated_fraction": 1.0, "moon_altitude_deg": 50.0}
     verdict = judge(summary, load_camera("LSSTCam"), rows, auxiliary=moon)
@@ -159,7 +159,7 @@ def test_a_full_moon_at_sixty_degrees_is_no_fault(results, band, dark_e_s, ratio
 
 
 def test_a_warning_names_its_test(results):
-    summary, _ = exposure(results)
+    summary, _ = store_exposure(results)
     rows = {"verify_outcome": "warn", "verify_n_amps": 144, "verify_warnings": "BIAS_SHIFTS 3, NOISE 1"}
     summary = summary.model_copy(update={"image_type": ImageType.BIAS.value, "metrics": rows})
     assert judge(summary, load_camera("LSSTCam")).text == "Usable. The test “bias shifts” gave 3 warnings."
@@ -167,7 +167,7 @@ def test_a_warning_names_its_test(results):
 
 @pytest.mark.parametrize("shed", [{"shed_level": 0}, {"shed_level": 1, "shed_to": "all"}], ids=["all rows", "strips"])
 def test_ccds_that_were_not_read_out_are_missing(results, shed):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
     summary = summary.model_copy(update={"control": {"pattern": "all", **shed}})
     verdict = judge(summary, load_camera("LSSTCam"), rows)
     assert verdict.judgement is Judgement.BAD
@@ -176,7 +176,7 @@ def test_ccds_that_were_not_read_out_are_missing(results, shed):
 
 @pytest.mark.parametrize(("state", "advice"), [("waiting", "not_arrived"), ("failed", "not_processed")])
 def test_the_advice_on_missing_ccds_depends_on_the_reason(results, state, advice):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
     lost = dict.fromkeys(SCIENCE[:20], DetectorStatus(state=state))
     summary = summary.model_copy(update={"detectors": summary.detectors | lost})
     verdict = judge(summary, load_camera("LSSTCam"), rows[20:])
@@ -186,13 +186,13 @@ def test_the_advice_on_missing_ccds_depends_on_the_reason(results, state, advice
 
 @pytest.mark.parametrize("hole", [None, float("nan"), float("inf"), "text", True])
 def test_a_number_that_is_none_does_no_harm(results, hole):
-    summary, rows = exposure(results, psf_e1=hole, transparency=hole, sky_level_e=hole)
+    summary, rows = store_exposure(results, psf_e1=hole, transparency=hole, sky_level_e=hole)
     assert judge(summary, load_camera("LSSTCam"), rows).judgement is Judgement.GOOD
 
 
 def judge_camera_without_requirements(results, camera, **metrics):
     """Judge an exposure of a camera that no requirement names."""
-    summary, _ = exposure(results, **metrics)
+    summary, _ = store_exposure(results, **metrics)
     numbers = sorted(camera.science_ids)
     state = {number: DetectorStatus(state=DetectorState.FINISHED) for number in numbers}
     summary = summary.model_copy(update={"camera": camera.name, "detectors": state})
@@ -211,7 +211,7 @@ def test_large_pixels_are_no_bad_seeing(results):
 def test_few_stars_on_small_ccds_are_still_stars(results):
     """A few of 189 CCDs have enough stars for a shape: the seeing is known, and nobody may say that there are none."""
     camera = load_camera("TestCam205")
-    summary, _ = exposure(results, fwhm=5.4)
+    summary, _ = store_exposure(results, fwhm=5.4)
     numbers = sorted(camera.science_ids)
     summary = summary.model_copy(
         update={
@@ -246,7 +246,7 @@ def test_few_stars_on_small_ccds_are_still_stars(results):
     ],
 )
 def test_without_psf_shapes_the_cause_is_found_from_sources_and_sky(results, n_sources, sky_e, reason):
-    summary, rows = exposure(
+    summary, rows = store_exposure(
         results, fwhm=None, psf_fwhm_arcsec=None, n_psf_stars=0, n_sources=n_sources, sky_level_e=sky_e
     )
     assert judge(summary, load_camera("LSSTCam"), rows).reason == reason
@@ -261,7 +261,7 @@ def test_without_psf_shapes_the_cause_is_found_from_sources_and_sky(results, n_s
     ],
 )
 def test_guide_stars_distinguish_a_drift_from_wind(results, drift, jitter, cause):
-    summary, rows = exposure(results, fwhm=1.5)
+    summary, rows = store_exposure(results, fwhm=1.5)
     star = {
         "guider_jitter_x_arcsec_median": jitter,
         "guider_jitter_y_arcsec_median": jitter,
@@ -273,7 +273,7 @@ def test_guide_stars_distinguish_a_drift_from_wind(results, drift, jitter, cause
 
 
 def test_amps_whose_bias_jumps_are_named(results):
-    summary, rows = exposure(results)
+    summary, rows = store_exposure(results)
     steady = {"read_noise_electron": 5.5, "image_median_electron": 600.0, "n_bias_shifts": 0}
     for index, row in enumerate(rows):
         jumping = {"n_bias_shifts": 4, "bias_shift_adu": 25.0} if index < 3 else {}

@@ -9,7 +9,7 @@ from rapid.gather.verdict import add_verdict
 from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.results.models import DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
-from tests.unit.payloads.verdict.test_judge import SCIENCE, exposure
+from tests.unit.payloads.verdict.test_judge import SCIENCE, store_exposure
 
 N_ABSENT = 10
 
@@ -23,7 +23,7 @@ def results(tmp_path):
 
 def judge_incomplete_summary(results, reason, *, state="waiting", later=0, **metrics):
     """Judge and store a summary that lacks some CCDs."""
-    summary, rows = exposure(results, **metrics)
+    summary, rows = store_exposure(results, **metrics)
     summary_fields = {
         "exposure": summary.exposure + later,
         "reason": reason,

@@ -28,7 +28,9 @@ INFO = {
 }
 
 
-def take(seq_num, *, field=1, loss_mag=0.0, hidden=(), n_seen=N_STARS, shift_px=0.0, is_flipped=False, **info):
+def make_summary_and_result(
+    seq_num, *, field=1, loss_mag=0.0, hidden=(), n_seen=N_STARS, shift_px=0.0, is_flipped=False, **info
+):
     """Return summary and result of one CCD; ``hidden`` are areas without stars."""
     rng, detector = np.random.default_rng(field), CAMERA.detectors[0]
     x, y = rng.uniform(0, detector.width, N_STARS) + shift_px, rng.uniform(0, detector.height, N_STARS)
@@ -69,8 +71,8 @@ def results(tmp_path):
 
 def judge_after_clear_exposure(results, first=None, **exposure_fields):
     """Return the verdict on an exposure after a clear one of the same field, both through the store."""
-    assert judge_series(results, take(1, **(first or {}))).unchecked == ("clouds",)
-    return judge_series(results, take(2, **exposure_fields))
+    assert judge_series(results, make_summary_and_result(1, **(first or {}))).unchecked == ("clouds",)
+    return judge_series(results, make_summary_and_result(2, **exposure_fields))
 
 
 @pytest.mark.parametrize(
@@ -141,7 +143,10 @@ def test_faults_are_found_with_one_ccd_from_the_second_exposure_on(results, expo
 @pytest.mark.parametrize(("focus_mm", "kind"), [(1.0, "blur"), (1.6, "focus")])
 def test_wider_stars_are_blamed_on_the_focuser_only_if_it_has_moved(results, focus_mm, kind):
     camera = CAMERA.model_copy(update={"name": "Backyard"})
-    (first, before), (second, result) = take(1, focus_z_mm=1.0), take(2, focus_z_mm=focus_mm)
+    (first, before), (second, result) = (
+        make_summary_and_result(1, focus_z_mm=1.0),
+        make_summary_and_result(2, focus_z_mm=focus_mm),
+    )
     second.metrics["psf_fwhm_arcsec_median"] = 1.6
     judge_summary(first, results, found=[before], camera=camera)
     assert judge_summary(second, results, found=[result], camera=camera).main_cause == kind
@@ -160,13 +165,17 @@ def summarise_newest_first(exposures, results, products):
 
 
 def test_clouds_are_found_though_the_clear_exposure_ends_last(results, tmp_path):
-    night = [take(1), take(2, loss_mag=1.5, n_seen=30), take(3, loss_mag=1.5, n_seen=30)]
+    night = [
+        make_summary_and_result(1),
+        make_summary_and_result(2, loss_mag=1.5, n_seen=30),
+        make_summary_and_result(3, loss_mag=1.5, n_seen=30),
+    ]
     final_summaries = summarise_newest_first(night, results, open_products(str(tmp_path / "products")))
     assert [final_summary.verdict.main_cause for final_summary in final_summaries] == [None, "clouds", "clouds"]
 
 
 def test_the_last_exposure_of_a_sweep_gets_the_result_even_if_it_finishes_first(results, tmp_path):
-    night = [take(n, focus_z_mm=0.1 * n) for n in range(1, 6)]
+    night = [make_summary_and_result(n, focus_z_mm=0.1 * n) for n in range(1, 6)]
     for summary, _ in night:
         summary.image_type = "focus"
         summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, summary.seq_num - 3))
@@ -175,11 +184,11 @@ def test_the_last_exposure_of_a_sweep_gets_the_result_even_if_it_finishes_first(
 
 
 def test_areas_are_kept_outside_the_document(results):
-    _, result = take(1)
+    _, result = make_summary_and_result(1)
     results.put_result(result)
     (stored,) = results.results(result.exposure)
     assert stored.areas == result.areas
-    assert judge(take(1)[0], CAMERA, [stored]).judgement is Judgement.GOOD
+    assert judge(make_summary_and_result(1)[0], CAMERA, [stored]).judgement is Judgement.GOOD
 
 
 def test_a_field_that_has_lost_its_stars_is_bad_even_if_the_rest_cannot_be_matched(results):
@@ -189,7 +198,9 @@ def test_a_field_that_has_lost_its_stars_is_bad_even_if_the_rest_cannot_be_match
 
 @pytest.mark.parametrize(("noise_e", "word"), [(25.123, "Bad"), (25.124, "Good")])
 def test_an_image_that_the_camera_sends_twice_is_noticed(results, noise_e, word):
-    for (summary, result), noise in zip((take(1), take(2)), (25.123, noise_e), strict=True):
+    for (summary, result), noise in zip(
+        (make_summary_and_result(1), make_summary_and_result(2)), (25.123, noise_e), strict=True
+    ):
         summary.metrics["sky_noise_e_median"] = noise
         results.put_result(result)
         summary.verdict = judge_summary(summary, results)
@@ -213,17 +224,19 @@ def judge_series(results, *exposures):
 
 @pytest.mark.parametrize(("faded", "causes"), [((1,), []), ((1, 4, 7), ["faded_stars"])], ids=["a variable", "three"])
 def test_a_few_faded_stars_are_reported_in_a_field_too_sparse_for_regions(results, faded, causes):
-    summary, result = take(6, n_seen=10)
+    summary, result = make_summary_and_result(6, n_seen=10)
     for index in faded:
         result.areas["star_core_mag"][index] += 0.8
     result.areas["star_range_mag"] = [None, -20.0]
-    verdict = judge_series(results, *(take(seq_num, n_seen=10) for seq_num in range(1, 6)), (summary, result))
+    verdict = judge_series(
+        results, *(make_summary_and_result(seq_num, n_seen=10) for seq_num in range(1, 6)), (summary, result)
+    )
     assert [cause.kind for cause in verdict.causes_to_correct] == causes
 
 
 def test_an_exposure_with_doubled_stars_does_not_become_the_reference(results):
     """It has the most sources, and half of them would be missing ever after."""
-    summary, doubled = take(2)
+    summary, doubled = make_summary_and_result(2)
     for name in ("star_x", "star_y", "star_mag", "star_core_mag"):
         doubled.areas[name] += [value + 40.0 * (name == "star_x") for value in doubled.areas[name]]
     doubled.metrics |= {
@@ -232,5 +245,5 @@ def test_an_exposure_with_doubled_stars_does_not_become_the_reference(results):
         "double_part": 0.9,
         "double_distance_arcsec": 4,
     }
-    verdict = judge_series(results, take(1), (summary, doubled), take(3))
+    verdict = judge_series(results, make_summary_and_result(1), (summary, doubled), make_summary_and_result(3))
     assert verdict.is_plain, verdict.text

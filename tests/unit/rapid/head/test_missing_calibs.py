@@ -9,7 +9,7 @@ from rapid.head.calibs.missing_calibs import explain_missing_calibs
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import open_results
-from tests.unit.rapid.head.test_ungrouped_sequences import LATER, START, night
+from tests.unit.rapid.head.test_ungrouped_sequences import LATER, START, make_summaries
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def camera():
 
 @pytest.mark.parametrize(("time_s", "is_too_short"), [(3.0, True), (30.0, False)])
 def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_s, is_too_short):
-    old, *new = night("dddd", exposure_s=time_s)
+    old, *new = make_summaries("dddd", exposure_s=time_s)
     old.info["exposure_time_s"] = 60.0
     for dark_summary in (old, *new):
         results.put_summary(dark_summary)
@@ -41,7 +41,7 @@ def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_
 
 
 def test_only_flats_of_the_filter_are_counted(results, camera):
-    for summary in night("iil"):
+    for summary in make_summaries("iil"):
         results.put_summary(summary)
     lines = explain_missing_calibs(results, camera, now=LATER)
     assert "no flat in r: take 3 or more one after the other" in lines

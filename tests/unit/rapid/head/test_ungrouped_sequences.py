@@ -12,7 +12,7 @@ START = datetime.fromisoformat("2026-11-20T17:00:00")
 LATER = datetime(2026, 11, 20, 23, 0, tzinfo=UTC)
 
 
-def night(kinds: str, *, exposure_s: float = 1.0, pause_s: float = 60.0, **changes):
+def make_summaries(kinds: str, *, exposure_s: float = 1.0, pause_s: float = 60.0, **changes):
     """Return one summary for each letter: bias, dark, flat in r or i, light."""
     types = {"b": ("bias", None), "d": ("dark", None), "r": ("flat", "r"), "i": ("flat", "i"), "l": ("science", "r")}
     summaries = []
@@ -58,7 +58,7 @@ def describe_sequences(summaries, *, now=LATER):
          "without one that failed", "all fail beside an old calib"],
 )  # fmt: skip
 def test_exposures_of_a_session_belong_together(kinds, groups):
-    assert describe_sequences(night(kinds)) == groups
+    assert describe_sequences(make_summaries(kinds)) == groups
 
 
 @pytest.mark.parametrize(
@@ -79,13 +79,13 @@ def test_exposures_of_a_session_belong_together(kinds, groups):
     ],
 )
 def test_a_sequence_is_complete_when_nothing_more_is_expected(kinds, exposure_s, after, is_complete):
-    summaries = night(kinds, exposure_s=exposure_s)
+    summaries = make_summaries(kinds, exposure_s=exposure_s)
     (group,) = find_ungrouped_sequences(summaries, now=summaries[-1].gathered_at + after)
     assert group.is_complete is is_complete
 
 
 def test_a_dark_waits_for_the_bias_of_its_session_though_that_was_taken_last():
-    groups = find_ungrouped_sequences(night("rrrdddbbb"), now=LATER)
+    groups = find_ungrouped_sequences(make_summaries("rrrdddbbb"), now=LATER)
     assert {group.valid_from for group in groups} == {START + timedelta(seconds=60)}
     assert [group.kind for group in choose_builds(groups, {})] == ["bias"]
 
@@ -93,7 +93,7 @@ def test_a_dark_waits_for_the_bias_of_its_session_though_that_was_taken_last():
 def test_numbers_that_wrap_do_not_tear_a_sequence_apart():
     summaries = [
         ungrouped_summary.model_copy(update={"exposure": 2026112000000 + n})
-        for ungrouped_summary, n in zip(night("bbb"), (9998, 9999, 1), strict=True)
+        for ungrouped_summary, n in zip(make_summaries("bbb"), (9998, 9999, 1), strict=True)
     ]
     (group,) = find_ungrouped_sequences(summaries, now=LATER)
     assert group.exposure_ids == (2026112009998, 2026112009999, 2026112000001)
@@ -102,27 +102,29 @@ def test_numbers_that_wrap_do_not_tear_a_sequence_apart():
 def test_sequences_that_the_camera_announces_are_left_to_their_group():
     summaries = [
         ungrouped_summary.model_copy(update={"info": ungrouped_summary.info | {"group_id": "g", "group_size": 3}})
-        for ungrouped_summary in night("bbb")
+        for ungrouped_summary in make_summaries("bbb")
     ]
     assert find_ungrouped_sequences(summaries, now=LATER) == []
 
 
 def test_of_darks_with_several_exposure_times_the_longest_series_counts():
-    darks = night("ddddddd")
+    darks = make_summaries("ddddddd")
     for dark, time_s in zip(darks, (2, 2, 2, 60, 60.01, 60, 300), strict=True):
         dark.info["exposure_time_s"] = time_s
     assert describe_sequences(darks) == {("dark", None, "456", True)}
 
 
 def test_of_twilight_flats_those_of_similar_levels_count():
-    flats = night("rrrrrrr")
+    flats = make_summaries("rrrrrrr")
     for flat, level in zip(flats, (900, 30_000, 24_000, 19_000, 12_000, 9000, 7000), strict=True):
         flat.metrics["image_median_electron_median"] = level
     assert describe_sequences(flats) == {("flat", "r", "234", True)}
 
 
 def test_the_first_calib_of_each_kind_is_valid_for_the_whole_night():
-    groups = find_ungrouped_sequences(night("rrrlbbblbbb"), now=LATER, day_start_offset=timedelta(hours=11, seconds=20))
+    groups = find_ungrouped_sequences(
+        make_summaries("rrrlbbblbbb"), now=LATER, day_start_offset=timedelta(hours=11, seconds=20)
+    )
     assert [(group.kind, f"{group.valid_from:%d %H:%M:%S}") for group in groups] == [
         ("flat", "20 11:00:00"),
         ("bias", "20 11:00:00"),
@@ -132,7 +134,7 @@ def test_the_first_calib_of_each_kind_is_valid_for_the_whole_night():
 
 
 def test_long_darks_of_the_dawn_replace_the_short_ones_of_the_dusk_for_the_whole_night():
-    summaries = night("dddldddlddd")
+    summaries = make_summaries("dddldddlddd")
     for dark in summaries[4:]:
         dark.info["exposure_time_s"] = 50.0
     groups = find_ungrouped_sequences(summaries, now=LATER, day_start_offset=timedelta(hours=12))
@@ -140,7 +142,7 @@ def test_long_darks_of_the_dawn_replace_the_short_ones_of_the_dusk_for_the_whole
 
 
 def test_darks_for_flats_do_not_replace_the_long_ones_before_them():
-    summaries = night("dddlddd")
+    summaries = make_summaries("dddlddd")
     for ungrouped_summary, time_s in zip(summaries, (60, 60, 60, 60, 3, 3, 3), strict=True):
         ungrouped_summary.info["exposure_time_s"] = time_s
     assert describe_sequences(summaries) == {("dark", None, "123", True)}

@@ -14,7 +14,7 @@ DETECTOR = CAMERA.by_name["R22_S11"]
 INPUTS = (2026112000001, 2026112000002)
 
 
-def built(detector: int = 94, **c10_metrics):
+def make_build_result(detector: int = 94, **c10_metrics):
     """Return the result of a bias build whose amplifiers are perfect, except for the given metrics of C10."""
     det = CAMERA.by_id[detector]
     amps = {
@@ -49,7 +49,7 @@ def make_bias_response(*results, **not_built):
 
 
 def test_a_calib_that_leaves_noise_and_nothing_else_passes():
-    calib = make_bias_response(built())
+    calib = make_bias_response(make_build_result())
     assert calib.passed, calib.failures
     assert (calib.n_amps, calib.outcome, calib.states) == (16, "pass", {"R22_S11": "certified"})
     assert calib.calib_ids == {"R22_S11": "bias-94"}
@@ -67,7 +67,7 @@ def test_a_calib_that_leaves_noise_and_nothing_else_passes():
     ids=["a rest", "too much noise", "a dead amp", "holes", "light"],
 )
 def test_an_amp_that_fails_is_named_with_its_test(change, test):
-    calib = make_bias_response(built(**change))
+    calib = make_bias_response(make_build_result(**change))
     assert not calib.passed
     assert calib.failing_amps == {"R22_S11": ("C10",)}
     assert test in {failure.test for failure in calib.failures}
@@ -76,18 +76,18 @@ def test_an_amp_that_fails_is_named_with_its_test(change, test):
 
 
 def test_a_value_that_is_missing_is_not_zero_and_does_not_pass():
-    calib = make_bias_response(built(residual_mean_e=None))
+    calib = make_bias_response(make_build_result(residual_mean_e=None))
     assert (calib.passed, calib.outcome, calib.failures) == (False, "not_measured", ())
     assert "C10 MEAN" in calib.not_tested["R22_S11"]
 
 
 def test_one_bad_detector_does_not_hide_behind_a_good_one():
-    calib = make_bias_response(built(), built(95, residual_mean_e=40.0))
+    calib = make_bias_response(make_build_result(), make_build_result(95, residual_mean_e=40.0))
     assert (calib.passed, calib.n_amps, set(calib.failing_amps)) == (False, 32, {"R22_S12"})
 
 
 def test_a_detector_without_a_calib_does_not_pass():
-    calib = make_bias_response(built(), R22_S12="failed: no raw")
+    calib = make_bias_response(make_build_result(), R22_S12="failed: no raw")
     assert not calib.passed
     assert calib.not_tested == {"R22_S12": "failed: no raw"}
 
