@@ -145,7 +145,7 @@ def test_a_job_that_waits_for_silent_products_beyond_its_time_limit_does_not_fai
             night.wait("on the pages", lambda: "products store" in night.down())
             assert "products store" in night.get("readyz").text
             night.wait("the job has ended", lambda: '"code"' in log.read_text()[before:])
-            assert "the job waits" in log.read_text()[before:]
+            assert "the job will be retried" in log.read_text()[before:]
             assert "job failed" not in log.read_text()[before:]
         night.wait_for_summary(exposure_id)
         assert night.get("api/failures").json() == {"failures": []}
