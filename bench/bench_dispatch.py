@@ -26,7 +26,7 @@ import redis
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench import dispatch_peers
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Job, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.worker.pace import ClaimSizer
@@ -59,7 +59,7 @@ def make_batch(number: int, detectors: range) -> BatchSpec:
 def rapid_worker(url: str, name: str) -> None:
     """Complete every job at once, as many at a time as `ClaimSizer` allows, and report the start time of ping jobs."""
     worker, claim_sizer = WorkerSpec(worker_id=name), ClaimSizer()
-    with Board(url, "LSSTCam") as board, redis.Redis.from_url(url) as client:
+    with JobQueue(url, "LSSTCam") as board, redis.Redis.from_url(url) as client:
         while True:
             jobs = board.claim_many(worker, claim_sizer.limit, timeout_s=60)
             if jobs and jobs[0].image_type == "ping":
@@ -108,7 +108,7 @@ class RapidSystem:
     """The job queue of Rapid Analysis."""
 
     def __init__(self, url: str) -> None:
-        self.board = Board(url, "LSSTCam")
+        self.board = JobQueue(url, "LSSTCam")
 
     def run_round(self, number: int) -> float:
         begin = time.perf_counter()
@@ -150,7 +150,7 @@ def count_client_commands(client: redis.Redis) -> int:
     return sum(stats.get(f"cmdstat_{name}", {"calls": 0})["calls"] for name in ("fcall", "blpop"))
 
 
-def measure_idle_latencies(board: Board, client: redis.Redis, rounds: int) -> None:
+def measure_idle_latencies(board: JobQueue, client: redis.Redis, rounds: int) -> None:
     """Print the latencies from enqueuing to the job's start, and from the last result to the gather, on an idle queue."""
     starts, gathers = [], []
     for number in range(rounds):

@@ -22,7 +22,7 @@ from urllib.parse import urlsplit
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
@@ -103,7 +103,7 @@ class ExposureSimulator:
 
     def __init__(self, camera, redis_url: str, results, *, pace_s: float) -> None:
         self._camera = camera
-        self._board = Board(redis_url, camera.name)
+        self._board = JobQueue(redis_url, camera.name)
         self._results = results
         self._pace_s = pace_s
         self.job_completion_times: dict[tuple[int, int], float] = {}

@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
@@ -51,7 +51,7 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
     raws = root / "raws"
     raws.mkdir()
     settings = RepositorySettings(str(root / "role"))
-    async with AsyncBoard(url, "LSSTCam") as board:
+    async with AsyncJobQueue(url, "LSSTCam") as board:
         await board.load()
         source = DirectorySource(raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0))
         writer = ButlerWriter(CAMERA, lambda: open_repository(settings, CAMERA), run=RUN)

@@ -14,7 +14,7 @@ from threading import Event as ThreadEvent
 
 from whole_system import follow_events, measure_cpu_s, wait_until_idle
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.verdicts import get_verdict
 from rapid.definitions.camera.store import load_camera
@@ -56,7 +56,7 @@ def main() -> None:
         supervisor = Supervisor(settings, n_workers=options.workers)
         supervisor.start()
         try:
-            with Board(supervisor.redis_url, CAMERA) as board:
+            with JobQueue(supervisor.redis_url, CAMERA) as board:
                 events = follow_events(board)
                 next(event for event in events if event.kind is EventKind.WORKER_JOINED)
                 for exposure_id, paths in exposures.items():

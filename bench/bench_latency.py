@@ -22,7 +22,7 @@ import redis
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.bench_preemption import EventWaiter, print_latencies
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.system.camera import load_and_register_camera
@@ -94,7 +94,7 @@ def main() -> None:
         load_and_register_camera(str(folder / "OneChip.yaml"))
         raws = simulate_raws(options.rounds + 3)
         start_delays_ms, gather_delays_ms = [], []
-        with Board(server.url, "OneChip") as board, start_roles(server.url, folder) as processes:
+        with JobQueue(server.url, "OneChip") as board, start_roles(server.url, folder) as processes:
             board.load()
             waiter = EventWaiter(board)
             for number, (key, data) in enumerate(sorted(raws.items())):

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import numpy as np
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
@@ -70,7 +70,7 @@ async def deliver_exposures(
     on_ready: Callable[[], object] = lambda: None,
 ) -> list[float]:
     """Deliver exposures at a steady cadence; return the time to each complete summary [s]."""
-    board = AsyncBoard(supervisor.redis_url, camera)
+    board = AsyncJobQueue(supervisor.redis_url, camera)
     delivery_times: dict[int, float] = {}
     latencies_s: dict[int, float] = {}
     last_event_id, n_joined, next_delivery_s = "0", 0, 0.0

@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, Priority, WorkerMode
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.system.camera import load_and_register_camera
@@ -47,7 +47,7 @@ def write_two_raws(folder: Path) -> list[tuple[int, str]]:
 class EventWaiter:
     """Waits for events of the job queue."""
 
-    def __init__(self, board: Board) -> None:
+    def __init__(self, board: JobQueue) -> None:
         self.board = board
         self.last_event_id = board.last_event_id()
         self.unread_events: list[Event] = []
@@ -104,7 +104,7 @@ def main() -> None:
         (folder / "OneCCD.yaml").write_text(CAMERA_YAML)
         load_and_register_camera(str(folder / "OneCCD.yaml"))
         (backlog_exposure, backlog_raw), (current_exposure, current_raw) = write_two_raws(folder / "raws")
-        with Board(server.url, "OneCCD") as board:
+        with JobQueue(server.url, "OneCCD") as board:
             board.load()
             board.set_mode(WorkerMode.PREEMPTING)
             waiter = EventWaiter(board)

@@ -23,7 +23,7 @@ from types import SimpleNamespace
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.client import RapidClient
@@ -46,7 +46,7 @@ def percentiles(seconds: list[float]) -> dict[str, float]:
     }
 
 
-def finish_job_and_gather(board: Board, results: ResultsStore) -> float:
+def finish_job_and_gather(board: JobQueue, results: ResultsStore) -> float:
     """Run the job and the gather; return the time at which the gather was completed."""
     job = board.claim(WorkerSpec(worker_id="bench"), timeout_s=30.0)
     assert job is not None
@@ -75,7 +75,7 @@ def main() -> None:
         head = subprocess.Popen([sys.executable, "-m", "rapid", "head"], env=environment, stderr=subprocess.DEVNULL)
         accept_delays_s, wake_delays_s = [], []
         try:
-            with Board(valkey.url, CAMERA) as board, RapidClient(valkey.url, CAMERA) as client:
+            with JobQueue(valkey.url, CAMERA) as board, RapidClient(valkey.url, CAMERA) as client:
                 for index in range(n + 10):
                     begin = time.perf_counter()
                     request = client.request(

@@ -19,7 +19,7 @@ from pathlib import Path
 import psutil
 from bench_plan import CAMERA, deliver_exposures, stage_raws
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -71,7 +71,7 @@ def measure_usage() -> dict[str, Usage]:
 
 async def wait_until_idle(redis_url: str, camera: str) -> None:
     """Return when nothing has happened for `IDLE_S`."""
-    board = AsyncBoard(redis_url, camera)
+    board = AsyncJobQueue(redis_url, camera)
     try:
         last = await board.last_event_id()
         while events := await board.events(last, timeout_s=IDLE_S):

@@ -19,7 +19,7 @@ import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 
@@ -36,7 +36,7 @@ def exposure_id(number: int) -> int:
     return ((2026 + year) * 10_000 + (month + 1) * 100 + day + 1) * 100_000 + seq_num + 1
 
 
-def run_exposure(board: Board, number: int, n_detectors: int) -> float:
+def run_exposure(board: JobQueue, number: int, n_detectors: int) -> float:
     """Send one exposure through the job queue; return the time [s]."""
     detectors = range(n_detectors)
     spec = BatchSpec(
@@ -92,7 +92,7 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as folder,
         EmbeddedValkey(Path(folder)) as server,
-        Board(server.url, "LSSTCam") as board,
+        JobQueue(server.url, "LSSTCam") as board,
         redis.Redis.from_url(server.url) as client,
     ):
         times: list[float] = []

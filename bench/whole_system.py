@@ -15,7 +15,7 @@ import psutil
 from sky_raws import CAMERA_NAME, SharedPixelRaws
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
@@ -91,7 +91,7 @@ def measure_cpu_s(supervisor: Supervisor) -> Counter[str]:
     return cpu_s
 
 
-def follow_events(board: Board) -> Iterator[Event]:
+def follow_events(board: JobQueue) -> Iterator[Event]:
     """Yield the events of the job queue, and exit if they stop."""
     last_id = "0"
     while events := board.events(last_id, timeout_s=EVENT_TIMEOUT_S):
@@ -173,7 +173,7 @@ def start_system(folder: Path, *, n_workers: int, calibs: Path | None = None) ->
     supervisor = Supervisor(settings, n_workers=n_workers)
     supervisor.start()
     try:
-        with Board(supervisor.redis_url, CAMERA_NAME) as board, closing(open_results(settings.results)) as results:
+        with JobQueue(supervisor.redis_url, CAMERA_NAME) as board, closing(open_results(settings.results)) as results:
             # Exposures follow each other quickly here, and load shedding would measure only some of their rows.
             control = ControlStore(board.connection, load_camera(CAMERA_NAME), default_pipeline_registry())
             control.change({"shedding": {"enabled": False}}, by="bench", door="cli", reason="benchmark")

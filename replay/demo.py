@@ -28,8 +28,8 @@ from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
-from rapid.board.dispatch.models import BoardStatus, EventKind
+from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.board.dispatch.models import EventKind, JobQueueStatus
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
@@ -252,7 +252,7 @@ class Demo:
         with self._changed:
             self._changed.wait_for(lambda: self._stop.is_set() or condition(), timeout=STALL_TIMEOUT_S)
 
-    async def _follow_events(self, board: AsyncBoard, results: ResultsStore, live: Live | None) -> bool:
+    async def _follow_events(self, board: AsyncJobQueue, results: ResultsStore, live: Live | None) -> bool:
         """Follow the job queue's events until every exposure is complete; return False if progress stalls."""
         last_event_id = "0"
         loop = asyncio.get_running_loop()
@@ -275,7 +275,7 @@ class Demo:
             if self._stop.is_set() or loop.time() - last_event_time > STALL_TIMEOUT_S:
                 return False
 
-    def _show_preparation(self, status: BoardStatus, *, has_live_view: bool) -> None:
+    def _show_preparation(self, status: JobQueueStatus, *, has_live_view: bool) -> None:
         """Report the start-up progress of the workers: in the live view if there is one, otherwise as printed lines."""
         if has_live_view:
             self._startup_status = self._startup_status and self.preparation.describe(status)
@@ -301,7 +301,7 @@ class Demo:
                     self._summaries[exposure.exposure_id] = summary
                     self.console.print(verdict_lines(summary))
 
-    async def _end_night(self, board: AsyncBoard, results: ResultsStore) -> None:
+    async def _end_night(self, board: AsyncJobQueue, results: ResultsStore) -> None:
         """End the night as an observer does, so that nobody is alerted to the lack of images."""
         change = NightStateChange(state=NightState.ENDED, by="demo", at=datetime.now(UTC))
         with contextlib.suppress(StoreError):  # the demo then reports why it is incomplete
@@ -309,7 +309,7 @@ class Demo:
             await board.publish(EventKind.LOG_CHANGED, data=change.to_event())
 
     async def _play(self) -> bool:
-        board = AsyncBoard(self.supervisor.redis_url, self.simulator.camera.name)
+        board = AsyncJobQueue(self.supervisor.redis_url, self.simulator.camera.name)
         results = open_results(self.settings.results)
         # The simulated camera waits for the system, so turn off load shedding, which would skip CCDs.
         control = AsyncControlStore(board.connection, self.simulator.camera, default_pipeline_registry())

@@ -61,7 +61,7 @@ def status(
     camera_definition = stores.camera
     queue_status, redis_error = None, ""
     try:
-        queue_status = stores.board.status()
+        queue_status = stores.job_queue.status()
     except RapidError as error:
         redis_error = error.message
     cluster_status = make_cluster_status(
@@ -246,7 +246,7 @@ def rollout(
         if not is_compared:
             return None
         return observe_exposures(
-            stores.board,
+            stores.job_queue,
             stores.results,
             camera_name,
             earlier_exposures,
@@ -292,7 +292,7 @@ def elastic(
     stores = Stores(camera, redis_url=redis)
     run_elastic(
         _connect_cluster(namespace, context),
-        stores.board,
+        stores.job_queue,
         policies,
         interval_s=interval,
         dry_run=dry_run,

@@ -46,7 +46,7 @@ def _open_control_store(camera: str | None, redis: str | None) -> Iterator[Any]:
     from rapid.definitions.pipeline.store import default_pipeline_registry
 
     with Stores(camera, redis_url=redis) as stores:
-        yield ControlStore(stores.board.connection, stores.camera, default_pipeline_registry())
+        yield ControlStore(stores.job_queue.connection, stores.camera, default_pipeline_registry())
 
 
 def flatten(document: Mapping[str, Any], path: str = "") -> dict[str, Any]:

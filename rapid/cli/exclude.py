@@ -54,8 +54,8 @@ def estimate_next_exposure_time(stores: Stores) -> datetime:
     from rapid.stores.exclusions.decide import find_next_exposure_start
 
     try:
-        newest_batch_keys = stores.board.newest()
-        batch_state = stores.board.state(newest_batch_keys[0]) if newest_batch_keys else None
+        newest_batch_keys = stores.job_queue.newest()
+        batch_state = stores.job_queue.state(newest_batch_keys[0]) if newest_batch_keys else None
     except StoreError:
         return stores.now
     return find_next_exposure_start(StoredMetadata(batch_state.info if batch_state else {}).begin, now=stores.now)

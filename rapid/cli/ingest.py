@@ -93,7 +93,7 @@ def status(camera: CameraName = None, redis: RedisUrlOption = None) -> None:
     from rapid.ingest.store import get_statuses
 
     with Stores(camera, redis_url=redis) as stores:
-        statuses = stores.board.execute(get_statuses)
+        statuses = stores.job_queue.execute(get_statuses)
     print_json(statuses)
     if not statuses or not all(process.is_up for process in statuses):
         raise typer.Exit(1)
@@ -108,7 +108,7 @@ def list_failed(camera: CameraName = None, redis: RedisUrlOption = None, as_json
     from rapid.ingest.store import get_failed_files
 
     with Stores(camera, redis_url=redis) as stores:
-        failed_files = stores.board.execute(get_failed_files)
+        failed_files = stores.job_queue.execute(get_failed_files)
     print_list(
         failed_files,
         lambda record: f"{record.at:%Y-%m-%d %H:%M:%S}  {record.code:<18} {record.uri}\n    {one_line(record.reason)}",
@@ -133,8 +133,8 @@ def retry(
     if not uris and not all_:
         raise typer.BadParameter("name files, or give --all")
     with Stores(camera, redis_url=redis) as stores:
-        selected = [record.uri for record in stores.board.execute(get_failed_files)] if all_ else list(uris or ())
-        retried = stores.board.execute(retry_failed_files, selected)
+        selected = [record.uri for record in stores.job_queue.execute(get_failed_files)] if all_ else list(uris or ())
+        retried = stores.job_queue.execute(retry_failed_files, selected)
     for uri in retried:
         print(uri)
     not_failed_uris = set(uris or ()) - set(retried)

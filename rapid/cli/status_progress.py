@@ -75,15 +75,15 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
     delay_reasons: list[str] = []
     if not summaries or not all(summary.n_finished == len(summary.detectors) for summary in summaries.values()):
-        for batch_key in stores.board.recent(MAX_RECENT):
+        for batch_key in stores.job_queue.recent(MAX_RECENT):
             if (batch_key.run, batch_key.exposure_id) == (PROMPT, exposure_id) and (
-                batch := stores.board.state(batch_key)
+                batch := stores.job_queue.state(batch_key)
             ):
                 statuses_by_pipeline[batch_key.pipeline] = batch.detectors
-        status = stores.board.status()
-        delay_reasons = [f"jobs wait: {reason}" for reason in stores.board.execute(explain_waiting_jobs, status)]
+        status = stores.job_queue.status()
+        delay_reasons = [f"jobs wait: {reason}" for reason in stores.job_queue.execute(explain_waiting_jobs, status)]
         delay_reasons += [] if status.leader else [NO_HEAD]
-        delay_reasons += [NO_GATHER] if stores.board.execute(count_overdue_summaries, status) else []
+        delay_reasons += [NO_GATHER] if stores.job_queue.execute(count_overdue_summaries, status) else []
     for pipeline, detectors in statuses_by_pipeline.items():
         yield f"exposure {exposure_id} ({pipeline}): {_count_states(detectors)}"
     if not statuses_by_pipeline:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Self
 from rapid.errors import ConfigurationError, RapidError
 
 if TYPE_CHECKING:
-    from rapid.board.dispatch.board import Board
+    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.camera.models import Camera
     from rapid.stores.results.store import ResultsStore
     from rapid.system.settings import RoleSettings
@@ -59,11 +59,11 @@ class Stores:
         return store
 
     @cached_property
-    def board(self) -> "Board":
+    def job_queue(self) -> "JobQueue":
         """The camera's job queue."""
-        from rapid.board.dispatch.board import Board
+        from rapid.board.dispatch.board import JobQueue
 
-        return Board(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
+        return JobQueue(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
     def notify(self, kind: str, *, what: str, **details: object) -> None:
         """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
@@ -77,7 +77,7 @@ class Stores:
             name: value[:MAX_IDS_PER_EVENT] if isinstance(value, list) else value for name, value in details.items()
         }
         try:
-            self.board.publish(EventKind(kind), data={"what": what, **truncated})
+            self.job_queue.publish(EventKind(kind), data={"what": what, **truncated})
         except StoreError as error:
             print(f"rapid: the change is stored, but displays were not notified: {error.message}", file=sys.stderr)
 
@@ -87,24 +87,24 @@ class Stores:
     def __exit__(
         self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        for name in ("results", "board"):
+        for name in ("results", "job_queue"):
             if name in vars(self):
                 vars(self)[name].close()
 
 
-def open_job_queue(camera: str | None, redis: str | None, data: Path | None = None) -> "Board":
+def open_job_queue(camera: str | None, redis: str | None, data: Path | None = None) -> "JobQueue":
     """Return a camera's job queue. The camera's definition is not needed if roles are already using that queue."""
-    from rapid.board.dispatch.board import Board
+    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.camera.store import camera_name
     from rapid.errors import NotFoundError
     from rapid.system.settings import make_settings
 
     settings = make_settings(camera=camera, redis_url=redis, data=data)
     try:
-        return Board(settings.redis_url, camera_name(settings.camera), outage_s=CONNECT_TIMEOUT_S)
+        return JobQueue(settings.redis_url, camera_name(settings.camera), outage_s=CONNECT_TIMEOUT_S)
     except NotFoundError:
         # This command has no definition of the camera, but the roles may have loaded one from a file.
-        job_queue = Board(settings.redis_url, settings.camera, outage_s=CONNECT_TIMEOUT_S)
+        job_queue = JobQueue(settings.redis_url, settings.camera, outage_s=CONNECT_TIMEOUT_S)
         status = job_queue.status()
         if status.leader or status.workers or status.counters:
             return job_queue

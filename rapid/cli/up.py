@@ -62,7 +62,7 @@ def up(
     begin_startup()
     from rapid.base.http.http_server import check_port
     from rapid.base.text.plain_text import strip_credentials
-    from rapid.board.dispatch.board import Board
+    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.metrics import check_site_metrics
     from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
     from rapid.system.alerts import read_alerts
@@ -121,7 +121,7 @@ def up(
     should_start_redis = redis == "" or "redis_url" not in settings.model_fields_set
     if redis is None and not should_start_redis:
         # Fail early if the URL is left over from an earlier `rapid up`, whose Redis server has stopped.
-        Board(settings.redis_url, camera_name, outage_s=3.0).ping()
+        JobQueue(settings.redis_url, camera_name, outage_s=3.0).ping()
     save_definition(settings.data, camera_name)
     if needs_ingest(settings):
         check_ingest(settings)

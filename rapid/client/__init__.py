@@ -156,9 +156,9 @@ def _get_user_name() -> str:
 class _RequestOperations:
     """Operations on a submitted request. ``ticket`` is the id that it got at submission, and ``by`` is its author."""
 
-    def __init__(self, board: RequestCommands, ticket: str, *, by: str) -> None:
+    def __init__(self, request_commands: RequestCommands, ticket: str, *, by: str) -> None:
         self.ticket = ticket
-        self._requests = board
+        self._requests = request_commands
         self._author = by
 
     @operation
@@ -275,8 +275,8 @@ class AsyncRequest(_RequestOperations, AsyncClient):
 class _Client:
     """The operations of both clients."""
 
-    def __init__(self, board: RequestCommands, by: str | None) -> None:
-        self._request_commands = board
+    def __init__(self, request_commands: RequestCommands, by: str | None) -> None:
+        self._request_commands = request_commands
         self._author = _get_user_name() if by is None else by
 
     @operation

@@ -38,7 +38,7 @@ from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.campaign.plan import Listing
 from rapid.board.control.http import control_routes
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.http import request_routes
 from rapid.board.requests.store import AsyncRequestBoard
@@ -197,11 +197,11 @@ def create_app(
     camera = load_camera(settings.camera)
     results = open_results(settings.results_url)
     products = open_products(settings.products_url)
-    board = AsyncBoard(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)
+    job_queue = AsyncJobQueue(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)
     broadcaster = EventBroadcaster(
         history_length=settings.history, max_queued_events=settings.viewer_queue, max_browsers=max_client_connections()
     )
-    reader = EventReader(settings, camera, board, results, broadcaster)
+    reader = EventReader(settings, camera, job_queue, results, broadcaster)
     archive = NightArchive(settings, camera, reader, results, products)
     image_cache = image_cache or ImageCache(
         max_images=settings.max_cached_images, max_mb=settings.images_mb, timeout_s=settings.image_timeout_s
@@ -236,7 +236,7 @@ def create_app(
         finally:
             await cancel(*background_tasks)
             await image_cache.close()
-            await board.close()
+            await job_queue.close()
             results.close()
 
     app = FastAPI(
@@ -281,9 +281,9 @@ def create_app(
     app.include_router(page_routes(settings, archive))
     app.include_router(metrics_routes(reader, broadcaster))
     app.include_router(access.routes())
-    control_store = AsyncControlStore(board.connection, camera, default_pipeline_registry())
+    control_store = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
     app.include_router(control_routes(control_store, access))
-    request_queue, waiters = AsyncRequestBoard(board.connection, camera.name), Waiters()
+    request_queue, waiters = AsyncRequestBoard(job_queue.connection, camera.name), Waiters()
     reader.on_request = waiters.wake
 
     async def read_saved_ccd_selections() -> Mapping[str, str]:

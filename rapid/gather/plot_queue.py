@@ -22,7 +22,7 @@ from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import run_unless_set
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
@@ -60,7 +60,7 @@ class PlotQueue:
 
     Parameters
     ----------
-    board
+    job_queue
         The job queue, on which new products are announced.
     results_url, products_url
         URLs of the stores that the child process uses.
@@ -74,7 +74,7 @@ class PlotQueue:
 
     def __init__(
         self,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         *,
         results_url: str,
         products_url: str,
@@ -83,7 +83,7 @@ class PlotQueue:
         probes: Sequence[StoreProbe] = (),
         metrics: PlotQueueMetrics | None = None,
     ) -> None:
-        self._board = board
+        self._job_queue = job_queue
         self._probes = probes
         self._store_urls = {"results_url": results_url, "products_url": products_url}
         self._movie_period_s = movie_period_s
@@ -189,7 +189,7 @@ class PlotQueue:
             self._metrics.drawn.inc()
             data = {"version": task.version, "products": response.products}
             with contextlib.suppress(StoreError):
-                await self._board.publish(EventKind.PRODUCTS_ADDED, batch=batch, data=data)
+                await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=batch, data=data)
 
     def _schedule_retry(self, batch_id: str, task: PlotTask, error: Mapping[str, object]) -> None:
         self._n_failures_by_batch[batch_id] += 1
@@ -217,7 +217,7 @@ class PlotQueue:
             return
         with contextlib.suppress(StoreError):
             data = {"day_obs": day_obs, "products": response.products}
-            await self._board.publish(EventKind.PRODUCTS_ADDED, data=data)
+            await self._job_queue.publish(EventKind.PRODUCTS_ADDED, data=data)
 
     async def _run_task(self, task: PlotTask | NightTask) -> PlotProcessResponse:
         try:

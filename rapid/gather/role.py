@@ -20,7 +20,7 @@ from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -73,7 +73,7 @@ class Gatherer:
     def __init__(
         self,
         gatherer_id: str,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         results: ResultsStore,
         products: ProductsStore,
         *,
@@ -88,7 +88,7 @@ class Gatherer:
     ) -> None:
         self._metrics = metrics or GatherMetrics()
         self._id = gatherer_id
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._products = products
         self._summary_maker = SummaryMaker(results, products, steps=steps, requirements=requirements)
@@ -114,7 +114,7 @@ class Gatherer:
                 await run_unless_set(stop, work=wait_for_first(*running))
                 continue
             async with outage:
-                claim = self._board.next_gather(self._id, timeout_s=self._claim_timeout_s, lease_ms=self._lease_ms)
+                claim = self._job_queue.next_gather(self._id, timeout_s=self._claim_timeout_s, lease_ms=self._lease_ms)
                 gather_job = await run_unless_set(stop, work=claim)
                 if gather_job is not None:
                     task = asyncio.create_task(self._run_gather_job(gather_job))
@@ -134,12 +134,12 @@ class Gatherer:
                 await self._gather_afterburner(gather_job, base_pipeline)
                 return
             summary = await asyncio.to_thread(self.make_summary, gather_job)
-            await self._board.complete_gather(
+            await self._job_queue.complete_gather(
                 gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )
             self._on_summary(summary)
             await self._update_related(summary)
-            now_ms = await self._board.now_ms()
+            now_ms = await self._job_queue.now_ms()
             self._metrics.observe(
                 summary,
                 arrival_s=(now_ms - gather_job.posted_ms) / 1000 + float(summary.info.get("posted_after_s") or 0.0),
@@ -161,12 +161,12 @@ class Gatherer:
         except StoreError as error:
             log.warning("summary delayed: a store is unavailable", batch=gather_job.batch.id, error=error.message)
             with contextlib.suppress(RapidError):
-                await self._board.fail_gather(gather_job, max_failures=3 if error.retry is Retry.NEVER else 0)
+                await self._job_queue.fail_gather(gather_job, max_failures=3 if error.retry is Retry.NEVER else 0)
         except Exception as error:
             self._metrics.failures.labels(pipeline=gather_job.batch.pipeline).inc()
             log.exception("gather failed", batch=gather_job.batch.id, error=str(error))
             with contextlib.suppress(RapidError):
-                await self._board.fail_gather(gather_job)
+                await self._job_queue.fail_gather(gather_job)
         finally:
             await cancel(renewal)
 
@@ -187,7 +187,7 @@ class Gatherer:
 
     async def _announce_change(self, summary: ExposureSummary) -> None:
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
-        await self._board.publish(
+        await self._job_queue.publish(
             EventKind.PRODUCTS_ADDED, batch=key, data={"version": summary.version, "products": {}}
         )
 
@@ -204,18 +204,18 @@ class Gatherer:
             "is_complete": len(gather_job.finished) == len(gather_job.expected),
             "n_finished": len(gather_job.finished),
         }
-        await self._board.complete_gather(gather_job, {**data, "n_expected": len(gather_job.expected)})
+        await self._job_queue.complete_gather(gather_job, {**data, "n_expected": len(gather_job.expected)})
         if summary is not None:
             change_data = {"version": summary.version, "products": {}, "n_afterburned": summary.n_afterburned}
             key = gather_job.batch.model_copy(update={"pipeline": base_pipeline})
-            await self._board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=change_data)
+            await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=change_data)
         log.info("afterburner ready", batch=gather_job.batch.id, **data)
 
     async def _keep_lease(self, gather_job: GatherJob) -> None:
         while True:
             await asyncio.sleep(gather_job.lease_ms / 3000)
             with contextlib.suppress(StoreError):
-                await self._board.renew_gather(gather_job)
+                await self._job_queue.renew_gather(gather_job)
 
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""

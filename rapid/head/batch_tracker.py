@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.board.dispatch.redo import RedoSkipped, redo
 from rapid.definitions.camera.models import Camera
@@ -93,9 +93,9 @@ class BatchTracker:
         The number of this head's term as leader, with which Redis rejects writes of a former leader; 0 for read-only use.
     """
 
-    def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore, fencing_token: int = 0) -> None:
+    def __init__(self, camera: Camera, job_queue: AsyncJobQueue, results: ResultsStore, fencing_token: int = 0) -> None:
         self.camera = camera
-        self.board = board
+        self.job_queue = job_queue
         self.results = results
         self._fencing_token = fencing_token
         self._exclusions = ExclusionStore(results.engine)
@@ -121,11 +121,11 @@ class BatchTracker:
 
     async def enqueue(self, spec: BatchSpec) -> PostReceipt:
         """Enqueue a batch or extend it. Raises `RefusedError` if another head is the leader."""
-        return await self.board.post(spec, fencing_token=self._fencing_token)
+        return await self.job_queue.post(spec, fencing_token=self._fencing_token)
 
     async def redo(self, key: BatchKey, raws: Mapping[int, str]) -> int | RedoSkipped:
         """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""
-        return await redo(self.board.connection, self.camera.name, key, raws)
+        return await redo(self.job_queue.connection, self.camera.name, key, raws)
 
     async def enqueue_again(
         self,
@@ -197,7 +197,7 @@ class BatchTracker:
             DetectorState.EXCLUDED,
             DetectorState.FINISHED,
         }:
-            await self.board.settle(
+            await self.job_queue.settle(
                 key,
                 state,
                 {

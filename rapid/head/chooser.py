@@ -12,7 +12,7 @@ from typing import Any, Protocol
 import structlog
 
 from rapid.board.control.models import ControlDocument, ControlState
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Load
 from rapid.board.dispatch.worker_stats import has_outdated_workers
 from rapid.definitions.camera.models import Camera, Purpose
@@ -62,14 +62,14 @@ class ProcessingChooser:
     def __init__(
         self,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         registry: PipelineRegistry,
         control_source: ControlSource,
         timeouts: GatherTimeouts,
     ) -> None:
         self._timeouts = timeouts
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._registry = registry
         self._control_source = control_source
         self._shedder = LoadShedder()
@@ -80,8 +80,8 @@ class ProcessingChooser:
 
     async def resume(self) -> None:
         """Continue from the previous leader, with the pattern phase and shedding level of the newest exposure."""
-        for key in await self._board.recent(20):
-            state = await self._board.state(key)
+        for key in await self._job_queue.recent(20):
+            state = await self._job_queue.state(key)
             if state is not None and "visit" in state.control:
                 self._n_exposures_seen = int(state.control["visit"]) + 1
                 self._shedder.level = int(state.control.get("shed_level", 0))
@@ -120,7 +120,7 @@ class ProcessingChooser:
         is_newest = info.exposure_id % 10**12 > self._newest_exposure_key
         if is_newest:
             self._newest_exposure_key = info.exposure_id % 10**12
-            clock = await self._board.time()
+            clock = await self._job_queue.time()
             self._cadence.add_arrival(clock.now_ms / 1000 - age_s * clock.rate)
         try:
             shedding_steps = list_shedding_steps(control_state, self._camera, phase)
@@ -139,7 +139,7 @@ class ProcessingChooser:
         if is_newest and not guaranteed and not info.image_type.is_calibration:
             active_detectors = (self._camera.science_ids if expected is None else expected) - excluded.keys()
             pipeline = self._find_pipeline(info, header, control_state)
-            load = NO_LOAD if pipeline is None else await self._board.get_load(pipeline.pool, pipeline.name)
+            load = NO_LOAD if pipeline is None else await self._job_queue.get_load(pipeline.pool, pipeline.name)
             reduced_row_fraction = await self._shed_row_fraction(pipeline) if info.image_type.is_sky else 1.0
             if reduced_row_fraction < 1:
                 shedding_steps = [
@@ -193,7 +193,7 @@ class ProcessingChooser:
             or self._relative_job_time(SHED_ROW_FRACTION) == self._relative_job_time(1.0)
         ):
             return 1.0
-        return 1.0 if await self._board.execute(has_outdated_workers) else SHED_ROW_FRACTION
+        return 1.0 if await self._job_queue.execute(has_outdated_workers) else SHED_ROW_FRACTION
 
     def _relative_job_time(self, row_fraction: float) -> float:
         return relative_job_time(measured_fraction(self._camera.by_id[self._camera.witness_detector], row_fraction))

@@ -76,7 +76,7 @@ class FanOut:
         metrics: HeadMetrics,
     ) -> None:
         self._camera = batches.camera
-        self._board = batches.board
+        self._job_queue = batches.job_queue
         self._results = batches.results
         self._raw_source = raw_source
         self._registry = registry
@@ -88,7 +88,7 @@ class FanOut:
         self._batches = batches
         self._batch_wait_s = batch_wait_s
         self._metrics = metrics
-        self._quarantine = Quarantine(batches.camera, batches.board, batches.results, exposures, metrics)
+        self._quarantine = Quarantine(batches.camera, batches.job_queue, batches.results, exposures, metrics)
         self._unreadable_raws: dict[str, RawQuarantined] = {}
         """Raws to quarantine once no exposure waits to be enqueued, by URI."""
         self._waiting_exposures: dict[int, list[float]] = {}
@@ -256,7 +256,7 @@ class FanOut:
                 )
             exposure.expected_by_pipeline[plan.pipeline] = plan.expected
             if exposure.read_out_names is not None:
-                await self._board.expect(key, plan.expected)
+                await self._job_queue.expect(key, plan.expected)
         exposure.is_enqueued = True
         self._record_enqueued_raws(exposure, enqueued_record, [plan.pipeline for plan in plans], uris_to_reprocess)
         if exposure.quarantine_reasons:

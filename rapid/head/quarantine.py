@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
@@ -37,10 +37,15 @@ class Quarantine:
     """
 
     def __init__(
-        self, camera: Camera, board: AsyncBoard, results: ResultsStore, exposures: RecentExposures, metrics: HeadMetrics
+        self,
+        camera: Camera,
+        job_queue: AsyncJobQueue,
+        results: ResultsStore,
+        exposures: RecentExposures,
+        metrics: HeadMetrics,
     ) -> None:
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._exposures = exposures
         self._metrics = metrics
@@ -104,7 +109,7 @@ class Quarantine:
             record = record.model_copy(update={"exposure": None, "size_bytes": None})
             with contextlib.suppress(BadRecordError):
                 await asyncio.to_thread(self._results.put_quarantine, record)
-        await self._board.publish(
+        await self._job_queue.publish(
             EventKind.RAW_QUARANTINED, data={"uri": raw.uri, "code": raw.code, "reason": raw.reason}
         )
 
@@ -116,4 +121,4 @@ class Quarantine:
             }
             if reasons:
                 key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline)
-                await self._board.settle(key, DetectorState.QUARANTINED, reasons)
+                await self._job_queue.settle(key, DetectorState.QUARANTINED, reasons)

@@ -12,7 +12,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redo import RedoSkipped, process_replaced
 from rapid.definitions.camera.models import Camera
@@ -37,9 +37,9 @@ MAX_REMEMBERED_LOG_ENTRIES = 1000
 class ReplacedRawReprocessor:
     """Enqueues jobs for raws that replace earlier ones, as found by `rapid.head.fan_out`."""
 
-    def __init__(self, camera: Camera, board: AsyncBoard, results: ResultsStore) -> None:
+    def __init__(self, camera: Camera, job_queue: AsyncJobQueue, results: ResultsStore) -> None:
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._night_log = NightLog(results.engine)
         self._waiting_raws: dict[BatchKey, dict[int, str]] = {}
         self._metadata_by_batch: dict[BatchKey, Mapping[str, Any]] = {}
@@ -74,7 +74,7 @@ class ReplacedRawReprocessor:
 
     async def run(self) -> None:
         """Queue jobs for the new raws until cancelled."""
-        self._redis_server_id = await self._board.server_id()
+        self._redis_server_id = await self._job_queue.server_id()
         outage = Outage("replaced raws cannot be enqueued")
         try:
             while True:
@@ -96,7 +96,7 @@ class ReplacedRawReprocessor:
         """Call the callbacks after `REDIS_SYNC_DELAY_S`, unless Redis was restarted and may have lost the jobs."""
         await asyncio.sleep(REDIS_SYNC_DELAY_S)
         with contextlib.suppress(StoreError):  # the next leader finds the new raws again
-            if await self._board.server_id() == self._redis_server_id:
+            if await self._job_queue.server_id() == self._redis_server_id:
                 for callback in callbacks:
                     callback()
 
@@ -107,7 +107,7 @@ class ReplacedRawReprocessor:
             queued: int | RedoSkipped = RedoSkipped.GATHERING
             try:
                 queued = await process_replaced(
-                    self._board.connection, self._camera.name, key, raws, info=self._metadata_by_batch[key]
+                    self._job_queue.connection, self._camera.name, key, raws, info=self._metadata_by_batch[key]
                 )
             finally:
                 if queued is RedoSkipped.GATHERING:
@@ -154,4 +154,4 @@ class ReplacedRawReprocessor:
         self._log_entries[exposure_id] = (entry.id, detectors)
         while len(self._log_entries) > MAX_REMEMBERED_LOG_ENTRIES:
             del self._retake_day_obs[(oldest := next(iter(self._log_entries)))], self._log_entries[oldest]
-        await self._board.publish(EventKind.LOG_CHANGED, data={"day_obs": day_obs, "exposure_id": exposure_id})
+        await self._job_queue.publish(EventKind.LOG_CHANGED, data={"day_obs": day_obs, "exposure_id": exposure_id})

@@ -14,7 +14,7 @@ import structlog
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.leadership import Leadership
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -63,7 +63,7 @@ class Head:
         self,
         head_id: str,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         results: ResultsStore,
         source: RawSource,
         registry: PipelineRegistry,
@@ -77,14 +77,14 @@ class Head:
         services: ServiceSettings | None = None,
     ) -> None:
         self._id = head_id
-        self._leadership = Leadership(board, head_id, role="head", ttl_s=leader_ttl_s)
+        self._leadership = Leadership(job_queue, head_id, role="head", ttl_s=leader_ttl_s)
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._raw_source = source
         self._registry = registry
         self._batch_wait_s = batch_wait_s
-        self._control_source = control or AsyncControlStore(board.connection, camera, registry)
+        self._control_source = control or AsyncControlStore(job_queue.connection, camera, registry)
         self._timeouts = timeouts or GatherTimeouts()
         self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
         self._metrics = metrics or HeadMetrics()
@@ -100,7 +100,7 @@ class Head:
             while not stop.is_set():
                 async with outage:
                     if not self.ready.is_set():
-                        await self._board.load()
+                        await self._job_queue.load()
                         self.ready.set()
                     if not await self._leadership.take():
                         await run_unless_set(stop, work=self._leadership.wait_until_free())
@@ -143,13 +143,15 @@ class Head:
 
     async def _start_tasks(self, fencing_token: int, arrivals: ArrivalQueue) -> dict[str, asyncio.Task[None]]:
         """Prepare the services, then start them and the fan-out. Return the tasks by name."""
-        context = LeaderContext(self._camera, self._board, self._results, self._registry, fencing_token, self._settings)
+        context = LeaderContext(
+            self._camera, self._job_queue, self._results, self._registry, fencing_token, self._settings
+        )
         services = [service(context) for service in SERVICES if service.is_enabled(self._settings)]
         for service in services:
             await service.prepare()
-        chooser = ProcessingChooser(self._camera, self._board, self._registry, self._control_source, self._timeouts)
+        chooser = ProcessingChooser(self._camera, self._job_queue, self._registry, self._control_source, self._timeouts)
         await chooser.resume()
-        replaced_raw_reprocessor = ReplacedRawReprocessor(self._camera, self._board, self._results)
+        replaced_raw_reprocessor = ReplacedRawReprocessor(self._camera, self._job_queue, self._results)
         fan_out = FanOut(
             context.batches,
             self._raw_source,
@@ -178,11 +180,11 @@ class Head:
 
         ``outage`` is marked as over once the lease has been held for `STABLE_LEADERSHIP_S`.
         """
-        server_id = await self._board.server_id()
+        server_id = await self._job_queue.server_id()
         leader_since_s = time.monotonic()
 
         async def is_same_server() -> bool:
-            if await self._board.server_id() != server_id:
+            if await self._job_queue.server_id() != server_id:
                 # Redis syncs its append-only file once a second, so a power cut can lose jobs that it has acknowledged.
                 # Enqueueing them again is safe.
                 log.warning("Redis was restarted: comparing all raws again", token=fencing_token)

@@ -13,7 +13,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, RawError, StoreError
 from rapid.ingest import store
@@ -43,7 +43,7 @@ class ButlerSource:
     ----------
     url
         ``butler:`` and the repository's root.
-    board
+    job_queue
         The job queue, whose Redis holds the messages of the ingest role.
     run
         RUN collection of the raws.
@@ -55,7 +55,7 @@ class ButlerSource:
         self,
         url: str,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         *,
         run: str,
         n_days: int = 2,
@@ -67,7 +67,7 @@ class ButlerSource:
         daf_butler()
         self._root = root
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._run = run
         self._n_days = n_days
         self._full_query_interval_s = sweep_s
@@ -98,9 +98,9 @@ class ButlerSource:
                         retry_at = math.inf
                     elif loop.time() >= full_query_at:
                         # Note the last message id before the query, so that a raw ingested meanwhile cannot be missed.
-                        last_message_id = await self._board.execute(store.last_ingested_id)
+                        last_message_id = await self._job_queue.execute(store.last_ingested_id)
                     else:
-                        messages = await self._board.execute(
+                        messages = await self._job_queue.execute(
                             store.follow_ingested,
                             last_message_id,
                             timeout_s=min(max(min(full_query_at, retry_at) - loop.time(), 0.001), store.BLOCK_S),

@@ -15,7 +15,7 @@ from pydantic import ValidationError
 
 from rapid.base.http.access import extract_secret, make_wrong_secret_error, read_request_body
 from rapid.base.text.json_text import describe_json_error, load_json
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
@@ -65,10 +65,15 @@ class NotificationEndpoint:
     """
 
     def __init__(
-        self, camera: Camera, board: AsyncBoard, settings: NotificationSettings, *, source: BucketSource | None = None
+        self,
+        camera: Camera,
+        job_queue: AsyncJobQueue,
+        settings: NotificationSettings,
+        *,
+        source: BucketSource | None = None,
     ) -> None:
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._settings = settings
         self._watched_bucket = source
 
@@ -92,7 +97,7 @@ class NotificationEndpoint:
                 uris.append(uri)
         if n_watched and self._watched_bucket is not None:
             await asyncio.to_thread(self._watched_bucket.notify, body)
-        await self._board.execute(store.queue_files, uris)
+        await self._job_queue.execute(store.queue_files, uris)
         n_unrelated = len(created_objects) - n_watched - len(uris)
         return NotificationReceipt(
             receipt.n_taken - n_unrelated, receipt.n_ignored + n_unrelated, receipt.n_bad, receipt.n_refused

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
@@ -33,9 +33,9 @@ class OutcomeRecorder:
         RUN collection of the raws.
     """
 
-    def __init__(self, camera: Camera, board: AsyncBoard, *, run: str, metrics: IngestMetrics) -> None:
+    def __init__(self, camera: Camera, job_queue: AsyncJobQueue, *, run: str, metrics: IngestMetrics) -> None:
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._run = run
         self._metrics = metrics
         self._failed_uris: set[str] = set()
@@ -43,7 +43,7 @@ class OutcomeRecorder:
 
     async def prepare(self) -> None:
         """Load the URIs of the files that are already recorded as failed."""
-        records = await self._board.execute(store.get_failed_files)
+        records = await self._job_queue.execute(store.get_failed_files)
         self._failed_uris = {record.uri for record in records}
 
     async def record_outcomes(self, outcomes: Sequence[IngestOutcome]) -> list[IngestItem]:
@@ -85,7 +85,9 @@ class OutcomeRecorder:
         } - to_announce
         if already_ingested:
             # These may never have been announced: the process that ingested them was killed, or it was other software.
-            to_announce |= already_ingested - await self._board.execute(store.get_announced, exposure_id, dataset_type)
+            to_announce |= already_ingested - await self._job_queue.execute(
+                store.get_announced, exposure_id, dataset_type
+            )
         if not to_announce:
             return
         message = IngestedMessage(
@@ -95,7 +97,7 @@ class OutcomeRecorder:
             dataset_type=dataset_type,
             run=self._run,
         )
-        await self._board.execute(store.announce_ingested, message)
+        await self._job_queue.execute(store.announce_ingested, message)
 
     @staticmethod
     def _get_detector(outcome: IngestOutcome) -> int:
@@ -119,10 +121,10 @@ class OutcomeRecorder:
             )
             await self._record_failure(record)
         elif item.uri in self._failed_uris:
-            await self._board.execute(store.delete_failed_file_records, [item.uri])
+            await self._job_queue.execute(store.delete_failed_file_records, [item.uri])
             self._failed_uris.discard(item.uri)
         for queue_entry in item.queue_entries:
-            await self._board.connection.run(store.remove_claimed(queue_entry.claimed_list, queue_entry.entry))
+            await self._job_queue.connection.run(store.remove_claimed(queue_entry.claimed_list, queue_entry.entry))
         self.counts[final_state.value] += 1
         self._metrics.files.labels(fate=final_state.value).inc()
         if final_state in IN_REPOSITORY_STATES:
@@ -149,5 +151,5 @@ class OutcomeRecorder:
 
     async def _record_failure(self, record: FailedFileRecord) -> None:
         log.error("file could not be ingested", uri=record.uri, code=record.code, reason=record.reason)
-        await self._board.execute(store.record_failed_file, record)
+        await self._job_queue.execute(store.record_failed_file, record)
         self._failed_uris.add(record.uri)

@@ -19,7 +19,7 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, wait_for_first
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
@@ -80,7 +80,7 @@ class Ingester:
         self,
         name: str,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         writer: ButlerWriter,
         *,
         repository: str,
@@ -93,16 +93,16 @@ class Ingester:
     ) -> None:
         self._name = name
         self._camera = camera
-        self._board = board
+        self._job_queue = job_queue
         self._writer = writer
         self._repository = repository
         self._sources = sources
         self._non_raw_sources = non_raw_sources
-        self._queues = (store.own_queue(board.prefix, name), *queues)
+        self._queues = (store.own_queue(job_queue.prefix, name), *queues)
         self._policy = policy or RetryPolicy()
         self._batching = batching or Batching()
         self._metrics = metrics or IngestMetrics()
-        self._recorder = OutcomeRecorder(camera, board, run=writer.run, metrics=self._metrics)
+        self._recorder = OutcomeRecorder(camera, job_queue, run=writer.run, metrics=self._metrics)
         self._inbox = Inbox()
         self._current_batch: list[IngestItem] = []
         self._error: str | None = None
@@ -138,7 +138,7 @@ class Ingester:
                 partial(follow_source, source, self._inbox, self._recorder.quarantine) for source in self._sources
             ]
             inputs += [
-                partial(read_list, self._board, names, self._inbox, self._recorder.record_invalid_entry)
+                partial(read_list, self._job_queue, names, self._inbox, self._recorder.record_invalid_entry)
                 for names in self._queues
             ]
             inputs += [partial(non_raw_source.follow, self._inbox) for non_raw_source in self._non_raw_sources]
@@ -183,7 +183,7 @@ class Ingester:
     async def _requeue_orphaned_files(self) -> None:
         """Regularly requeue the files that were claimed by ingest processes which have died."""
         while True:
-            n_requeued = await self._board.execute(store.requeue_orphaned_files)
+            n_requeued = await self._job_queue.execute(store.requeue_orphaned_files)
             if n_requeued:
                 log.warning("files of a dead ingest process are taken over", n=n_requeued)
             await asyncio.sleep(ORPHAN_CHECK_INTERVAL_S)
@@ -214,7 +214,7 @@ class Ingester:
         for item in items:
             if id(item) not in decided_ids and self._writer.has_external_handler(item):
                 try:
-                    was_handled = await self._board.execute(store.was_handled, item.uri, _make_fingerprint(item))
+                    was_handled = await self._job_queue.execute(store.was_handled, item.uri, _make_fingerprint(item))
                 except StoreError as error:
                     outcomes.append(IngestOutcome(item, failure=Failure.OUTAGE, code=error.code, reason=error.message))
                     decided_ids.add(id(item))
@@ -258,8 +258,8 @@ class Ingester:
         for outcome in finished:
             if outcome.final_state is FinalState.HANDLED and self._writer.has_external_handler(outcome.item):
                 with contextlib.suppress(StoreError):  # after a restart the handler gets it once more
-                    at_s = await self._board.now_ms() / 1000.0
-                    await self._board.execute(
+                    at_s = await self._job_queue.now_ms() / 1000.0
+                    await self._job_queue.execute(
                         store.record_handled, outcome.item.uri, _make_fingerprint(outcome.item), at_s=at_s
                     )
         for item in await self._recorder.record_outcomes(finished):
@@ -294,13 +294,13 @@ class Ingester:
         """Write the status of this process every few seconds, which also shows that it is alive."""
         while True:
             self._changed.clear()
-            await self._board.execute(store.put_status, await self._status(), self._queues)
+            await self._job_queue.execute(store.put_status, await self._status(), self._queues)
             await wait_for_event(self._changed, STATUS_INTERVAL_S)
             await asyncio.sleep(0.2)  # limits the rate of updates
 
     async def _status(self) -> IngestStatus:
-        n_queued = sum([await self._board.connection.run(store.n_queued(names)) for names in self._queues])
-        n_failed = await self._board.execute(store.count_failed_files)
+        n_queued = sum([await self._job_queue.connection.run(store.n_queued(names)) for names in self._queues])
+        n_failed = await self._job_queue.execute(store.count_failed_files)
         oldest = min(
             [item.arrived_s for item in self._current_batch] + [self._inbox.oldest_arrival_s or time.monotonic()]
         )
@@ -312,7 +312,7 @@ class Ingester:
             name=self._name,
             camera=self._camera.name,
             repository=self._repository,
-            at_ms=await self._board.now_ms(),
+            at_ms=await self._job_queue.now_ms(),
             is_up=self._error is None,
             error=self._error,
             n_waiting=n_waiting,

@@ -7,7 +7,7 @@ from typing import Protocol
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
 from rapid.ingest.inbox import Inbox
 from rapid.ingest.models import FailedFileRecord, IngestItem, QueueEntry
@@ -55,7 +55,7 @@ async def follow_source(
 
 
 async def read_list(
-    board: AsyncBoard,
+    job_queue: AsyncJobQueue,
     queue_keys: store.QueueKeys,
     inbox: Inbox,
     on_invalid_entry: Callable[[FailedFileRecord], Awaitable[None]],
@@ -67,7 +67,7 @@ async def read_list(
     on_invalid_entry
         Called with entries that name no file.
     """
-    entries = await board.connection.run(store.unfinished_files(queue_keys))
+    entries = await job_queue.connection.run(store.unfinished_files(queue_keys))
     if entries:
         log.info("resuming files claimed before the restart", queue=queue_keys.queue, n=len(entries))
     while True:
@@ -79,9 +79,9 @@ async def read_list(
                 await on_invalid_entry(
                     FailedFileRecord(uri=text or "(empty)", code="bad_entry", reason=reason, at=datetime.now(UTC))
                 )
-                await board.connection.run(store.remove_claimed(queue_keys.claimed_list, entry))
+                await job_queue.connection.run(store.remove_claimed(queue_keys.claimed_list, entry))
                 continue
             await inbox.put(
                 IngestItem(uri, arrived_s=time.monotonic(), queue_entries=[QueueEntry(queue_keys.claimed_list, entry)])
             )
-        entries = await board.connection.run(store.claim_files(queue_keys, MAX_CLAIMED))
+        entries = await job_queue.connection.run(store.claim_files(queue_keys, MAX_CLAIMED))

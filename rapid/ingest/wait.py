@@ -2,12 +2,12 @@
 
 import asyncio
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
 
 
 async def wait_for_ingested(
-    board: AsyncBoard, exposure_id: int, detectors: frozenset[int] | None = None, *, timeout_s: float
+    job_queue: AsyncJobQueue, exposure_id: int, detectors: frozenset[int] | None = None, *, timeout_s: float
 ) -> frozenset[int]:
     """Wait for raws of an exposure.
 
@@ -24,13 +24,13 @@ async def wait_for_ingested(
     loop = asyncio.get_running_loop()
     deadline = loop.time() + timeout_s
     # Note the last message id before reading the announced detectors, so that a raw ingested meanwhile cannot be missed.
-    last_id = await board.execute(store.last_ingested_id)
-    ingested = await board.execute(store.get_announced, exposure_id)
+    last_id = await job_queue.execute(store.last_ingested_id)
+    ingested = await job_queue.execute(store.get_announced, exposure_id)
     while True:
         if (ingested if detectors is None else ingested >= detectors) or loop.time() >= deadline:
             return ingested
         wait_s = min(max(deadline - loop.time(), 0.001), store.BLOCK_S)
-        messages = await board.execute(store.follow_ingested, last_id, timeout_s=wait_s)
+        messages = await job_queue.execute(store.follow_ingested, last_id, timeout_s=wait_s)
         for last_id, message in messages:  # noqa: B007 - the next read continues after the last id
             if message.exposure_id == exposure_id and message.dataset_type == "raw":
                 ingested |= frozenset(message.detectors)

@@ -8,7 +8,7 @@ import shutil
 from datetime import timedelta
 from pathlib import Path
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import get_marks
 from rapid.publish.delivery import DeliveryCheckpoint
 from rapid.publish.threads import in_thread
@@ -34,8 +34,10 @@ class LegacyQueues:
         Number of most recent nights that are sent to a destination for which no earlier release recorded a state.
     """
 
-    def __init__(self, board: AsyncBoard, results: ResultsStore, folder: Path, *, camera: str, n_nights: int) -> None:
-        self._board = board
+    def __init__(
+        self, job_queue: AsyncJobQueue, results: ResultsStore, folder: Path, *, camera: str, n_nights: int
+    ) -> None:
+        self._job_queue = job_queue
         self._results = results
         self._folder = folder
         self._camera = camera
@@ -43,7 +45,7 @@ class LegacyQueues:
 
     async def delivered_to(self, destination: str) -> DeliveryCheckpoint:
         """Return what a destination has received."""
-        delivered_until = await self._board.connection.run(get_marks(self._board.prefix))
+        delivered_until = await self._job_queue.connection.run(get_marks(self._job_queue.prefix))
         if destination in delivered_until:
             return DeliveryCheckpoint(since=delivered_until[destination] - RESEND_MARGIN)
         nights = await in_thread(lambda: self._results.nights(self._camera))

@@ -17,7 +17,7 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.leadership import Leadership
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
 from rapid.board.publishing.status import DestinationStatus, PublishStatus, SentRow
@@ -89,7 +89,7 @@ class Publisher:
     def __init__(
         self,
         name: str,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         results: ResultsStore,
         *,
         camera: str,
@@ -108,7 +108,7 @@ class Publisher:
         today: Callable[[], int] | None = None,
     ) -> None:
         self._name = name
-        self._board = board
+        self._job_queue = job_queue
         self._results = results
         self._camera = camera
         self._rubintv = rubintv
@@ -120,7 +120,7 @@ class Publisher:
         self._report_interval_s = report_s
         self._cluster_status_interval_s = cluster_s
         self._drain_timeout_s = drain_s
-        self._leadership = lead or Leadership(board, name, role="publish", ttl_s=LEASE_S)
+        self._leadership = lead or Leadership(job_queue, name, role="publish", ttl_s=LEASE_S)
         self._bucket_recheck_delay_s = settle_s
         self._sent_rows: list[SentRow] = []
         self._metrics = metrics or PublishMetrics()
@@ -219,7 +219,7 @@ class Publisher:
                 await self._rebuild()
                 self.ready.set()
                 while True:
-                    events = await self._board.events(self._last_event_id, timeout_s=EVENT_READ_TIMEOUT_S)
+                    events = await self._job_queue.events(self._last_event_id, timeout_s=EVENT_READ_TIMEOUT_S)
                     outage.record_success()
                     if events:
                         await self._handle_events(events)
@@ -236,9 +236,9 @@ class Publisher:
 
     async def _rebuild(self) -> None:
         # Note the last event id before reading the stores, so that no event is missed. Handling one twice is harmless.
-        last_event_id = await self._board.last_event_id()
+        last_event_id = await self._job_queue.last_event_id()
         await self._read_nights()
-        for key in reversed(await self._board.recent(N_RECENT_BATCHES)):
+        for key in reversed(await self._job_queue.recent(N_RECENT_BATCHES)):
             await self._publish_queued(key)
         self._last_event_id = last_event_id
         self._status_update_due.set()
@@ -340,7 +340,7 @@ class Publisher:
     async def _publish_queued(self, key: BatchKey) -> None:
         if self._rubintv is None:
             return
-        state = await self._board.state(key)
+        state = await self._job_queue.state(key)
         if state is None:
             return
         queued = make_queued_exposure(state)
@@ -396,11 +396,11 @@ class Publisher:
             try:
                 if self._cluster_status_interval_s is not None:
                     view = ClusterView(
-                        await self._board.status(), await self._newest_batches(), tuple(self._destinations())
+                        await self._job_queue.status(), await self._newest_batches(), tuple(self._destinations())
                     )
-                    await self._board.connection.run(put_streams(decide_streams(camera, view)))
+                    await self._job_queue.connection.run(put_streams(decide_streams(camera, view)))
                     has_active_jobs = view.has_active_jobs
-                await self._board.connection.run(put_status(self._board.prefix, await self._status()))
+                await self._job_queue.connection.run(put_status(self._job_queue.prefix, await self._status()))
                 await self._store_sent_rows()
                 outage.record_success()
             except StoreError as error:
@@ -420,12 +420,12 @@ class Publisher:
         rows, self._sent_rows = self._sent_rows, []
         for day_obs in {exposure_id_to_day_obs(row.exposure) for row in rows}:
             night_rows = [row for row in rows if exposure_id_to_day_obs(row.exposure) == day_obs]
-            await self._board.connection.run(put_sent(self._board.prefix, day_obs, night_rows))
+            await self._job_queue.connection.run(put_sent(self._job_queue.prefix, day_obs, night_rows))
 
     async def _newest_batches(self) -> list[BatchState]:
         batches = []
-        for key in await self._board.recent(N_CLUSTER_BATCHES):
-            state = await self._board.state(key)
+        for key in await self._job_queue.recent(N_CLUSTER_BATCHES):
+            state = await self._job_queue.state(key)
             if state is not None:
                 batches.append(state)
         return batches
@@ -443,7 +443,7 @@ class Publisher:
         return PublishStatus(
             name=self._name,
             camera=self._camera,
-            at_ms=await self._board.now_ms(),
+            at_ms=await self._job_queue.now_ms(),
             night=self._newest_day_obs,
             n_exposures=night.n_exposures if night is not None else 0,
             behind_s=self._publish_latency_s,

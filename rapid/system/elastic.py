@@ -13,7 +13,7 @@ from rapid.base.http.health import HealthChecks, serve_health
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.system.cluster.api import Cluster
@@ -61,7 +61,7 @@ def read_policies(path: Path) -> list[ScalingPolicy]:
 
 def run_elastic(
     cluster: Cluster,
-    board: Board,
+    job_queue: JobQueue,
     policies: list[ScalingPolicy],
     *,
     interval_s: float,
@@ -83,7 +83,7 @@ def run_elastic(
     """
     controller = Controller(
         [ScalingDecider(policy) for policy in policies],
-        read_load=lambda policy: read_queue_load(board, policy),
+        read_load=lambda policy: read_queue_load(job_queue, policy),
         read_size=cluster.size,
         set_size=cluster.scale,
         dry_run=dry_run,
@@ -100,7 +100,7 @@ def run_elastic(
         remove_lost_pods(cluster, dry_run=dry_run, report=report)
     else:
         lost_nodes_thread.start()
-    with _serve_health_in_thread(board, metrics_port, metrics_host):
+    with _serve_health_in_thread(job_queue, metrics_port, metrics_host):
         _run_control_loop(controller, interval_s=interval_s, once=once, stop=stop, report=report)
 
 
@@ -126,7 +126,7 @@ def _run_control_loop(
 
 
 @contextmanager
-def _serve_health_in_thread(board: Board, port: int, host: str) -> Iterator[None]:
+def _serve_health_in_thread(job_queue: JobQueue, port: int, host: str) -> Iterator[None]:
     """Serve ``/healthz``, ``/readyz`` and ``/metrics`` from a separate thread, if a port is set."""
     if not port:
         yield
@@ -136,7 +136,7 @@ def _serve_health_in_thread(board: Board, port: int, host: str) -> Iterator[None
 
     async def serve() -> None:
         async def check() -> None:
-            await asyncio.to_thread(board.ping)
+            await asyncio.to_thread(job_queue.ping)
 
         ready = asyncio.Event()
         ready.set()

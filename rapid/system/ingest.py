@@ -8,7 +8,7 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.kafka.models import parse_kafka
 from rapid.system.camera import load_and_register_camera
 from rapid.system.kafka import make_notification_relay, run_with_readers
-from rapid.system.run import open_async_board, run_with_health, stop_on_signals
+from rapid.system.run import open_async_job_queue, run_with_health, stop_on_signals
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_with_retries
 from rapid.system.store_watch import make_location_probe
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from fastapi import APIRouter
 
-    from rapid.board.dispatch.board import AsyncBoard
+    from rapid.board.dispatch.board import AsyncJobQueue
     from rapid.definitions.camera.models import Camera
     from rapid.ingest.butler_writer import ButlerWriter
     from rapid.ingest.files import FileRule
@@ -118,10 +118,13 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     secret = settings.ingest_secret.get_secret_value() if settings.ingest_secret is not None else None
     writer = make_writer(settings, camera, rules)
     name = settings.process_name("ingest")
-    async with open_async_board(settings, stop) as board:
-        await open_with_retries(board.load, stop)
+    async with open_async_job_queue(settings, stop) as job_queue:
+        await open_with_retries(job_queue.load, stop)
         ingested_files = IngestedFiles(
-            settings.butler, camera, run=writer.run, read_announced=_make_announcement_reader(board, settings.outage_s)
+            settings.butler,
+            camera,
+            run=writer.run,
+            read_announced=_make_announcement_reader(job_queue, settings.outage_s),
         )
         n_days, own_folders = settings.ingest_days or None, settings.own_folders
         source = (
@@ -134,7 +137,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         ingester = Ingester(
             name,
             camera,
-            board,
+            job_queue,
             writer,
             repository=settings.butler,
             sources=() if source is None else (source,),
@@ -148,7 +151,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         )
         bucket = source if isinstance(source, BucketSource) else None
         endpoint = NotificationEndpoint(
-            camera, board, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=bucket
+            camera, job_queue, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=bucket
         )
         routers: tuple[APIRouter, ...] = (ingest_router(endpoint),)
         kafka_relay = make_notification_relay(settings, camera, endpoint)
@@ -161,19 +164,21 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
                 make_location_probe("raws", settings.raws),
                 make_location_probe("Butler repository", settings.butler),
             )
-            await run_with_health(settings, board, ingester.ready, run, role="ingest", probes=probes, routers=routers)
+            await run_with_health(
+                settings, job_queue, ingester.ready, run, role="ingest", probes=probes, routers=routers
+            )
         finally:
             await asyncio.to_thread(ingested_files.close)
 
 
-def _make_announcement_reader(board: "AsyncBoard", timeout_s: float) -> "Callable[[int, str], frozenset[int]]":
+def _make_announcement_reader(job_queue: "AsyncJobQueue", timeout_s: float) -> "Callable[[int, str], frozenset[int]]":
     """Return a function, for use in other threads, that reads which detectors were announced as ingested."""
     from rapid.ingest.store import get_announced
 
     loop = asyncio.get_running_loop()
 
     def read_announced(exposure_id: int, kind: str) -> frozenset[int]:
-        future = asyncio.run_coroutine_threadsafe(board.execute(get_announced, exposure_id, kind), loop)
+        future = asyncio.run_coroutine_threadsafe(job_queue.execute(get_announced, exposure_id, kind), loop)
         try:
             return future.result(timeout_s)
         except (TimeoutError, CancelledError):
@@ -195,5 +200,5 @@ async def wait_for_exposure(
     """
     from rapid.ingest.wait import wait_for_ingested
 
-    async with open_async_board(settings) as board:
-        return await wait_for_ingested(board, exposure_id, detectors, timeout_s=timeout_s)
+    async with open_async_job_queue(settings) as job_queue:
+        return await wait_for_ingested(job_queue, exposure_id, detectors, timeout_s=timeout_s)

@@ -4,7 +4,7 @@ import asyncio
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.config import read_table
 from rapid.outside.telemetry.models import TelemetryConfig
@@ -19,7 +19,7 @@ log = structlog.get_logger()
 
 
 def make_mount_motion(
-    settings: RoleSettings, board: AsyncBoard, results: ResultsStore, *, camera: str
+    settings: RoleSettings, job_queue: AsyncJobQueue, results: ResultsStore, *, camera: str
 ) -> tuple[MountMotionDestination, ...]:
     """Return a tuple with the component that adds the mount's motion; empty if the camera has no telemetry configured.
 
@@ -40,7 +40,7 @@ def make_mount_motion(
         put_summary(summary, products, read_stored=results.same_summary)
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
         event_data = {"version": summary.version, "products": {}}
-        publish_coroutine = board.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)
+        publish_coroutine = job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)
         asyncio.run_coroutine_threadsafe(publish_coroutine, loop).result()
 
     return (

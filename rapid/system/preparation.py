@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.lazy_modules import lazy_module
-from rapid.board.dispatch.board import Board
-from rapid.board.dispatch.models import BoardStatus
+from rapid.board.dispatch.board import JobQueue
+from rapid.board.dispatch.models import JobQueueStatus
 from rapid.errors import StoreError
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ class WorkerStartup:
         self._last_line_s = 0.0
         self.is_over = False
 
-    def describe(self, status: BoardStatus) -> str:
+    def describe(self, status: JobQueueStatus) -> str:
         """Return a short description of the workers' progress; empty once all are ready."""
         # Workers of an earlier run may still be registered.
         self._begin_ms = status.now_ms if self._begin_ms is None else self._begin_ms
@@ -71,7 +71,7 @@ class WorkerStartup:
             text += " done"
         return text
 
-    def next_line(self, status: BoardStatus) -> str:
+    def next_line(self, status: JobQueueStatus) -> str:
         """Return a line to print when another worker is ready, and at intervals while kernels are compiled."""
         if self.is_over:
             return ""
@@ -95,10 +95,10 @@ def report_worker_startup(
 ) -> None:
     """Report the workers' progress at every change, until all are ready or ``stop`` is set."""
     startup = WorkerStartup(n_workers)
-    with Board(redis_url, camera, outage_s=POLL_S) as board:
+    with JobQueue(redis_url, camera, outage_s=POLL_S) as job_queue:
         while not stop.wait(POLL_S):
             try:
-                status = board.status()
+                status = job_queue.status()
             except StoreError:
                 continue  # Redis may still be starting
             if line := startup.next_line(status):

@@ -10,7 +10,7 @@ from rapid.base.runtime.tasks import background_tasks
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
-from rapid.system.run import open_async_board, run_with_health, stop_on_signals
+from rapid.system.run import open_async_job_queue, run_with_health, stop_on_signals
 from rapid.system.settings import RoleSettings, has_destinations
 from rapid.system.starting import open_with_retries
 from rapid.system.store_watch import make_results_probe
@@ -184,13 +184,13 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
     metrics = make_served_metrics()
     witness = _WitnessDetector(camera.witness_detector)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
-    async with open_async_board(settings, stop) as board:
-        await open_with_retries(board.load, stop)
+    async with open_async_job_queue(settings, stop) as job_queue:
+        await open_with_retries(job_queue.load, stop)
         name = settings.process_name("publish")
-        leadership = Leadership(board, name, role="publish", ttl_s=LEASE_S)
+        leadership = Leadership(job_queue, name, role="publish", ttl_s=LEASE_S)
         rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership)
         legacy_queues = LegacyQueues(
-            board, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
+            job_queue, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
         )
         deliver = partial(
             Delivery,
@@ -205,12 +205,12 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
                 deliver(destination, **_make_max_age_options(settings))
                 for destination in _make_destinations(settings, camera, results)
             ),
-            *map(deliver, make_mount_motion(settings, board, results, camera=camera.name)),
+            *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
         ]
         alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
         publisher = Publisher(
             name,
-            board,
+            job_queue,
             results,
             camera=camera.name,
             rubintv=rubintv,
@@ -229,11 +229,11 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             rubintv.on_row = publisher.record_row
         for delivery in deliveries:
             delivery.on_row = publisher.record_row
-        control = AsyncControlStore(board.connection, camera, default_pipeline_registry())
+        control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
         async with background_tasks(witness.follow(control)):
             probes = [make_results_probe(results)]
             await run_with_health(
-                settings, board, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes
+                settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes
             )
     results.close()
 
@@ -293,5 +293,5 @@ async def read_status(settings: RoleSettings) -> "PublishStatus | None":
     """Return the status that the publish role has written to Redis; None if no publish role is running."""
     from rapid.board.publishing.store import get_status
 
-    async with open_async_board(settings) as board:
-        return await board.execute(get_status)
+    async with open_async_job_queue(settings) as job_queue:
+        return await job_queue.execute(get_status)

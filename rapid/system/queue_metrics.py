@@ -1,4 +1,4 @@
-"""Prometheus metrics of the job queue (called ``board`` in their names), which are read from Redis at each scrape."""
+"""Prometheus metrics of the job queue (called ``job_queue`` in their names), which are read from Redis at each scrape."""
 
 from collections.abc import Iterator
 
@@ -6,23 +6,23 @@ from prometheus_client import REGISTRY, CollectorRegistry
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from rapid.board.dispatch.board import AsyncBoard
-from rapid.board.dispatch.models import BoardStatus
+from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.board.dispatch.models import JobQueueStatus
 from rapid.errors import RapidError
 
 
 class QueueMetrics(Collector):
     """A Prometheus collector with the gauges and counters of the job queue, as of the last `refresh`."""
 
-    def __init__(self, board: AsyncBoard, registry: CollectorRegistry = REGISTRY) -> None:
-        self._board = board
-        self._status: BoardStatus | None = None
+    def __init__(self, job_queue: AsyncJobQueue, registry: CollectorRegistry = REGISTRY) -> None:
+        self._job_queue = job_queue
+        self._status: JobQueueStatus | None = None
         registry.register(self)
 
     async def refresh(self) -> None:
         """Read the job queue. If Redis does not respond, ``rapid_board_up`` becomes 0."""
         try:
-            self._status = await self._board.status()
+            self._status = await self._job_queue.status()
         except RapidError:
             self._status = None
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
@@ -59,10 +59,12 @@ def stop_on_signals() -> asyncio.Event:
 
 
 @contextlib.asynccontextmanager
-async def open_async_board(settings: RoleSettings, stop: asyncio.Event | None = None) -> AsyncIterator[AsyncBoard]:
+async def open_async_job_queue(
+    settings: RoleSettings, stop: asyncio.Event | None = None
+) -> AsyncIterator[AsyncJobQueue]:
     """Open the job queue of the camera in the settings, and close it at the end of the ``with`` block."""
     camera = load_and_register_camera(settings.camera)
-    board = AsyncBoard(
+    job_queue = AsyncJobQueue(
         settings.redis_url,
         camera.name,
         lease_ms=settings.lease_ms,
@@ -71,16 +73,16 @@ async def open_async_board(settings: RoleSettings, stop: asyncio.Event | None = 
         batch_ttl_ms=round(settings.queue_retention_s * 1000),
         outage_s=settings.outage_s,
     )
-    board.connection.closing = stop or asyncio.Event()  # a stopping role does not wait for Redis
+    job_queue.connection.closing = stop or asyncio.Event()  # a stopping role does not wait for Redis
     try:
-        yield board
+        yield job_queue
     finally:
-        await board.close()
+        await job_queue.close()
 
 
 async def run_with_health(
     settings: RoleSettings,
-    board: AsyncBoard,
+    job_queue: AsyncJobQueue,
     ready: asyncio.Event,
     run: Callable[[], Awaitable[None]],
     *,
@@ -90,13 +92,13 @@ async def run_with_health(
     exports_queue_metrics: bool = False,
 ) -> None:
     """Run a role and monitor its stores. Serve its health endpoints if a port is set."""
-    store_monitor = StoreMonitor(board, settings.process_name(role), probes)
+    store_monitor = StoreMonitor(job_queue, settings.process_name(role), probes)
     tasks = [store_monitor.run()]
     if settings.metrics_port:
         from rapid.base.http.health import HealthChecks, serve_health
         from rapid.system.queue_metrics import QueueMetrics
 
-        before_scrape = QueueMetrics(board).refresh if exports_queue_metrics else None
+        before_scrape = QueueMetrics(job_queue).refresh if exports_queue_metrics else None
         health = HealthChecks(store_monitor.check, ready, routers=routers, before_scrape=before_scrape)
         tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
     async with background_tasks(*tasks):
@@ -148,8 +150,8 @@ def _open_source(
     from rapid.ingest.butler_source import ButlerSource
 
     # Use a separate connection to Redis, because this source blocks on it. It is closed when the process ends.
-    board = AsyncBoard(settings.redis_url, camera.name, outage_s=settings.outage_s)
-    return ButlerSource(settings.raws, camera, board, run=settings.ingest_run or f"{camera.name}/raw/all")
+    job_queue = AsyncJobQueue(settings.redis_url, camera.name, outage_s=settings.outage_s)
+    return ButlerSource(settings.raws, camera, job_queue, run=settings.ingest_run or f"{camera.name}/raw/all")
 
 
 def _make_cleanup(settings: RoleSettings, camera: "Camera", results: "ResultsStore") -> "Cleanup":
@@ -216,18 +218,18 @@ async def run_head(
         routers = (notify_router(source),)
     if settings.oldest_night:
         source = RecentNightsSource(source, settings.oldest_night)
-    async with open_async_board(settings, stop) as board:
-        await board.connection.run(store_definition(camera.name))
-        announcements = VisitAnnouncements(camera.name, board)
+    async with open_async_job_queue(settings, stop) as job_queue:
+        await job_queue.connection.run(store_definition(camera.name))
+        announcements = VisitAnnouncements(camera.name, job_queue)
         if settings.metrics_port:
             from rapid.board.next_visit.http import visit_router
 
             routers = (*routers, visit_router(announcements, make_access(settings)))
-        control = AsyncControlStore(board.connection, camera, default_pipeline_registry())
+        control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
         head = Head(
             settings.process_name("head"),
             camera,
-            board,
+            job_queue,
             results,
             source,
             default_pipeline_registry(),
@@ -241,7 +243,7 @@ async def run_head(
             enqueued_raws=enqueued_raws,
             services=ServiceSettings(
                 control_backup=ControlBackup(control, ControlLog(results.engine)),
-                rubintv=RubinTVCommands(board, settings.redis_url, control) if settings.rubintv else None,
+                rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
                 build_calibs=settings.build_calibs,
                 gaia=_open_gaia_cache(settings),
                 make_cleanup=lambda results: _make_cleanup(settings, camera, results),
@@ -265,7 +267,14 @@ async def run_head(
 
         probes = make_results_probe(results), make_raws_probe(settings.raws)
         await run_with_health(
-            settings, board, head.ready, run, role="head", probes=probes, routers=routers, exports_queue_metrics=True
+            settings,
+            job_queue,
+            head.ready,
+            run,
+            role="head",
+            probes=probes,
+            routers=routers,
+            exports_queue_metrics=True,
         )
     results.close()
 
@@ -298,12 +307,12 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         camera=camera.name,
         warm=list(select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)),
     )
-    async with open_async_board(settings, stop) as board:
-        await open_with_retries(board.load, stop)
+    async with open_async_job_queue(settings, stop) as job_queue:
+        await open_with_retries(job_queue.load, stop)
         probes = [make_results_probe(results), *make_file_probes(settings, in_buckets=False)]
         job_probes = [*probes, *make_file_probes(settings, in_buckets=True)]
-        worker = Worker(spec, board, results, child, drain_s=settings.drain_s, camera=camera, probes=job_probes)
-        await run_with_health(settings, board, worker.ready, lambda: worker.run(stop), role="worker", probes=probes)
+        worker = Worker(spec, job_queue, results, child, drain_s=settings.drain_s, camera=camera, probes=job_probes)
+        await run_with_health(settings, job_queue, worker.ready, lambda: worker.run(stop), role="worker", probes=probes)
     results.close()
 
 
@@ -348,10 +357,10 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     monitor = SeeingMonitor(settings.seeing_monitor)
     monitor.start()
     probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)
-    async with open_async_board(settings, stop) as board:
-        await open_with_retries(board.load, stop)
+    async with open_async_job_queue(settings, stop) as job_queue:
+        await open_with_retries(job_queue.load, stop)
         plot_queue = PlotQueue(
-            board,
+            job_queue,
             results_url=settings.results,
             products_url=settings.products,
             movie_period_s=settings.movie_period_s,
@@ -360,7 +369,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         )
         gatherer = Gatherer(
             settings.process_name("gather"),
-            board,
+            job_queue,
             results,
             products,
             steps=(
@@ -386,7 +395,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         plot_task = asyncio.create_task(plot_queue.run(stop))
         trend_task = asyncio.create_task(trends.run(stop))
         try:
-            await run_with_health(settings, board, ready, lambda: gatherer.run(stop), role="gather", probes=probes)
+            await run_with_health(settings, job_queue, ready, lambda: gatherer.run(stop), role="gather", probes=probes)
         finally:
             monitor.stop()
             await visits.close()
@@ -430,7 +439,7 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
 
     probes = make_file_probes(settings, in_buckets=False)
     async with (
-        open_async_board(settings, stop) as board,
-        background_tasks(StoreMonitor(board, settings.process_name("display"), probes).run()),
+        open_async_job_queue(settings, stop) as job_queue,
+        background_tasks(StoreMonitor(job_queue, settings.process_name("display"), probes).run()),
     ):
         await run_unless_set(stop, work=serve(display, host=settings.host, port=settings.port, ready=print_url))

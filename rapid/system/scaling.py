@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.errors import RapidError, StoreError
 from rapid.stores.results.orders.models import OrderKind, OrderState, SupervisorRecord
@@ -64,9 +64,12 @@ class Scaler:
         self._stopping.set()
         if not self._thread.is_alive():
             return
-        with contextlib.suppress(RapidError), Board(self._supervisor.redis_url, self._camera, outage_s=1.0) as board:
+        with (
+            contextlib.suppress(RapidError),
+            JobQueue(self._supervisor.redis_url, self._camera, outage_s=1.0) as job_queue,
+        ):
             # This wakes the thread, which is waiting for events.
-            board.publish(EventKind.CLUSTER_CHANGED, data={"supervisor": self.name, "state": "stopping"})
+            job_queue.publish(EventKind.CLUSTER_CHANGED, data={"supervisor": self.name, "state": "stopping"})
         self._thread.join(self._heartbeat_s + 5.0)
 
     def _run(self) -> None:
@@ -77,24 +80,24 @@ class Scaler:
             return
         store = ClusterOrderStore(results.engine)
         try:
-            with Board(self._supervisor.redis_url, self._camera, outage_s=5.0) as board:
-                self._listen(store, board)
+            with JobQueue(self._supervisor.redis_url, self._camera, outage_s=5.0) as job_queue:
+                self._listen(store, job_queue)
         finally:
             with contextlib.suppress(StoreError):
                 store.drop_supervisor(self._camera, self.name)
             results.close()
 
-    def _listen(self, store: ClusterOrderStore, board: Board) -> None:
+    def _listen(self, store: ClusterOrderStore, job_queue: JobQueue) -> None:
         last_id = ""
         while not self._stopping.is_set():
             try:
                 # Read the last event id before the orders, so that no order is missed.
-                last_id = last_id or board.last_event_id()
+                last_id = last_id or job_queue.last_event_id()
                 self._write_heartbeat(store)
-                self._carry_out_orders(store, board)
+                self._carry_out_orders(store, job_queue)
                 should_check = False
                 while not should_check and not self._stopping.is_set():
-                    events = board.events(last_id, timeout_s=self._heartbeat_s)
+                    events = job_queue.events(last_id, timeout_s=self._heartbeat_s)
                     last_id = events[-1].event_id if events else last_id
                     should_check = not events or any(event.kind is EventKind.CLUSTER_CHANGED for event in events)
             except StoreError as error:
@@ -111,7 +114,7 @@ class Scaler:
         )
         store.put_supervisor(self._camera, record)
 
-    def _carry_out_orders(self, store: ClusterOrderStore, board: Board) -> None:
+    def _carry_out_orders(self, store: ClusterOrderStore, job_queue: JobQueue) -> None:
         store.expire(self._camera, now=datetime.now(UTC))
         for order in store.waiting(self._camera, frozenset({OrderKind.SCALE}), target=self.name):
             n_before, target = self._supervisor.n_workers, order.value or 0
@@ -123,4 +126,6 @@ class Scaler:
             log.info("workers scaled", before=n_before, target=target, by=order.author, outcome=outcome)
             store.end(order.id, state, outcome, now=datetime.now(UTC))
             self._write_heartbeat(store)
-            board.publish(EventKind.CLUSTER_CHANGED, data={"order": order.id, "kind": "scale", "state": state.value})
+            job_queue.publish(
+                EventKind.CLUSTER_CHANGED, data={"order": order.id, "kind": "scale", "state": state.value}
+            )

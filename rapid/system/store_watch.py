@@ -9,7 +9,7 @@ from pathlib import Path
 import structlog
 
 from rapid.base.runtime.store_probe import StoreProbe, ping_folder
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
 from rapid.errors import StoreError
 from rapid.stores.results.store import ResultsStore
@@ -83,8 +83,8 @@ def make_file_probes(settings: RoleSettings, *, in_buckets: bool) -> list[StoreP
 class StoreMonitor:
     """Runs the store probes of one process, and reports their failures under the name ``process``."""
 
-    def __init__(self, board: AsyncBoard, process: str, probes: Iterable[StoreProbe]) -> None:
-        self._board = board
+    def __init__(self, job_queue: AsyncJobQueue, process: str, probes: Iterable[StoreProbe]) -> None:
+        self._job_queue = job_queue
         self._process = process
         self._probes = tuple(probes)
 
@@ -98,7 +98,7 @@ class StoreMonitor:
         reasons = self.reasons
         try:
             async with asyncio.timeout(REDIS_TIMEOUT_S):
-                await self._board.ping()
+                await self._job_queue.ping()
         except (TimeoutError, StoreError) as error:
             reasons["board"] = str(error) or "no response in time"
         if reasons:
@@ -118,5 +118,5 @@ class StoreMonitor:
                 # Redis may be unavailable too, or have an older ACL that does not allow this key.
                 with contextlib.suppress(StoreError, TimeoutError):
                     async with asyncio.timeout(REDIS_TIMEOUT_S):
-                        await self._board.execute(report_unavailable_stores, self._process, reasons)
+                        await self._job_queue.execute(report_unavailable_stores, self._process, reasons)
             reported = reasons

@@ -7,7 +7,7 @@ from collections.abc import Collection
 import psutil
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.worker_stats import report_worker
 
 REPORT_INTERVAL_S = 10.0
@@ -30,7 +30,7 @@ def memory_mb() -> float:
 
 
 async def report_memory(
-    job_queue: AsyncBoard, worker_id: str, *, pools: Collection[str] = (), interval_s: float = REPORT_INTERVAL_S
+    job_queue: AsyncJobQueue, worker_id: str, *, pools: Collection[str] = (), interval_s: float = REPORT_INTERVAL_S
 ) -> None:
     """Report the memory use, and the worker pools to which the worker belongs, at intervals until cancelled."""
     outage = Outage("memory cannot be reported")

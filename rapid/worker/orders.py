@@ -10,7 +10,7 @@ import asyncio
 from collections import deque
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Job, Order
 from rapid.errors import RapidError
 
@@ -30,7 +30,7 @@ class OrderListener:
         Set when the child processes must be restarted; the worker clears it when it restarts them.
     """
 
-    def __init__(self, job_queue: AsyncBoard, worker_id: str) -> None:
+    def __init__(self, job_queue: AsyncJobQueue, worker_id: str) -> None:
         self._job_queue = job_queue
         self._worker_id = worker_id
         self._preempted_jobs: deque[tuple[str, int]] = deque(maxlen=MAX_REMEMBERED_PREEMPTIONS)

@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.next_visit import store
@@ -100,7 +100,7 @@ class Preloader:
         self,
         spec: WorkerSpec,
         camera: Camera,
-        job_queue: AsyncBoard,
+        job_queue: AsyncJobQueue,
         *,
         is_idle: asyncio.Event,
         child: Callable[[], PayloadChild | None],

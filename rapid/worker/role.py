@@ -21,7 +21,7 @@ from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Job, Priority, WorkerMode, WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
@@ -89,7 +89,7 @@ class Worker:
     def __init__(
         self,
         spec: WorkerSpec,
-        job_queue: AsyncBoard,
+        job_queue: AsyncJobQueue,
         results: ResultsStore,
         child_settings: ChildSettings,
         *,

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from astropy.io import fits
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
@@ -129,7 +129,7 @@ class RawStateChecker:
         delivered: Delivered,
         results: ResultsStore,
         products: DirectoryStore,
-        board: Board,
+        board: JobQueue,
         *,
         interruptions: Sequence[Interruption] = (),
         memory_s: float = math.inf,
@@ -387,7 +387,7 @@ class RawStateChecker:
 
 
 def find_pending_afterburners(
-    board: Board, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
+    board: JobQueue, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
 ) -> Iterator[str]:
     """Yield the afterburners that the head has not enqueued yet.
 

@@ -197,13 +197,13 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
     if redis is None:
         return None
     from rapid.board.control.store import ControlStore
-    from rapid.board.dispatch.board import Board
+    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.stores.results.store import open_results
     from replay.playing.targets import SystemTarget
 
     camera = night.camera()
-    board = Board(redis, camera.name, outage_s=10.0)
+    board = JobQueue(redis, camera.name, outage_s=10.0)
     board.load()
     if not board.status().leader:
         raise ConfigurationError(

@@ -116,11 +116,11 @@ def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> No
     """Read the events that the job queue still holds."""
     from datetime import UTC, datetime
 
-    from rapid.board.dispatch.board import Board
+    from rapid.board.dispatch.board import JobQueue
     from rapid.board.next_visit import store as visits
     from replay.recording.announced_visits import read_announcements
 
-    with Board(url, camera, outage_s=5.0) as board:
+    with JobQueue(url, camera, outage_s=5.0) as board:
         last_id = "0"
         while events := board.events(last_id, timeout_s=0.01):
             last_id = events[-1].event_id
@@ -135,7 +135,7 @@ def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> No
 async def _record_live(
     settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float
 ) -> "CollectedNight":
-    from rapid.board.dispatch.board import AsyncBoard
+    from rapid.board.dispatch.board import AsyncJobQueue
     from replay.recording.live import LiveRecorder
 
     stop = asyncio.Event()
@@ -152,7 +152,7 @@ async def _record_live(
             file=get_raw_stdout(),
         )
 
-    async with AsyncBoard(settings.redis_url, camera.name, outage_s=5.0) as board:
+    async with AsyncJobQueue(settings.redis_url, camera.name, outage_s=5.0) as board:
         await board.time()  # reports an unreachable broker before the wait begins
         print(f"following {settings.raws}; Ctrl-C ends the recording")
         recorder = LiveRecorder(

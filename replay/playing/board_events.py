@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.exposure.formats import parse_name
 from rapid.errors import StoreError
@@ -105,7 +105,7 @@ class BoardFollower:
     def __init__(self, url: str, instrument: str, *, on_event: Callable[[Event], None] = lambda _event: None) -> None:
         self.history = BoardHistory()
         self._on_event = on_event
-        self._board = Board(url, instrument, outage_s=600.0)
+        self._board = JobQueue(url, instrument, outage_s=600.0)
         self._last_event_id = "0"
         self._stopped = threading.Event()
         self._changed = threading.Condition()

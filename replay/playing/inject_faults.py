@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Protocol
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system.supervisor import Supervisor
 from replay.playing import processes
@@ -68,7 +68,7 @@ class FaultInjector:
     """
 
     supervisor: Supervisor
-    board: Board
+    board: JobQueue
     follower: BoardFollower
     bucket: Bucket | None = None
     timeout_s: float = START_TIMEOUT_S

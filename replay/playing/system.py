@@ -12,7 +12,7 @@ from types import TracebackType
 from typing import Any, Self
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -173,7 +173,7 @@ class ReplaySystem:
         try:
             self.results = open_results(self.settings.results)
             self.products = DirectoryStore(Path(self.settings.products))
-            self.board = Board(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
+            self.board = JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
             self.board.load()
             self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
             self.follower = BoardFollower(self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event)

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from urllib.parse import quote_plus
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.next_visit import store as visits
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.store import RequestBoard
@@ -142,7 +142,7 @@ class SystemTarget:
     def __init__(
         self,
         camera: Camera,
-        board: Board,
+        board: JobQueue,
         *,
         control: ControlStore | None = None,
         results: ResultsStore | None = None,

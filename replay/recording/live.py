@@ -6,7 +6,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 
 from rapid.base.runtime.tasks import background_tasks, run_until_first_ends
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
@@ -38,7 +38,7 @@ class LiveRecorder:
         self,
         camera: Camera,
         raws: str,
-        board: AsyncBoard | None,
+        board: AsyncJobQueue | None,
         *,
         day_obs: int | None = None,
         idle_s: float = 0.0,
@@ -86,7 +86,7 @@ class LiveRecorder:
             except TimeoutError:
                 return
 
-    async def _follow_visits(self, board: AsyncBoard) -> None:
+    async def _follow_visits(self, board: AsyncJobQueue) -> None:
         last_id = "0-0"
         while True:
             with contextlib.suppress(StoreError):
@@ -95,7 +95,7 @@ class LiveRecorder:
                     last_id = entries[-1].entry_id
                     self.notes.visits += read_announcements(entries)
 
-    async def _follow_job_queue(self, board: AsyncBoard) -> None:
+    async def _follow_job_queue(self, board: AsyncJobQueue) -> None:
         last_id = "0"
         while True:
             with contextlib.suppress(StoreError):  # the broker may return after an outage, and it keeps its events

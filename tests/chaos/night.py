@@ -14,7 +14,7 @@ import redis
 
 from rapid.board.control.rubintv_protocol import READBACK
 from rapid.board.dispatch import keys
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
@@ -140,7 +140,7 @@ class ChaosNight:
         results = open_results(self.settings.results)
         products = DirectoryStore(Path(self.settings.products))
         try:
-            board = Board(self.supervisor.redis_url, self.camera_name)
+            board = JobQueue(self.supervisor.redis_url, self.camera_name)
             state_checker = RawStateChecker(
                 self.camera_name, self.camera.delivered, results, products, board, interruptions=self._interruptions
             )
@@ -284,7 +284,7 @@ class ChaosNight:
     def _report(
         self,
         follower: BoardFollower,
-        board: Board,
+        board: JobQueue,
         results: ResultsStore,
         state_checker: RawStateChecker,
         duration_s: float,
@@ -341,7 +341,7 @@ class ChaosNight:
     def _let_everything_expire(self, report: Report) -> None:
         """Restart Redis on the night's data, advance its clock until everything has expired, and check the remaining keys."""
         with EmbeddedValkey(self.folder / "data" / "valkey") as server, redis.Redis.from_url(server.url) as client:
-            with Board(server.url, self.camera_name) as board:
+            with JobQueue(server.url, self.camera_name) as board:
                 board.advance_clock(EXPIRY_MS)
                 for _ in range(1000):
                     if board.tick() is None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import psutil
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.store import open_results
 from rapid.system.cluster.models import Pod
@@ -98,9 +98,9 @@ class ClusterNight:
                 return True
         return False
 
-    def board(self) -> Board:
+    def board(self) -> JobQueue:
         """Return a new connection to the job queue."""
-        return Board(self.site.environment["RAPID_REDIS_URL"], CAMERA)
+        return JobQueue(self.site.environment["RAPID_REDIS_URL"], CAMERA)
 
     def processes(self, role: str) -> list[psutil.Process]:
         """Return the processes of a pod's container, its first one first."""

@@ -29,7 +29,7 @@ from rapid.board.control.rubintv_protocol import (
     make_patch,
 )
 from rapid.board.control.store import AsyncControlStore, BetweenPairError
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, is_on_cluster
 from rapid.board.dispatch.restart import order_restart
 from rapid.errors import ConfigurationError, RapidError, StoreError
@@ -62,15 +62,15 @@ class RubinTVCommands:
 
     Parameters
     ----------
-    board
+    job_queue
         The job queue, whose connection is used for the commands and whose workers are restarted.
     url
         URL of the same server, for the connection that listens for keyspace events.
     """
 
-    def __init__(self, board: AsyncBoard, url: str, store: AsyncControlStore) -> None:
-        self._connection = board.connection
-        self._prefix = board.prefix
+    def __init__(self, job_queue: AsyncJobQueue, url: str, store: AsyncControlStore) -> None:
+        self._connection = job_queue.connection
+        self._prefix = job_queue.prefix
         self._url = url
         self._store = store
         self._restart_requested = asyncio.Event()

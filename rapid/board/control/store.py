@@ -237,13 +237,13 @@ class ControlStore(ControlCommands, BlockingClient):
     Parameters
     ----------
     connection
-        The connection of a job queue client (`Board`): ``board.connection``.
+        The connection of a job queue client (`JobQueue`): ``job_queue.connection``.
     camera, book
         The camera and the pipeline registry that a state is validated against.
 
     Examples
     --------
-    >>> store = ControlStore(board.connection, camera, registry)  # doctest: +SKIP
+    >>> store = ControlStore(job_queue.connection, camera, registry)  # doctest: +SKIP
     >>> store.change({"pattern": "ccd_checkerboard"}, by="ann", door="cli").version  # doctest: +SKIP
     8
     """

@@ -1,6 +1,6 @@
 """The clients of the job queue (the *board*), which holds the state that all processes share in Redis.
 
-`Board` is blocking and `AsyncBoard` is for asyncio. Both have the methods of `rapid.board.dispatch.commands`. Each method
+`JobQueue` is blocking and `AsyncJobQueue` is for asyncio. Both have the methods of `rapid.board.dispatch.commands`. Each method
 either makes one atomic change on the server in one round trip, or waits on a list that the server pushes to.
 `rapid.board.dispatch.keys` lists the keys, and the Lua files in this folder make the changes.
 
@@ -16,14 +16,14 @@ from collections.abc import Callable
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.commands import BoardCommands
+from rapid.board.dispatch.commands import JobQueueCommands
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.event_feed import EventFeed
 from rapid.board.dispatch.operation import AsyncSession, BlockingSession
 from rapid.board.dispatch.redis_operation import RedisOperation
 from rapid.board.dispatch.settings import BACKLOG_AGE_MS, GATHER_LEASE_MS, GRACE_MS, IDLE_WAIT_S, LEASE_MS
 
-__all__ = ["BACKLOG_AGE_MS", "GATHER_LEASE_MS", "GRACE_MS", "LEASE_MS", "AsyncBoard", "Board"]
+__all__ = ["BACKLOG_AGE_MS", "GATHER_LEASE_MS", "GRACE_MS", "LEASE_MS", "AsyncJobQueue", "JobQueue"]
 
 RUN_TIMERS_TIMEOUT_S = 60.0
 """Duration of one call of ``run_timers`` in the endless loop."""
@@ -32,23 +32,23 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class Board(BoardCommands, BlockingSession):
+class JobQueue(JobQueueCommands, BlockingSession):
     """The blocking client of the job queue, for the command line, replay and tests. It is thread-safe.
 
     Parameters
     ----------
     url, instrument, **settings
-        See `rapid.board.dispatch.settings.BoardSettings`.
+        See `rapid.board.dispatch.settings.JobQueueSettings`.
 
     Examples
     --------
-    >>> board = Board("redis://localhost:6379", "LSSTCam")  # doctest: +SKIP
-    >>> job = board.claim(WorkerSpec(worker_id="w1"), timeout_s=60)  # doctest: +SKIP
-    >>> job = board.complete(job, {"sky_level_adu": 812.0}, claim_next=True)  # doctest: +SKIP
+    >>> job_queue = JobQueue("redis://localhost:6379", "LSSTCam")  # doctest: +SKIP
+    >>> job = job_queue.claim(WorkerSpec(worker_id="w1"), timeout_s=60)  # doctest: +SKIP
+    >>> job = job_queue.complete(job, {"sky_level_adu": 812.0}, claim_next=True)  # doctest: +SKIP
     """
 
     def __init__(self, url: str, instrument: str, **settings: Any) -> None:
-        BoardCommands.__init__(self, url, instrument, **settings)
+        JobQueueCommands.__init__(self, url, instrument, **settings)
         BlockingSession.__init__(self, BlockingConnection(url, outage_s=self._outage_s))
 
     def load(self) -> None:
@@ -58,12 +58,12 @@ class Board(BoardCommands, BlockingSession):
     def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs
     ) -> T:
-        """Run an operation of another module, passing the key prefix first: ``board.execute(read_worker_stats)``."""
+        """Run an operation of another module, passing the key prefix first: ``job_queue.execute(read_worker_stats)``."""
         return self._connection.run(operation(self.prefix, *args, **kwargs))
 
 
-class AsyncBoard(BoardCommands, AsyncSession):
-    """The asyncio client of the job queue, with the same methods as `Board`.
+class AsyncJobQueue(JobQueueCommands, AsyncSession):
+    """The asyncio client of the job queue, with the same methods as `JobQueue`.
 
     A call may be cancelled at any time. If a cancelled claim had already leased jobs, the worker's next claim gets them.
     """
@@ -71,7 +71,7 @@ class AsyncBoard(BoardCommands, AsyncSession):
     idle_wait_s = IDLE_WAIT_S
 
     def __init__(self, url: str, instrument: str, **settings: Any) -> None:
-        BoardCommands.__init__(self, url, instrument, **settings)
+        JobQueueCommands.__init__(self, url, instrument, **settings)
         AsyncSession.__init__(self, AsyncConnection(url, outage_s=self._outage_s))
         self.feed = EventFeed(self)
 
@@ -82,7 +82,7 @@ class AsyncBoard(BoardCommands, AsyncSession):
     async def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs
     ) -> T:
-        """See `Board.execute`."""
+        """See `JobQueue.execute`."""
         return await self._connection.run(operation(self.prefix, *args, **kwargs))
 
     async def run_timers_forever(self) -> None:

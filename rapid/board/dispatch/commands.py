@@ -1,7 +1,7 @@
 """The job queue's operations for all clients except workers, independent of the kind of connection.
 
 Each operation is a generator of commands (`rapid.board.dispatch.redis_operation`) that returns a model. An operation that
-is added here becomes a blocking method of `Board` and a coroutine of `AsyncBoard`. Nothing polls: waiting is a blocking
+is added here becomes a blocking method of `JobQueue` and a coroutine of `AsyncJobQueue`. Nothing polls: waiting is a blocking
 pop on a list that the server-side functions push to.
 
 A *batch* is all jobs of one pipeline on one exposure, one job per detector. The *head* is the process that enqueues
@@ -19,12 +19,12 @@ from rapid.board.dispatch.models import (
     BatchKey,
     BatchSpec,
     BatchState,
-    BoardStatus,
-    BoardTime,
     DeadLetter,
     Event,
     EventKind,
     GatherJob,
+    JobQueueStatus,
+    JobQueueTime,
     Load,
     PostReceipt,
     Priority,
@@ -61,7 +61,7 @@ LEADER_ELECTION_NAMES = {
 """For each role that elects a leader: the Lua functions that acquire and resign, and the list that wakes a standby."""
 
 
-class BoardCommands(WorkerCommands):
+class JobQueueCommands(WorkerCommands):
     """The operations on one instrument's job queue."""
 
     # Head -----------------------------------------------------------------
@@ -262,7 +262,7 @@ class BoardCommands(WorkerCommands):
         """
         deadline = time.monotonic() + timeout_s
         while True:
-            wait_s = yield from BoardCommands.tick(self)
+            wait_s = yield from JobQueueCommands.tick(self)
             remaining = deadline - time.monotonic()
             if remaining <= 0:
                 return
@@ -313,10 +313,10 @@ class BoardCommands(WorkerCommands):
         return int(now_ms)
 
     @operation
-    def time(self) -> RedisOperation[BoardTime]:
+    def time(self) -> RedisOperation[JobQueueTime]:
         """Return the time and the speed of the job queue's clock."""
         now_ms, rate = yield self._fcall("time")
-        return BoardTime(now_ms=now_ms, rate=float(rate))
+        return JobQueueTime(now_ms=now_ms, rate=float(rate))
 
     @operation
     def now_ms(self) -> RedisOperation[int]:
@@ -349,7 +349,7 @@ class BoardCommands(WorkerCommands):
         To follow without a gap, start with `last_event_id` and continue from the last event's id.
         """
         if after_id == "$":
-            after_id = yield from BoardCommands.last_event_id(self)
+            after_id = yield from JobQueueCommands.last_event_id(self)
         entries = yield from follow_stream(self.prefix + "events", after_id, timeout_s=timeout_s, limit=limit)
         return [event for event_id, fields in entries for event in decode_events(event_id, fields)]
 
@@ -374,14 +374,14 @@ class BoardCommands(WorkerCommands):
     @operation
     def newest(self) -> RedisOperation[list[BatchKey]]:
         """Return the batches of the exposure that was taken last, even if older exposures were enqueued after it."""
-        keys = yield from BoardCommands.recent(self, MAX_RECENT)
+        keys = yield from JobQueueCommands.recent(self, MAX_RECENT)
         night = last_night((exposure_id_to_day_obs(key.exposure_id) for key in keys), now=datetime.now(UTC))
         keys_of_last_night = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]
         newest_sort_key = max((chronological_key(key.exposure_id) for key in keys_of_last_night), default=None)
         return [key for key in keys_of_last_night if chronological_key(key.exposure_id) == newest_sort_key]
 
     @operation
-    def status(self) -> RedisOperation[BoardStatus]:
+    def status(self) -> RedisOperation[JobQueueStatus]:
         """Return queues, workers and counters."""
         reply = yield self._fcall("status")
         return decode_status(reply)
@@ -389,7 +389,7 @@ class BoardCommands(WorkerCommands):
     @operation
     def workers(self) -> RedisOperation[tuple[WorkerState, ...]]:
         """Return the workers that send heartbeats."""
-        return (yield from BoardCommands.status(self)).workers
+        return (yield from JobQueueCommands.status(self)).workers
 
     @operation
     def dead_letters(self, limit: int = 100) -> RedisOperation[list[DeadLetter]]:

@@ -24,7 +24,7 @@ MAX_UNREAD = 20_000
 
 
 class EventSource(Protocol):
-    """The part of `rapid.board.dispatch.board.AsyncBoard` that reads the event stream."""
+    """The part of `rapid.board.dispatch.board.AsyncJobQueue` that reads the event stream."""
 
     async def last_event_id(self) -> str:
         """Return the id of the newest event."""

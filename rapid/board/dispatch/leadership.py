@@ -15,7 +15,7 @@ from typing import Literal
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import RapidError
 
 log = structlog.get_logger()
@@ -43,7 +43,7 @@ class Leadership:
         The fencing token from the last `take`; 0 if another process was the leader.
     """
 
-    def __init__(self, job_queue: AsyncBoard, name: str, *, role: Literal["head", "publish"], ttl_s: float) -> None:
+    def __init__(self, job_queue: AsyncJobQueue, name: str, *, role: Literal["head", "publish"], ttl_s: float) -> None:
         self.token = 0
         self._job_queue = job_queue
         self._holder_id = f"{name}/{secrets.token_hex(4)}"

@@ -274,7 +274,7 @@ class Heartbeat(FrozenModel):
         return not self.lost
 
 
-class BoardTime(FrozenModel):
+class JobQueueTime(FrozenModel):
     """The job queue's clock, which times leases, gathers and the interval between exposures."""
 
     now_ms: int = Field(description="Since the Unix epoch, unless the clock was moved.")
@@ -382,7 +382,7 @@ class WorkerState(FrozenModel):
         return tuple(jobs.split()) if isinstance(jobs, str) else jobs
 
 
-class BoardStatus(FrozenModel):
+class JobQueueStatus(FrozenModel):
     """A snapshot of the job queue."""
 
     now_ms: int

@@ -8,8 +8,8 @@
             \"\"\"Return the job queue's time.\"\"\"
             return int((yield Command(...)))
 
-    class Board(Commands, BlockingClient): ...  # board.now_ms()
-    class AsyncBoard(Commands, AsyncClient): ...  # await board.now_ms()
+    class JobQueue(Commands, BlockingClient): ...  # job_queue.now_ms()
+    class AsyncJobQueue(Commands, AsyncClient): ...  # await job_queue.now_ms()
 
 To use an operation inside another one, write ``yield from Commands.now_ms(self)``.
 """

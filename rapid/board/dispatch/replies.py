@@ -8,13 +8,13 @@ from typing import Any
 from rapid.board.dispatch.models import (
     BatchKey,
     BatchState,
-    BoardStatus,
     Completion,
     DeadLetter,
     Event,
     EventKind,
     GatherJob,
     Job,
+    JobQueueStatus,
     PostReceipt,
     Priority,
     QueueDepth,
@@ -166,7 +166,7 @@ def decode_state(reply: list[Any]) -> BatchState:
     )
 
 
-def decode_status(reply: bytes) -> BoardStatus:
+def decode_status(reply: bytes) -> JobQueueStatus:
     """Read the reply of the Lua function ``status``."""
     status = json.loads(reply)
     # Lua cannot distinguish an empty list from an empty mapping, so an empty list arrives as a JSON object.
@@ -180,7 +180,7 @@ def decode_status(reply: bytes) -> BoardStatus:
         )
         for queue in sorted(status.pop("queues") or [], key=lambda queue: str(queue["pool"]))
     )
-    return BoardStatus(queues=queues, workers=workers, **status)
+    return JobQueueStatus(queues=queues, workers=workers, **status)
 
 
 def decode_dead_letter(fields: list[bytes]) -> DeadLetter:

@@ -1,6 +1,6 @@
 """Order workers to restart the child processes that run their science code.
 
-Workers receive the order with `Board.wait_for_order`, also during a job.
+Workers receive the order with `JobQueue.wait_for_order`, also during a job.
 """
 
 from rapid.board.dispatch.library import function_name

@@ -36,7 +36,7 @@ GATHER_FAILED = {"code": "gather_failed", "message": "the gather failed"}
 """The error that is recorded for a failed gather if none is given."""
 
 
-class BoardSettings:
+class JobQueueSettings:
     """The settings of a job queue client.
 
     Parameters

@@ -1,6 +1,6 @@
 """Explain from the job queue alone why exposures have no verdict (quality grade): waiting jobs and unusable raw files."""
 
-from rapid.board.dispatch.models import BoardStatus, Event, EventKind, WorkerMode
+from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus, WorkerMode
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.dispatch.replies import decode_events
 
@@ -23,14 +23,14 @@ OVERDUE_MS = 60_000
 NO_GATHER = "no gather responds, so no verdict is final; restart `rapid up`, or start one with `rapid gather`"
 
 
-def count_overdue_summaries(prefix: str, status: BoardStatus) -> RedisOperation[int]:
+def count_overdue_summaries(prefix: str, status: JobQueueStatus) -> RedisOperation[int]:
     """Return the number of summaries whose gather is overdue; 0 while any gather is running, however slowly."""
     if status.gathers_running or not status.gathers_due:
         return 0
     return int((yield Command(("ZCOUNT", f"{prefix}gathers", "-inf", status.now_ms - OVERDUE_MS))))
 
 
-def explain_waiting_jobs(prefix: str, status: BoardStatus) -> RedisOperation[list[str]]:
+def explain_waiting_jobs(prefix: str, status: JobQueueStatus) -> RedisOperation[list[str]]:
     """Return a sentence for each reason why jobs wait; none if no job does."""
     reasons = []
     pools_with_workers = {
@@ -58,7 +58,7 @@ def explain_waiting_jobs(prefix: str, status: BoardStatus) -> RedisOperation[lis
     return list(dict.fromkeys(reasons))
 
 
-def list_newly_quarantined(prefix: str, status: BoardStatus) -> RedisOperation[list[Event]]:
+def list_newly_quarantined(prefix: str, status: JobQueueStatus) -> RedisOperation[list[Event]]:
     """Return the events of raws that were quarantined tonight and have not been replaced, newest first."""
     kinds = {EventKind.RAW_QUARANTINED, EventKind.JOB_FINISHED}
     events = yield from _read_recent_events(prefix, kinds, status.now_ms - MAX_QUARANTINE_AGE_MS)

@@ -8,12 +8,12 @@ from rapid.board.dispatch.models import Completion, Heartbeat, Job, Order, Worke
 from rapid.board.dispatch.operation import operation
 from rapid.board.dispatch.redis_operation import RedisOperation, to_json
 from rapid.board.dispatch.replies import decode_jobs, get_next_job
-from rapid.board.dispatch.settings import BoardSettings
+from rapid.board.dispatch.settings import JobQueueSettings
 from rapid.errors import Retry
 from rapid.stores.results.models import Scalar
 
 
-class WorkerCommands(BoardSettings):
+class WorkerCommands(JobQueueSettings):
     """The operations of a worker."""
 
     @operation
@@ -25,7 +25,7 @@ class WorkerCommands(BoardSettings):
         Parameters
         ----------
         timeout_s
-            By default, `Board` does not wait, and `AsyncBoard` waits for 5 s.
+            By default, `JobQueue` does not wait, and `AsyncJobQueue` waits for 5 s.
         """
         jobs = yield from self._claim(worker, 1, timeout_s)
         return jobs[0] if jobs else None

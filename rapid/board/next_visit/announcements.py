@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, VisitState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -19,7 +19,7 @@ N_BATCHES_SEARCHED = 200
 class VisitAnnouncements:
     """The announcements of one camera."""
 
-    def __init__(self, camera: str, job_queue: AsyncBoard) -> None:
+    def __init__(self, camera: str, job_queue: AsyncJobQueue) -> None:
         self.camera = camera
         self._job_queue = job_queue
 

@@ -87,24 +87,26 @@ def make_too_many_waiters_response() -> Response:
 
 
 async def post_and_wait(
-    board: AsyncRequestBoard, spec: RequestSpec, *, by: str, source: str, outside: dict[str, str] | None = None
+    request_queue: AsyncRequestBoard, spec: RequestSpec, *, by: str, source: str, outside: dict[str, str] | None = None
 ) -> RequestRecord:
     """Submit a request and return its record after a short wait for its acceptance."""
-    ticket = await board.post(spec, by=by, door=source, outside=outside)
-    record = await board.wait(ticket, timeout_s=ACCEPT_S, after_version=0)
-    return record or await board.read(ticket)
+    ticket = await request_queue.post(spec, by=by, door=source, outside=outside)
+    record = await request_queue.wait(ticket, timeout_s=ACCEPT_S, after_version=0)
+    return record or await request_queue.read(ticket)
 
 
-async def cancel_and_wait(board: AsyncRequestBoard, record: RequestRecord, *, by: str) -> RequestRecord:
+async def cancel_and_wait(request_queue: AsyncRequestBoard, record: RequestRecord, *, by: str) -> RequestRecord:
     """Cancel a request that has not ended, and return its record after a short wait for its end."""
     if record.state.is_final:
         return record
-    await board.cancel(record.request_id, by=by)
-    return await board.wait(record.request_id, timeout_s=ACCEPT_S) or await board.read(record.request_id)
+    await request_queue.cancel(record.request_id, by=by)
+    return await request_queue.wait(record.request_id, timeout_s=ACCEPT_S) or await request_queue.read(
+        record.request_id
+    )
 
 
 def request_routes(
-    board: AsyncRequestBoard,
+    request_queue: AsyncRequestBoard,
     camera: Camera,
     registry: PipelineRegistry,
     access: Access,
@@ -166,10 +168,10 @@ def request_routes(
                 await get_saved_patterns() if get_saved_patterns is not None and isinstance(spec.detectors, str) else {}
             )
             await asyncio.to_thread(check_spec, spec, camera, registry, saved_patterns=patterns)
-            record = await post_and_wait(board, spec, by=principal.name, source="http")
+            record = await post_and_wait(request_queue, spec, by=principal.name, source="http")
         except BadRequestError:
             with contextlib.suppress(RapidError):
-                await board.report_refused(await request.body(), by=principal.name, door="http")
+                await request_queue.report_refused(await request.body(), by=principal.name, door="http")
             raise
         except QueueFullError as error:
             return make_queue_full_response(error)
@@ -187,7 +189,7 @@ def request_routes(
         limit: Annotated[int, Query(ge=1, le=1000, description="Number of requests to search.")] = 100,
     ) -> RequestList:
         """Return accepted requests; with ``state=refused`` the refused ones."""
-        records = await board.recent(limit, refused=state is RequestState.REFUSED)
+        records = await request_queue.recent(limit, refused=state is RequestState.REFUSED)
         return RequestList(
             requests=[
                 make_view(request, record.model_copy(update={"answer": None}))
@@ -216,7 +218,7 @@ def request_routes(
     ) -> Any:
         """Return the request, with its answer if it has ended."""
         try:
-            record = await board.read(request_id)
+            record = await request_queue.read(request_id)
         except NotFoundError:
             if archive is None or (stored := await asyncio.to_thread(archive.get, camera.name, request_id)) is None:
                 raise
@@ -224,7 +226,9 @@ def request_routes(
         has_changed = after_version is not None and record.version > after_version
         if wait_s > 0 and not record.state.is_final and not has_changed:
             try:
-                record = await waiter_registry.wait(board, record, timeout_s=wait_s, after_version=after_version)
+                record = await waiter_registry.wait(
+                    request_queue, record, timeout_s=wait_s, after_version=after_version
+                )
             except TooManyWaitersError:
                 return make_too_many_waiters_response()
         return make_view(request, record)
@@ -237,14 +241,14 @@ def request_routes(
     )
     async def follow_request(request_id: RequestId) -> Response:
         """Stream every change, from acceptance to the end; the stream ends with the request."""
-        record = await board.read(request_id)
+        record = await request_queue.read(request_id)
         try:
             subscription = contextlib.ExitStack()
             changed = subscription.enter_context(waiter_registry.subscribe(record.request_id))
         except TooManyWaitersError:
             return make_too_many_waiters_response()
         return StreamingResponse(
-            _stream_changes(board, waiter_registry, record.request_id, changed, subscription),
+            _stream_changes(request_queue, waiter_registry, record.request_id, changed, subscription),
             media_type="text/event-stream",
             headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
         )
@@ -260,13 +264,15 @@ def request_routes(
         request: Request, request_id: RequestId, principal: Annotated[Principal, Depends(access.may_change)]
     ) -> Any:
         """Cancel the request, which removes its jobs that have not started. An ended request does not change."""
-        return make_view(request, await cancel_and_wait(board, await board.read(request_id), by=principal.name))
+        return make_view(
+            request, await cancel_and_wait(request_queue, await request_queue.read(request_id), by=principal.name)
+        )
 
     return router
 
 
 async def _stream_changes(
-    board: AsyncRequestBoard,
+    request_queue: AsyncRequestBoard,
     waiters: Waiters,
     request_id: str,
     changed: asyncio.Event,
@@ -276,7 +282,7 @@ async def _stream_changes(
     with subscription, contextlib.suppress(NotFoundError):
         while True:
             changed.clear()
-            changes = await waiters.changes(board, request_id, last_entry_id)
+            changes = await waiters.changes(request_queue, request_id, last_entry_id)
             for entry_id, change in changes:
                 last_entry_id = entry_id
                 yield _format_event(entry_id, change)

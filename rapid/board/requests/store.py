@@ -16,7 +16,7 @@ class RequestBoard(RequestCommands, BlockingClient):
     Parameters
     ----------
     connection
-        A connection to Redis, which may be shared with a job queue client (`Board`).
+        A connection to Redis, which may be shared with a job queue client (`JobQueue`).
     """
 
     def __init__(self, connection: BlockingConnection, camera: str) -> None:

@@ -284,7 +284,7 @@ def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
 
 
 def uws_routes(
-    board: AsyncRequestBoard,
+    request_queue: AsyncRequestBoard,
     instrument: str,
     access: Access,
     *,
@@ -321,15 +321,17 @@ def uws_routes(
                 job = _read_body(document)
                 echoed_values = _select_echoed_values(job)
                 spec, echoed_values = await asyncio.to_thread(read_job, job, instrument=instrument, registry=registry)
-                record = await post_and_wait(board, spec, by=principal.name, source="uws", outside=echoed_values)
+                record = await post_and_wait(
+                    request_queue, spec, by=principal.name, source="uws", outside=echoed_values
+                )
             except BadRequestError as error:
                 fault = to_request_fault(error)
-                ticket = await board.report_refused(
+                ticket = await request_queue.report_refused(
                     body, by=principal.name, door="uws", fault=fault, outside=echoed_values
                 )
-                record = await board.read(ticket)
+                record = await request_queue.read(ticket)
         except QueueFullError:
-            record = _make_overflow_record(f"no-room-{time.time_ns() // 1_000_000:013d}", board.camera)
+            record = _make_overflow_record(f"no-room-{time.time_ns() // 1_000_000:013d}", request_queue.camera)
             record = record.model_copy(update={"outside": echoed_values})
         return make_job_response(request, record)
 
@@ -342,10 +344,10 @@ def uws_routes(
         ] = 0.0,
     ) -> Response:
         """Return the job."""
-        record = await _read_record(board, request_id)
+        record = await _read_record(request_queue, request_id)
         if wait > 0 and not record.state.is_final:
             try:
-                record = await waiter_registry.wait(board, record, timeout_s=wait)
+                record = await waiter_registry.wait(request_queue, record, timeout_s=wait)
             except TooManyWaitersError:
                 return make_too_many_waiters_response()
         return make_job_response(request, record)
@@ -356,7 +358,8 @@ def uws_routes(
     ) -> Response:
         """Abort the job; an ended job does not change."""
         return make_job_response(
-            request, await cancel_and_wait(board, await _read_record(board, request_id), by=principal.name)
+            request,
+            await cancel_and_wait(request_queue, await _read_record(request_queue, request_id), by=principal.name),
         )
 
     return router
@@ -378,13 +381,13 @@ def _make_overflow_record(job_id: str, camera: str) -> RequestRecord:
     return RequestRecord(request_id=job_id, camera=camera, **fields)
 
 
-async def _read_record(board: AsyncRequestBoard, request_id: str) -> RequestRecord:
+async def _read_record(request_queue: AsyncRequestBoard, request_id: str) -> RequestRecord:
     if OVERFLOW_ID.fullmatch(request_id):
-        return _make_overflow_record(request_id, board.camera)
+        return _make_overflow_record(request_id, request_queue.camera)
     if not re.fullmatch(REQUEST_ID_PATTERN, request_id):
         raise NotFoundError("job", request_id[:100])
     try:
-        return await board.read(request_id)
+        return await request_queue.read(request_id)
     except NotFoundError as error:
         raise NotFoundError("job", request_id) from error
 

@@ -62,7 +62,12 @@ class Waiters:
                 del self._events[request_id]
 
     async def wait(
-        self, board: AsyncRequestBoard, record: RequestRecord, *, timeout_s: float, after_version: int | None = None
+        self,
+        request_queue: AsyncRequestBoard,
+        record: RequestRecord,
+        *,
+        timeout_s: float,
+        after_version: int | None = None,
     ) -> RequestRecord:
         """Return a request once it has ended, or has changed after a version, or as it is after the timeout."""
         with self.subscribe(record.request_id) as changed, contextlib.suppress(TimeoutError):
@@ -71,17 +76,19 @@ class Waiters:
                     changed.clear()
                     # Redis may be unavailable, or may lack the request until the head has restored it.
                     with contextlib.suppress(StoreError, NotFoundError):
-                        record = await board.read(record.request_id)
+                        record = await request_queue.read(record.request_id)
                     if record.state.is_final or (after_version is not None and record.version > after_version):
                         break
                     async with release_slot():
                         await wait_for_event(changed, RECHECK_INTERVAL_S)
         return record
 
-    async def changes(self, board: AsyncRequestBoard, request_id: str, after: str) -> list[tuple[str, RequestChange]]:
+    async def changes(
+        self, request_queue: AsyncRequestBoard, request_id: str, after: str
+    ) -> list[tuple[str, RequestChange]]:
         """Return a request's changes after an entry; none while Redis is unavailable. Raises `NotFoundError`."""
         async with self._read_slots:
             with contextlib.suppress(StoreError):
-                await board.read(request_id)
-                return await board.changes(request_id, after, timeout_s=0.0)
+                await request_queue.read(request_id)
+                return await request_queue.changes(request_id, after, timeout_s=0.0)
         return []

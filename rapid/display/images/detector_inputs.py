@@ -231,7 +231,7 @@ class DetectorInputFinder:
         try:
             for pipeline in pipelines:
                 key = BatchKey(run=self._run, exposure_id=exposure_id, pipeline=pipeline)
-                uris |= await self._reader.query_redis(self._reader.board.raws(key))
+                uris |= await self._reader.query_redis(self._reader.job_queue.raws(key))
         except StoreError:
             pass  # The page reports the outage, and the listing finds the same raws.
         return uris

@@ -74,7 +74,7 @@ def position_routes(access: Access, image_service: ImageService, reader: EventRe
             marked_at=datetime.now(UTC),
         )
         event_data = {"what": "place marked", POSITION_KEY: position.model_dump(mode="json")}
-        await reader.query_redis(reader.board.publish(EventKind.LOG_CHANGED, data=event_data))
+        await reader.query_redis(reader.job_queue.publish(EventKind.LOG_CHANGED, data=event_data))
         return position
 
     return router

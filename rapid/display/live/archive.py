@@ -225,9 +225,9 @@ class NightArchive:
         camera, run = self.camera.name, self._settings.run
         results = await self._reader.query_results(lambda: self._results.results(exposure_id, camera=camera, run=run))
         is_live = exposure_id in self._reader.night.exposures
-        board = self._reader.board
+        job_queue = self._reader.job_queue
         try:
-            deliveries = await self._reader.query_redis(board.execute(get_sent, view.row.day_obs))
+            deliveries = await self._reader.query_redis(job_queue.execute(get_sent, view.row.day_obs))
         except StoreError:
             deliveries = []  # The other times come from the results store.
         return make_timeline(
@@ -279,7 +279,7 @@ class NightArchive:
         failures = [_convert_stored_failure(row) for row in stored]
         stored_ids = {failure.job_id for failure in failures}
         try:
-            dead_letters = await self._reader.query_redis(self._reader.board.dead_letters(200))
+            dead_letters = await self._reader.query_redis(self._reader.job_queue.dead_letters(200))
         except StoreError:
             return failures  # Redis is unavailable, which the page reports separately.
         unstored_dead_letters = [dead_letter for dead_letter in dead_letters if dead_letter.job_id not in stored_ids]
@@ -293,7 +293,7 @@ class NightArchive:
 
     async def status(self, *, n_browsers: int) -> StatusView:
         """Return the state of the job queue; raises `StoreError` if Redis is unavailable."""
-        status = await self._reader.query_redis(self._reader.board.status())
+        status = await self._reader.query_redis(self._reader.job_queue.status())
         document = status.model_dump(mode="json")
         return StatusView(
             server_time=datetime.now(UTC),

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.models import BoardStatus
+from rapid.board.dispatch.models import JobQueueStatus
 from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.dispatch.worker_stats import count_starting_workers
 from rapid.display.headline import AvailableRoles
@@ -36,7 +36,7 @@ class StartupGracePeriod:
     def __init__(self) -> None:
         self._deadline_s: float | None = None
 
-    def should_count(self, status: BoardStatus, *, n_starting: int, n_supervised: int, now_s: float) -> bool:
+    def should_count(self, status: JobQueueStatus, *, n_starting: int, n_supervised: int, now_s: float) -> bool:
         """Return whether launched workers without a heartbeat count as starting.
 
         They do not after the grace period, nor if all registered workers are "silent" (their heartbeats have stopped).
@@ -52,12 +52,12 @@ class StartupGracePeriod:
         return now_s < self._deadline_s
 
 
-def _worker_states(status: BoardStatus) -> list[str]:
+def _worker_states(status: JobQueueStatus) -> list[str]:
     return [worker.state for worker in status.workers if SCIENCE_POOL in worker.pools.split(",")]
 
 
 def available_roles(
-    status: BoardStatus, supervisors: list[SupervisorRecord], *, n_starting: int = 0, n_overdue: int = 0
+    status: JobQueueStatus, supervisors: list[SupervisorRecord], *, n_starting: int = 0, n_overdue: int = 0
 ) -> AvailableRoles:
     """Return the available roles.
 
@@ -88,20 +88,20 @@ async def poll_available_roles(reader: EventReader, operations_store: ClusterOrd
     grace_period = StartupGracePeriod()
     while True:
         try:
-            status = await reader.query_redis(reader.board.status())
+            status = await reader.query_redis(reader.job_queue.status())
             supervisors = await reader.query_results(
                 lambda: operations_store.supervisors(camera, now=datetime.now(UTC))
             )
             count_starting_operation = count_starting_workers(
-                reader.board.prefix, pool=SCIENCE_POOL, now_ms=status.now_ms
+                reader.job_queue.prefix, pool=SCIENCE_POOL, now_ms=status.now_ms
             )
-            n_starting = await reader.query_redis(reader.board.connection.run(count_starting_operation))
+            n_starting = await reader.query_redis(reader.job_queue.connection.run(count_starting_operation))
             n_supervised = sum(supervisor.n_workers for supervisor in supervisors)
             if not grace_period.should_count(
                 status, n_starting=n_starting, n_supervised=n_supervised, now_s=time.monotonic()
             ):
                 supervisors = []
-            n_overdue = await reader.query_redis(reader.board.execute(count_overdue_summaries, status))
+            n_overdue = await reader.query_redis(reader.job_queue.execute(count_overdue_summaries, status))
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, n_overdue=n_overdue))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import TypeVar
 
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.models import BackendHealth
@@ -29,8 +29,8 @@ CHECK_INTERVAL_S = 2.0
 class BackendMonitor:
     """Tracks which backends are available, and sends each change to the browsers."""
 
-    def __init__(self, board: AsyncBoard, results: ResultsStore, broadcaster: EventBroadcaster) -> None:
-        self._board = board
+    def __init__(self, job_queue: AsyncJobQueue, results: ResultsStore, broadcaster: EventBroadcaster) -> None:
+        self._job_queue = job_queue
         self._broadcaster = broadcaster
         self.results_probe = StoreProbe(RESULTS_BACKEND, results.ping)
         self.checked_backends: dict[str, BackendHealth] = {}
@@ -91,7 +91,9 @@ class BackendMonitor:
         try:
             with contextlib.suppress(StoreError):
                 async with asyncio.timeout(PROBE_TIMEOUT_S):
-                    unavailable_stores = await self.call(REDIS_BACKEND, self._board.execute(read_unavailable_stores))
+                    unavailable_stores = await self.call(
+                        REDIS_BACKEND, self._job_queue.execute(read_unavailable_stores)
+                    )
         except TimeoutError:
             self.record(REDIS_BACKEND, f"no answer within {PROBE_TIMEOUT_S:g} s")
         reported_backends = {

@@ -17,7 +17,7 @@ import structlog
 from payloads.verdict.requirements import load_requirements
 from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.event_pace import EventThrottle
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
 from rapid.board.dispatch.redis_operation import stream_position
@@ -111,7 +111,7 @@ class EventReader:
 
     Parameters
     ----------
-    board, results
+    job_queue, results
         The job queue and the results store, from which the data is read.
     broadcaster
         Sends changes to the browsers.
@@ -121,20 +121,20 @@ class EventReader:
         self,
         settings: DisplaySettings,
         camera: Camera,
-        board: AsyncBoard,
+        job_queue: AsyncJobQueue,
         results: ResultsStore,
         broadcaster: EventBroadcaster,
     ) -> None:
         self._settings = settings
         self.camera = camera
-        self.board = board
+        self.job_queue = job_queue
         self._results = results
         self._broadcaster = broadcaster
         self.detector_names = {detector.id: detector.name for detector in camera.detectors}
         self.night = LiveNight(self.detector_names, camera=self.camera)
         self.last_event_id = EVENT_ID_NOT_LOADED
         """Id of the last event that `night` contains."""
-        self.backend_monitor = BackendMonitor(board, results, broadcaster)
+        self.backend_monitor = BackendMonitor(job_queue, results, broadcaster)
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self._is_night_loaded = False
         self._available_roles: AvailableRoles | None = None
@@ -187,7 +187,7 @@ class EventReader:
                 if LIVE_VIEW_BACKEND in self.backend_monitor.checked_backends:
                     self.backend_monitor.record(LIVE_VIEW_BACKEND, None)
                 while True:
-                    events = await self.query_redis(self.board.events(self.last_event_id, timeout_s=READ_TIMEOUT_S))
+                    events = await self.query_redis(self.job_queue.events(self.last_event_id, timeout_s=READ_TIMEOUT_S))
                     outage.record_success()
                     if events:
                         await self._apply_events(events)
@@ -223,7 +223,7 @@ class EventReader:
         If Redis is down, only this display's browsers are notified, with a server-sent event named ``kind``.
         """
         try:
-            await self.query_redis(self.board.publish(event, data=data))
+            await self.query_redis(self.job_queue.publish(event, data=data))
         except StoreError:
             self._broadcaster.publish(ServerSentEvent.make(kind, data))
 
@@ -243,13 +243,13 @@ class EventReader:
     async def _rebuild_night(self) -> None:
         # Read the last event id first. Events that are then read twice have no second effect.
         newest_event_id = max(
-            await self.query_redis(self.board.last_event_id()), EVENT_ID_EMPTY_STREAM, key=stream_position
+            await self.query_redis(self.job_queue.last_event_id()), EVENT_ID_EMPTY_STREAM, key=stream_position
         )
-        recent_batch_keys = await self.query_redis(self.board.recent(N_RECENT_BATCHES))
+        recent_batch_keys = await self.query_redis(self.job_queue.recent(N_RECENT_BATCHES))
         night = await self._load_stored_night(*(exposure_id_to_day_obs(key.exposure_id) for key in recent_batch_keys))
-        clock_offset_ms = await self.query_redis(self.board.now_ms()) - round(datetime.now(UTC).timestamp() * 1000)
+        clock_offset_ms = await self.query_redis(self.job_queue.now_ms()) - round(datetime.now(UTC).timestamp() * 1000)
         batch_states = [
-            await self.query_redis(self.board.state(key))
+            await self.query_redis(self.job_queue.state(key))
             for key in reversed(recent_batch_keys)
             if key.run == self._settings.run and exposure_id_to_day_obs(key.exposure_id) == night.day_obs
         ]
@@ -466,7 +466,7 @@ class EventReader:
         if len(self._last_polled_s) > 4 * N_RECENT_BATCHES:
             self._last_polled_s.clear()
         self._last_polled_s[key.id] = now
-        batch_state = await self.query_redis(self.board.state(key))
+        batch_state = await self.query_redis(self.job_queue.state(key))
         return self._record_batch_state(batch_state, at=at) if batch_state is not None else []
 
     async def _read_quarantined(self) -> dict[int, list[LiveDetectorStatus]]:

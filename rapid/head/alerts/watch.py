@@ -58,7 +58,7 @@ class AlertService(LeaderService):
     def __init__(self, context: LeaderContext) -> None:
         settings = context.settings.alerts or AlertSettings()
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._alert_store = AlertStore(context.results.engine)
         self._night_states = NightStateStore(context.results.engine)
@@ -85,7 +85,9 @@ class AlertService(LeaderService):
         """Evaluate the rules until cancelled. After a `StoreError`, a new call continues from the stored alerts."""
         while True:
             try:
-                async with self._board.feed.follow(lambda event: event.kind is not EventKind.JOB_STARTED) as follower:
+                async with self._job_queue.feed.follow(
+                    lambda event: event.kind is not EventKind.JOB_STARTED
+                ) as follower:
                     await self._restore()
                     await run_until_first_ends(
                         self._follow_events(follower),
@@ -226,7 +228,7 @@ class AlertService(LeaderService):
         if resumed_state := self._monitor.find_resumption():
             self._monitor.set_night(resumed_state)
             await asyncio.to_thread(self._night_states.put, self._camera.name, resumed_state)
-            await self._board.publish(EventKind.LOG_CHANGED, data=resumed_state.to_event())
+            await self._job_queue.publish(EventKind.LOG_CHANGED, data=resumed_state.to_event())
 
     # System values and external values
 
@@ -238,28 +240,28 @@ class AlertService(LeaderService):
 
     async def _measure_system(self) -> None:
         grace_end_s = time.monotonic() + self._settings.startup_grace_s
-        started_ms, can_query_config = await self._board.now_ms(), True
+        started_ms, can_query_config = await self._job_queue.now_ms(), True
         while True:
             now = datetime.now(UTC)
-            status = await self._board.status()
+            status = await self._job_queue.status()
             n_workers = len(status.workers)
             if n_workers or time.monotonic() >= self._worker_start_deadline_s:
                 self._worker_start_deadline_s = 0.0
                 self._set_system_value(SystemValue.N_WORKERS, n_workers)
                 self._set_system_value(
-                    SystemValue.N_OVERDUE_SUMMARIES, await self._board.execute(count_overdue_summaries, status)
+                    SystemValue.N_OVERDUE_SUMMARIES, await self._job_queue.execute(count_overdue_summaries, status)
                 )
             if can_query_config:
                 can_query_config = False  # stays False if CONFIG is refused, as by managed Redis services
                 with contextlib.suppress(StoreError):
                     self._set_system_value(
-                        SystemValue.EVICTION_POLICY, await self._board.connection.run(read_eviction_policy())
+                        SystemValue.EVICTION_POLICY, await self._job_queue.connection.run(read_eviction_policy())
                     )
                     can_query_config = True
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
                 self._monitor.update_missed_cadences(now, arrived_at=self._last_arrival_at)
-                visits = await self._board.execute(get_announced, N_ANNOUNCED_VISITS)
+                visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)
                 # Skip the visits that were announced before this head started: an earlier head may have received
                 # their raws, so they would be reported as missing by mistake.
                 missing = await self._missing_exposure_finder.measure(
@@ -323,7 +325,7 @@ class AlertService(LeaderService):
                 if is_transition:
                     log.warning("alert", **data)
                 await self._start_analysis(alert)
-                await self._board.publish(EventKind.LOG_CHANGED, data=data)
+                await self._job_queue.publish(EventKind.LOG_CHANGED, data=data)
 
     async def _start_analysis(self, alert: Alert) -> None:
         """Submit the analysis request that an alert's rule asks for, unless it was already submitted."""
@@ -341,7 +343,7 @@ class AlertService(LeaderService):
             }
         )
         with contextlib.suppress(QueueFullError):  # tried again at the alert's next change
-            request_id = await AsyncRequestBoard(self._board.connection, self._camera.name).post(
+            request_id = await AsyncRequestBoard(self._job_queue.connection, self._camera.name).post(
                 spec, by=rule.name, door="rule"
             )
             await asyncio.to_thread(self._alert_store.link_analysis, self._camera.name, alert.id, request_id)

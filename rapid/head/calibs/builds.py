@@ -10,7 +10,7 @@ import structlog
 
 from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
-from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Event, EventKind
+from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
@@ -41,7 +41,7 @@ class CalibBuilder(LeaderService):
 
     def __init__(self, context: LeaderContext) -> None:
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._planner = BuildPlanner(context.results, context.camera, context.registry)
         self._batches = context.batches
@@ -57,7 +57,7 @@ class CalibBuilder(LeaderService):
 
     async def run(self) -> None:
         """Enqueue the builds that are due, now and after every summary that may complete a sequence."""
-        async with self._board.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
+        async with self._job_queue.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
             nights = await asyncio.to_thread(self._results.nights, self._camera.name)
             if nights:
                 await self._enqueue_due_builds(nights[0][0])
@@ -103,8 +103,8 @@ class CalibBuilder(LeaderService):
             if summary.image_type in SEQUENCE_TYPES
             and any(detector.state in UNSETTLED for detector in summary.detectors.values())
         ]
-        status = await self._board.status()
-        states = {key: state for key in incomplete_keys if (state := await self._board.state(key)) is not None}
+        status = await self._job_queue.status()
+        states = {key: state for key in incomplete_keys if (state := await self._job_queue.state(key)) is not None}
         awaited_keys = {key for key, state in states.items() if expects_more_results(state, status)}
         timed_out_exposures = {key.exposure_id for key in states.keys() - awaited_keys}
         sequences = await asyncio.to_thread(
@@ -113,10 +113,10 @@ class CalibBuilder(LeaderService):
         is_finished_by_build: dict[tuple[str, int], bool] = {}
         for sequence in sequences:
             key = make_build_key(sequence)
-            if key in summary_by_key or await self._board.state(key) is not None:
+            if key in summary_by_key or await self._job_queue.state(key) is not None:
                 is_finished_by_build[sequence.key] = key in summary_by_key and key not in awaited_keys
         exposures_without_summary = find_exposures_without_summary(
-            day_obs, await self._board.recent(MAX_RECENT), summaries
+            day_obs, await self._job_queue.recent(MAX_RECENT), summaries
         )
         exposures_without_summary |= {
             key.exposure_id for key in awaited_keys if not is_calib_build_pipeline(key.pipeline)
@@ -174,7 +174,7 @@ class CalibBuilder(LeaderService):
         return True
 
 
-def expects_more_results(state: BatchState, status: BoardStatus) -> bool:
+def expects_more_results(state: BatchState, status: JobQueueStatus) -> bool:
     """Return whether a batch with a partial summary may soon have more results."""
     if status.now_ms < (state.last_result_ms or state.posted_ms) + MISSING_RAWS_TIMEOUT_MS:
         return True

@@ -45,7 +45,7 @@ class LateCalibReprocessor:
 
     def __init__(self, batches: BatchTracker, pipelines: PipelineRegistry) -> None:
         self._camera = batches.camera
-        self._board = batches.board
+        self._job_queue = batches.job_queue
         self._results = batches.results
         self._pipelines = pipelines
         self._batches = batches
@@ -83,7 +83,7 @@ class LateCalibReprocessor:
         if not self._unchecked_batches:
             return
         for key in list(self._active_batches):
-            state = await self._board.state(key)
+            state = await self._job_queue.state(key)
             if state is None or not any(detector.state in UNSETTLED for detector in state.detectors.values()):
                 self._active_batches.discard(key)
         waiting = sorted(self._unchecked_batches - self._active_batches, key=lambda key: key.exposure_id, reverse=True)

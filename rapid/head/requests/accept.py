@@ -15,7 +15,7 @@ from pkgutil import resolve_name
 import structlog
 
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.redis_operation import is_on_cluster
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_run, check_spec
@@ -84,11 +84,11 @@ class RequestIntake:
         max_open: int,
     ) -> None:
         self._context = context
-        self._board: AsyncBoard = context.board
+        self._job_queue: AsyncJobQueue = context.job_queue
         self._request_queue = requests
         self._is_redis_cluster: bool | None = None
         self._archive = archive
-        self._control = AsyncControlStore(context.board.connection, context.camera, context.registry)
+        self._control = AsyncControlStore(context.job_queue.connection, context.camera, context.registry)
         self._open_requests = open_requests
         self._max_open = max_open
 
@@ -132,7 +132,7 @@ class RequestIntake:
                 update={
                     "state": RequestState.FAILED,
                     "error": to_request_fault(error),
-                    "finished_ms": await self._board.now_ms(),
+                    "finished_ms": await self._job_queue.now_ms(),
                 }
             )
             await self._open_requests.publish(failed)
@@ -157,7 +157,7 @@ class RequestIntake:
     async def watch_pushed(self, pushed_list: PushedList) -> None:
         """Collect the next requests that scripts push onto one Redis list, under any spelling of the camera's name."""
         if self._is_redis_cluster is None:
-            self._is_redis_cluster = await self._board.connection.run(is_on_cluster())
+            self._is_redis_cluster = await self._job_queue.connection.run(is_on_cluster())
         name = self._context.camera.name
         n_collected, wait_s = 0, PUSHED_LIST_POLL_INTERVAL_S
         for spelling in list_spellings(name, is_on_cluster=self._is_redis_cluster):
@@ -179,7 +179,7 @@ class RequestIntake:
 
     async def _accept_or_refuse(self, entry: Post) -> None:
         """Accept or refuse the request in one inbox entry."""
-        now_ms = await self._board.now_ms()
+        now_ms = await self._job_queue.now_ms()
         # "ocs" is the observatory control system, whose entries have a "value". The field "door" names the client's API.
         source = "ocs" if "value" in entry.fields else entry.text("door", 20) or "redis"
         draft_record = RequestRecord(
@@ -306,7 +306,7 @@ class RequestIntake:
             await fulfilment.end(
                 RequestState.CANCELLED, fault, reason=f"request {fulfilment.record.request_id} {message}"
             )
-            await self._open_requests.publish_progress(fulfilment, await self._board.now_ms())
+            await self._open_requests.publish_progress(fulfilment, await self._job_queue.now_ms())
         else:
             log.warning("no such request to cancel", request_id=request_id[:60])
         await self._request_queue.dealt_with([entry.entry_id])

@@ -312,7 +312,7 @@ class CampaignFulfilment(Fulfilment):
             reasons = dict.fromkeys(
                 batch.request_batch.requested_detectors, (reason or f"campaign {state.value}")[:300]
             )
-            await self._context.board.settle(batch.request_batch.key, DetectorState.EXCLUDED, reasons)
+            await self._context.job_queue.settle(batch.request_batch.key, DetectorState.EXCLUDED, reasons)
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:

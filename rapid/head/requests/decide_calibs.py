@@ -49,7 +49,7 @@ class CalibFulfilment(Fulfilment):
         self._statuses = tuple(statuses)
         log.info("calibs changed by a request", action=selection.action, n=len(self._statuses), author=self.author)
         try:
-            await context.board.publish(
+            await context.job_queue.publish(
                 EventKind.CALIB_CERTIFIED, data={"what": selection.action, "calibs": list(selection.ids)[:20]}
             )
         except StoreError as error:

@@ -282,7 +282,7 @@ class ExposureFulfilment(Fulfilment):
         for batch in self.tracked_batches.values():
             if batch.is_dedicated and not batch.has_ended:
                 reasons = dict.fromkeys(batch.requested_detectors, (reason or f"request {state.value}")[:300])
-                await self._context.board.settle(batch.key, DetectorState.EXCLUDED, reasons)
+                await self._context.job_queue.settle(batch.key, DetectorState.EXCLUDED, reasons)
         if fault is not None and state is not RequestState.DONE:
             for batch in self.tracked_batches.values():
                 if not batch.has_ended:

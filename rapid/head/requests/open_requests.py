@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.decide import ExposureMetadata, may_belong
 from rapid.board.requests.models import RequestRecord
@@ -33,9 +33,9 @@ class OpenRequests:
     """
 
     def __init__(
-        self, board: AsyncBoard, requests: AsyncRequestBoard, archive: RequestArchive, *, fencing_token: int
+        self, job_queue: AsyncJobQueue, requests: AsyncRequestBoard, archive: RequestArchive, *, fencing_token: int
     ) -> None:
-        self._board = board
+        self._job_queue = job_queue
         self._request_queue = requests
         self._archive = archive
         self._fencing_token = fencing_token

@@ -60,7 +60,7 @@ class ExposureProcessor:
         if not is_recent or not self.spec.reuse or self._is_custom:
             return False
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
-        return await self._context.board.state(key) is None
+        return await self._context.job_queue.state(key) is None
 
     def plan(self, exposure: LocatedExposure) -> list[tuple[Pipeline, frozenset[int]]]:
         """Return the pipelines of an exposure and the detectors of each."""
@@ -115,7 +115,7 @@ class ExposureProcessor:
         if self._is_custom and not (self.spec.combine and self.spec.combine.builds and self.spec.reuse):
             return None
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
-        state = await self._context.board.state(key)
+        state = await self._context.job_queue.state(key)
         if state is not None:
             statuses: Mapping[int, DetectorStatus] = state.detectors
             finished = state.finished
@@ -212,7 +212,7 @@ class ExposureProcessor:
                 detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected
             }
             if reasons:
-                await self._context.board.settle(batch.key, DetectorState.QUARANTINED, reasons)
+                await self._context.job_queue.settle(batch.key, DetectorState.QUARANTINED, reasons)
         return batch
 
     def _priority_fields(self, exposure_id: int) -> dict[str, Any]:
@@ -251,7 +251,7 @@ class ExposureProcessor:
             detector: raws[detector] for detector in batch.requested_detectors & set(raws) - batch.enqueued_detectors
         }
         if new_raws:
-            await self._context.board.arrive(batch.key, new_raws)
+            await self._context.job_queue.arrive(batch.key, new_raws)
             batch.enqueued_detectors |= set(new_raws)
         quarantined = {
             detector: reason
@@ -259,4 +259,4 @@ class ExposureProcessor:
             if detector in batch.requested_detectors
         }
         if quarantined:
-            await self._context.board.settle(batch.key, DetectorState.QUARANTINED, quarantined)
+            await self._context.job_queue.settle(batch.key, DetectorState.QUARANTINED, quarantined)

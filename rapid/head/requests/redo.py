@@ -103,7 +103,7 @@ class RedoFulfilment(Fulfilment):
             batch.has_ended = True
             return
         raws = {detector: stored_batch.results[detector].provenance.raw for detector in batch.requested_detectors}
-        state = await self._context.board.state(batch.key)
+        state = await self._context.job_queue.state(batch.key)
         batch.previous_summary_version = (
             state.version if state else stored_batch.summary.version if stored_batch.summary else 0
         )
@@ -137,7 +137,7 @@ class RedoFulfilment(Fulfilment):
     async def _read_outcome(self, batch: RedoBatch) -> None:
         """Read the outcome of a batch."""
         batch.is_summary_stale = False  # before reading, because a new event sets it again
-        state = await self._context.board.state(batch.key)
+        state = await self._context.job_queue.state(batch.key)
         if state is None:
             if batch.n_attempts < MAX_ATTEMPTS:
                 await self._requeue_batch(batch)

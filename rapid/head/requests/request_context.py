@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from rapid.board.campaign.plan import Listing
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.head.batch_tracker import BatchTracker
@@ -34,7 +34,7 @@ class RequestContext:
     """
 
     camera: Camera
-    board: AsyncBoard
+    job_queue: AsyncJobQueue
     results: ResultsStore
     registry: PipelineRegistry
     finder: ExposureFinder

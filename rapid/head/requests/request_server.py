@@ -57,12 +57,12 @@ class RequestServer(LeaderService):
 
     def __init__(self, context: LeaderContext, *, max_open: int = MAX_OPEN) -> None:
         self._camera = context.camera
-        self._board = context.board
-        self._requests = AsyncRequestBoard(context.board.connection, context.camera.name)
+        self._job_queue = context.job_queue
+        self._requests = AsyncRequestBoard(context.job_queue.connection, context.camera.name)
         self._archive = RequestArchive(context.results.engine)
         self._context = RequestContext(
             context.camera,
-            context.board,
+            context.job_queue,
             context.results,
             context.registry,
             ExposureFinder(context.camera, context.results, context.exposures),
@@ -81,7 +81,7 @@ class RequestServer(LeaderService):
 
     async def prepare(self) -> None:
         """Continue requests accepted earlier. Must be called before the first exposure is enqueued."""
-        now_ms = await self._board.now_ms()
+        now_ms = await self._job_queue.now_ms()
         self._context = dataclasses.replace(self._context, leader_since_ms=now_ms)
         self._intake = self._make_intake()
         await self._requests.open_inbox()
@@ -97,7 +97,7 @@ class RequestServer(LeaderService):
         RefusedError
             Raised if another head is the leader.
         """
-        async with self._board.feed.follow(
+        async with self._job_queue.feed.follow(
             lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_missed_events
         ) as follower:
             self.open_requests.schedule_advance(*(fulfilment.record.request_id for fulfilment in self.open_requests))
@@ -148,13 +148,13 @@ class RequestServer(LeaderService):
         if not self.open_requests.wake.is_set():
             timeout_s = None
             if earliest_recheck_ms is not None:
-                clock = await self._board.time()
+                clock = await self._job_queue.time()
                 # During a replay, the clock may stand still and then jump, so check again soon.
                 timeout_s = max((earliest_recheck_ms - clock.now_ms) / 1000, 0.0) / (clock.rate or 1.0) + 0.005
                 timeout_s = timeout_s if clock.rate else max(timeout_s, 1.0)
             await wait_for_event(self.open_requests.wake, timeout_s)
         self.open_requests.wake.clear()
-        now_ms = await self._board.now_ms()
+        now_ms = await self._job_queue.now_ms()
         due_ids = self.open_requests.pop_scheduled() | {
             fulfilment.record.request_id
             for fulfilment in self.open_requests
@@ -175,7 +175,7 @@ class RequestServer(LeaderService):
         async with self.open_requests.lock:
             fulfilment = self.open_requests.get(request_id)
             if fulfilment is not None:
-                now_ms = await self._board.now_ms()
+                now_ms = await self._job_queue.now_ms()
                 try:
                     deadline_ms = fulfilment.record.deadline_ms
                     if deadline_ms is not None and now_ms >= deadline_ms:

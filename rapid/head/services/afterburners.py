@@ -71,7 +71,7 @@ class AfterburnerScheduler(LeaderService):
         max_in_flight: int = MAX_BATCHES_IN_FLIGHT,
     ) -> None:
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._batches = context.batches
         self._partial_summary_timeout_s = partial_summary_timeout_s
@@ -90,7 +90,7 @@ class AfterburnerScheduler(LeaderService):
         """Enqueue missing afterburners at startup and after every summary, until cancelled."""
         if not self._pipelines:
             await asyncio.Event().wait()
-        async with self._board.feed.follow(lambda event: event.kind in FOLLOWED_EVENTS) as follower:
+        async with self._job_queue.feed.follow(lambda event: event.kind in FOLLOWED_EVENTS) as follower:
             await self._check_recent_runs()
             while True:
                 await self._handle_events(await follower.read(self._read_timeout_s))
@@ -155,7 +155,7 @@ class AfterburnerScheduler(LeaderService):
             await self._try_enqueue_afterburner(key)
         if not self._pipelines_for_all_runs:
             return
-        now_ms = await self._board.now_ms()
+        now_ms = await self._job_queue.now_ms()
         for run_info in await asyncio.to_thread(self._run_lookup.recent, now_ms):
             await self._queue_run(run_info)
         await self._enqueue_waiting()
@@ -187,10 +187,10 @@ class AfterburnerScheduler(LeaderService):
         }
         for key in {*keys, *(key for key in self._in_flight if key.run == run_info.run)}:
             afterburner_key = key.model_copy(update={"pipeline": self._get_afterburner(key).name})
-            state = await self._board.state(afterburner_key)
+            state = await self._job_queue.state(afterburner_key)
             if state is not None:
                 reasons = dict.fromkeys(state.expected - state.finished, _cancellation_reason(run_info.run))
-                await self._board.settle(afterburner_key, DetectorState.EXCLUDED, reasons)
+                await self._job_queue.settle(afterburner_key, DetectorState.EXCLUDED, reasons)
 
     async def _enqueue_waiting(self) -> None:
         """Enqueue the queued afterburners, newest exposure first."""
@@ -202,7 +202,7 @@ class AfterburnerScheduler(LeaderService):
     async def _untrack_ended_batches(self) -> None:
         """Stop tracking batches that are no longer in Redis, or that ended during an outage."""
         for key in list(self._in_flight) if self._waiting_batches else []:
-            state = await self._board.state(key.model_copy(update={"pipeline": self._get_afterburner(key).name}))
+            state = await self._job_queue.state(key.model_copy(update={"pipeline": self._get_afterburner(key).name}))
             if state is None or not any(status.state in PENDING_STATES for status in state.detectors.values()):
                 self._in_flight.discard(key)
 
@@ -263,7 +263,7 @@ class AfterburnerScheduler(LeaderService):
         key = base_key.model_copy(update={"pipeline": afterburner.name})
         excluded = await self._batches.excluded_at(next(iter(results_without_afterburner.values())).begin)
         raws = {detector: result.provenance.raw for detector, result in results_without_afterburner.items()}
-        state = await self._board.state(key)
+        state = await self._job_queue.state(key)
         if state is not None:
             to_rerun = {
                 detector: raws[detector]

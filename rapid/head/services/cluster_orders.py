@@ -39,7 +39,7 @@ class ClusterOrderRunner(LeaderService):
 
     def __init__(self, context: LeaderContext, *, poll_interval_s: float = POLL_INTERVAL_S) -> None:
         self._camera = context.camera.name
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._store = ClusterOrderStore(context.results.engine)
         self._poll_interval_s = poll_interval_s
@@ -47,7 +47,7 @@ class ClusterOrderRunner(LeaderService):
     async def run(self) -> None:
         """Execute orders until cancelled."""
         outage = Outage("orders cannot be carried out")
-        async with self._board.feed.follow(_announces_order) as follower:
+        async with self._job_queue.feed.follow(_announces_order) as follower:
             while True:
                 async with outage:
                     await self.execute_waiting()
@@ -70,20 +70,20 @@ class ClusterOrderRunner(LeaderService):
         return len(waiting_orders)
 
     async def _execute(self, order: ClusterOrder) -> str:
-        board, target = self._board, order.target
+        job_queue, target = self._job_queue, order.target
         if order.kind is OrderKind.RESTART_WORKERS:
-            n_workers = await board.execute(order_restart, target)
+            n_workers = await job_queue.execute(order_restart, target)
             if not n_workers:
                 raise RapidError(f"no worker serves {target or 'any pool'}")
             return f"restart requested for {n_workers} worker{'' if n_workers == 1 else 's'}"
         if order.kind is OrderKind.RESTART_WORKER:
-            if not await board.execute(order_restart, worker_id=target):
+            if not await job_queue.execute(order_restart, worker_id=target):
                 raise RapidError(f"{target} no longer exists")
             return "restart requested"
         if order.kind is OrderKind.RETRY:
-            await board.retry_dead_letter(target)
+            await job_queue.retry_dead_letter(target)
             return "queued again"
-        if not await board.discard_dead_letter(target):
+        if not await job_queue.discard_dead_letter(target):
             raise RapidError(f"{target} is no longer a failed job")
         await asyncio.to_thread(self._results.forget_failure, target)
         return "dropped"
@@ -91,7 +91,7 @@ class ClusterOrderRunner(LeaderService):
     async def _record_outcome(self, order: ClusterOrder, state: OrderState, outcome: str) -> None:
         await asyncio.to_thread(self._store.end, order.id, state, outcome, now=datetime.now(UTC))
         data = {"order": order.id, "kind": order.kind.value, "state": state.value}
-        await self._board.publish(EventKind.CLUSTER_CHANGED, data=data)
+        await self._job_queue.publish(EventKind.CLUSTER_CHANGED, data=data)
 
 
 def _announces_order(event: Event) -> bool:

@@ -34,7 +34,7 @@ class FailureRecorder(LeaderService):
 
     def __init__(self, context: LeaderContext) -> None:
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._recorded_job_ids: set[str] = set()
         self._retried_job_ids: set[str] = set()
@@ -42,7 +42,7 @@ class FailureRecorder(LeaderService):
 
     async def run(self) -> None:
         """Record failures, now and whenever a job fails; remove those of successful retries."""
-        async with self._board.feed.follow(lambda event: event.kind in FOLLOWED_EVENTS) as follower:
+        async with self._job_queue.feed.follow(lambda event: event.kind in FOLLOWED_EVENTS) as follower:
             failures = await asyncio.to_thread(self._results.failures, self._camera.name, limit=MAX_DEAD_LETTERS)
             self._recorded_job_ids = {str(row["job_id"]) for row in failures}
             await self._record_new_failures()
@@ -58,7 +58,7 @@ class FailureRecorder(LeaderService):
                     events = []
 
     async def _record_new_failures(self) -> None:
-        dead_letters = await self._board.dead_letters(MAX_DEAD_LETTERS)
+        dead_letters = await self._job_queue.dead_letters(MAX_DEAD_LETTERS)
         since_ms = max((dead_letter.at_ms for dead_letter in dead_letters), default=0) - RECHECK_PERIOD_MS
         for dead_letter in dead_letters:
             # A worker records a failure without checking whether an earlier attempt stored a result. A recent failure
@@ -74,7 +74,7 @@ class FailureRecorder(LeaderService):
                 # this every time is recorded as failed.
                 self._retried_job_ids.add(dead_letter.job_id)
                 with contextlib.suppress(RapidError):
-                    await self._board.retry_dead_letter(dead_letter.job_id)
+                    await self._job_queue.retry_dead_letter(dead_letter.job_id)
                     log.info("retrying a failed job whose result is stored", job_id=dead_letter.job_id)
                     continue
             await asyncio.to_thread(self._store_failure, dead_letter)

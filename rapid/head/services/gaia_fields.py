@@ -33,7 +33,7 @@ class GaiaPrefetcher(LeaderService):
         if context.settings.gaia is None:
             raise ValueError("no cache of Gaia stars is configured")
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._results = context.results
         self._cache = context.settings.gaia
         self._paused_until_s = 0.0
@@ -52,7 +52,7 @@ class GaiaPrefetcher(LeaderService):
 
     async def run(self) -> None:
         """Fetch the sky tiles that the cache lacks after each summary of an on-sky exposure, until cancelled."""
-        async with self._board.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
+        async with self._job_queue.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
             while True:
                 for event in reversed(await follower.read()):
                     if event.batch_id is None or not is_on_sky(str(event.data.get("image_type")), {}):

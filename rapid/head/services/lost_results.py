@@ -33,17 +33,17 @@ class LostResultRestorer(LeaderService):
 
     def __init__(self, context: LeaderContext) -> None:
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._batches = context.batches
 
     async def run(self) -> None:
         """Compare once, then wait until cancelled. Redis loses writes only in a restart, which forces a new election."""
         batches_missing_raws = frozenset(
-            await find_batches_without_raws(self._board.connection, self._camera.name, limit=N_COMPARED_BATCHES)
+            await find_batches_without_raws(self._job_queue.connection, self._camera.name, limit=N_COMPARED_BATCHES)
         )
         batches_to_restore = [
             *batches_missing_raws,
-            *(key for key in await self._board.recent(N_ALWAYS_COMPARED) if key not in batches_missing_raws),
+            *(key for key in await self._job_queue.recent(N_ALWAYS_COMPARED) if key not in batches_missing_raws),
         ]
         while batches_to_restore:
             batches_to_restore = [
@@ -64,7 +64,7 @@ class LostResultRestorer(LeaderService):
         if not stored_batch.results and stored_batch.summary is None:
             return 0
         n_restored = await restore_results(
-            self._board.connection,
+            self._job_queue.connection,
             self._camera.name,
             key,
             stored_batch.select_metrics(stored_batch.results),

@@ -43,7 +43,7 @@ class MovedRawLocator(LeaderService):
         if not isinstance(context.settings.listing, RawsByExposure):
             raise TypeError("the raws cannot be listed by exposure")
         self._camera = context.camera
-        self._board = context.board
+        self._job_queue = context.job_queue
         self._listing = context.settings.listing
         self._last_search_s_by_exposure: dict[int, float] = {}
 
@@ -54,7 +54,7 @@ class MovedRawLocator(LeaderService):
 
     async def run(self) -> None:
         """Search for the missing raws of jobs until cancelled."""
-        async with self._board.feed.follow(_reports_missing_raw) as follower:
+        async with self._job_queue.feed.follow(_reports_missing_raw) as follower:
             while True:
                 await self._search(await follower.read())
 
@@ -80,7 +80,7 @@ class MovedRawLocator(LeaderService):
                 continue
             raws = located_raws.guiders if batch.pipeline == "guider" else located_raws.raws
             if raws:
-                n_moved = await move_raws(self._board.connection, self._camera.name, batch, raws)
+                n_moved = await move_raws(self._job_queue.connection, self._camera.name, batch, raws)
                 log.info(
                     "searched for moved raws", exposure_id=batch.exposure_id, n_missed=len(detectors), n_moved=n_moved
                 )

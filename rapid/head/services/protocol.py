@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, ClassVar, Protocol
 from rapid.board.campaign.plan import Listing
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.rubintv_commands import RubinTVCommands
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.definitions.camera.models import Camera
@@ -81,7 +81,7 @@ class LeaderContext:
     """
 
     camera: Camera
-    board: AsyncBoard
+    job_queue: AsyncJobQueue
     results: ResultsStore
     registry: PipelineRegistry = field(default_factory=default_pipeline_registry)
     fencing_token: int = 0
@@ -91,13 +91,15 @@ class LeaderContext:
     @cached_property
     def batches(self) -> BatchTracker:
         """The object that enqueues and tracks batches with this term's fencing token."""
-        return BatchTracker(self.camera, self.board, self.results, self.fencing_token)
+        return BatchTracker(self.camera, self.job_queue, self.results, self.fencing_token)
 
     @cached_property
     def open_requests(self) -> OpenRequests:
         """The requests in progress. The request server adds them, and the fan-out notifies them of new exposures."""
-        requests = AsyncRequestBoard(self.board.connection, self.camera.name)
-        return OpenRequests(self.board, requests, RequestArchive(self.results.engine), fencing_token=self.fencing_token)
+        requests = AsyncRequestBoard(self.job_queue.connection, self.camera.name)
+        return OpenRequests(
+            self.job_queue, requests, RequestArchive(self.results.engine), fencing_token=self.fencing_token
+        )
 
 
 class LeaderService(Protocol):

@@ -9,8 +9,8 @@ class QueueTimers(LeaderService):
     name = "timers"
 
     def __init__(self, context: LeaderContext) -> None:
-        self._board = context.board
+        self._job_queue = context.job_queue
 
     async def run(self) -> None:
         """Run each timer when it is due, until cancelled."""
-        await self._board.run_timers_forever()
+        await self._job_queue.run_timers_forever()

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from rapid.board.dispatch.models import BatchState, BoardStatus, WorkerState
+from rapid.board.dispatch.models import BatchState, JobQueueStatus, WorkerState
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera, Purpose
@@ -38,7 +38,7 @@ Document = dict[str, dict[str, str]]
 class ClusterView:
     """A snapshot of the job queue and the destinations."""
 
-    status: BoardStatus
+    status: JobQueueStatus
     batches: Sequence[BatchState] = ()
     """The newest batches, newest first."""
 

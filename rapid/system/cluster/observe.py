@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Collection, Sequence
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.store import ResultsStore
 from rapid.system.cluster.canary_comparison import Comparison, DetectorSample, compare_versions
@@ -41,7 +41,7 @@ def recent_exposures(results: ResultsStore, camera: str, n: int) -> list[int]:
 
 
 def observe_exposures(
-    board: Board,
+    job_queue: JobQueue,
     results: ResultsStore,
     camera: str,
     before: Collection[int],
@@ -57,10 +57,10 @@ def observe_exposures(
     After the timeout, the exposures that have arrived are compared. The comparison reports if there are too few.
     """
     new_exposures: set[int] = set()
-    last_event_id = board.last_event_id()
+    last_event_id = job_queue.last_event_id()
     deadline = time.monotonic() + timeout_s
     while len(new_exposures) < n_exposures and (remaining := deadline - time.monotonic()) > 0:
-        for event in board.events(last_event_id, timeout_s=min(remaining, EVENT_TIMEOUT_S)):
+        for event in job_queue.events(last_event_id, timeout_s=min(remaining, EVENT_TIMEOUT_S)):
             last_event_id = event.event_id
             is_new = event.exposure_id is not None and event.exposure_id not in before
             if event.kind is EventKind.SUMMARY_READY and is_new and event.exposure_id not in new_exposures:

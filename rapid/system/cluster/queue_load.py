@@ -3,7 +3,7 @@
 import statistics
 from itertools import pairwise
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey
 from rapid.system.cluster.elastic import QueueLoad, ScalingPolicy
 
@@ -14,7 +14,7 @@ MAX_INTERVAL_S = 600.0
 """Maximum interval between exposures that counts towards the cadence [s]."""
 
 
-def read_queue_load(board: Board, policy: ScalingPolicy) -> QueueLoad:
+def read_queue_load(job_queue: JobQueue, policy: ScalingPolicy) -> QueueLoad:
     """Return the load on the pools of a worker group.
 
     Raises
@@ -22,12 +22,12 @@ def read_queue_load(board: Board, policy: ScalingPolicy) -> QueueLoad:
     StoreError
         Raised if Redis does not respond.
     """
-    status = board.status()
-    recent = board.recent(N_RECENT_BATCHES)
+    status = job_queue.status()
+    recent = job_queue.recent(N_RECENT_BATCHES)
     pools = set(policy.pools)
     queues = [queue for queue in status.queues if queue.pool in pools]
     pipelines = list(dict.fromkeys(key.pipeline for key in recent)) or [""]
-    loads = {pool: [board.get_load(pool, pipeline) for pipeline in pipelines] for pool in policy.pools}
+    loads = {pool: [job_queue.get_load(pool, pipeline) for pipeline in pipelines] for pool in policy.pools}
     # Use the slowest pipeline: one worker too many is better than a late exposure.
     job_times = [load.job_s for pool_loads in loads.values() for load in pool_loads if load.job_s is not None]
     live_workers = [
@@ -39,15 +39,15 @@ def read_queue_load(board: Board, policy: ScalingPolicy) -> QueueLoad:
         current=sum(queue.current for queue in queues) + running,
         workers=len(live_workers),
         job_s=max(job_times, default=None),
-        cadence_s=_measure_cadence_s(board, recent),
+        cadence_s=_measure_cadence_s(job_queue, recent),
     )
 
 
-def _measure_cadence_s(board: Board, recent: list[BatchKey]) -> float | None:
+def _measure_cadence_s(job_queue: JobQueue, recent: list[BatchKey]) -> float | None:
     """Return the median time between the last exposures [s]; None with fewer than three."""
     enqueued_ms: dict[int, int] = {}
     for key in recent:
-        state = board.state(key)
+        state = job_queue.state(key)
         if state is not None and key.run == "prompt":
             enqueued_ms[key.exposure_id] = min(state.posted_ms, enqueued_ms.get(key.exposure_id, state.posted_ms))
     intervals_s = [(after - before) / 1000 for before, after in pairwise(sorted(enqueued_ms.values()))]

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from rapid.board.dispatch.models import BoardStatus, WorkerState
+from rapid.board.dispatch.models import JobQueueStatus, WorkerState
 from rapid.system.cluster.models import ClusterStatus, Pod, PodWithWorker, Workload
 
 DEAD_STATES = frozenset({"silent"})
@@ -14,7 +14,7 @@ def make_cluster_status(
     camera: str,
     groups: Sequence[Workload],
     pods: Sequence[Pod],
-    board: BoardStatus | None,
+    job_queue: JobQueueStatus | None,
     detectors: Collection[int],
     *,
     pool: str = "science",
@@ -24,15 +24,15 @@ def make_cluster_status(
 
     Parameters
     ----------
-    board
+    job_queue
         The status of the job queue; None if Redis does not respond.
     detectors
         Detectors that should have a worker.
     pool
         Pool whose workers process them.
     """
-    workers = {worker.worker_id: worker for worker in board.workers} if board else {}
-    rows = tuple(_make_row(pod, workers.get(pod.name), board) for pod in pods)
+    workers = {worker.worker_id: worker for worker in job_queue.workers} if job_queue else {}
+    rows = tuple(_make_row(pod, workers.get(pod.name), job_queue) for pod in pods)
     live_workers = [
         worker for worker in workers.values() if worker.state not in DEAD_STATES and pool in worker.pools.split(",")
     ]
@@ -46,20 +46,20 @@ def make_cluster_status(
         pods=rows,
         strangers=tuple(sorted(set(workers) - pod_names)),  # registered workers without a pod
         # The detectors that no live worker processes.
-        unowned=() if has_unpinned_worker or board is None else tuple(sorted(set(detectors) - pinned_detectors)),
+        unowned=() if has_unpinned_worker or job_queue is None else tuple(sorted(set(detectors) - pinned_detectors)),
         board_error=board_error,
     )
 
 
-def _make_row(pod: Pod, worker: WorkerState | None, board: BoardStatus | None) -> PodWithWorker:
-    if worker is None or board is None:
+def _make_row(pod: Pod, worker: WorkerState | None, job_queue: JobQueueStatus | None) -> PodWithWorker:
+    if worker is None or job_queue is None:
         return PodWithWorker(pod=pod)
     return PodWithWorker(
         pod=pod,
         worker_state=worker.state,
         jobs=worker.jobs,
         pinned=tuple(sorted(_parse_detectors(worker.pinned))),
-        heartbeat_age_s=(board.now_ms - worker.seen_ms) / 1000,
+        heartbeat_age_s=(job_queue.now_ms - worker.seen_ms) / 1000,
     )
 
 

@@ -8,7 +8,7 @@ import pytest
 import redis
 from astropy.io import fits
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.keys import prefix
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.definitions.camera.store import load_camera
@@ -33,7 +33,7 @@ class SmallNight:
         self.url = url
         self.products = DirectoryStore(folder / "products")
         self.results = open_results(str(folder / "results.sqlite"))
-        self.board = Board(url, "LSSTCam")
+        self.board = JobQueue(url, "LSSTCam")
         raws = {n: Delivery(f"/raws/{n}.fits", RAW_SHA256, is_whole=True) for n in (0, 1)}
         self.delivered = Delivered({EXPOSURE: raws})
         self.state_checker = RawStateChecker("LSSTCam", self.delivered, self.results, self.products, self.board)

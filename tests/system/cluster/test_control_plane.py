@@ -10,7 +10,7 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.cli.cluster import cluster_app
 from rapid.errors import NotFoundError, RapidError, RefusedError, StoreError
@@ -180,7 +180,7 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
 ) -> None:
     cluster, messages = Cluster("rapid", plane.client(account="rapid-elastic")), list[str]()
     policy = ScalingPolicy(group=BACKLOG, pools=("science", "build"), max_workers=4, drain_s=1e-6)
-    with serve_valkey(tmp_path) as valkey, Board(valkey.url, "LSSTCam") as board:
+    with serve_valkey(tmp_path) as valkey, JobQueue(valkey.url, "LSSTCam") as board:
         for number in (1, 2, 3):
             raws = {detector: f"/raws/{number}/{detector}.fits" for detector in range(9)}
             key = BatchKey(exposure_id=2026112000000 + number, pipeline="quicklook")

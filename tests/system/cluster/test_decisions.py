@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
+from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system.camera import load_and_register_camera
@@ -252,7 +252,7 @@ def test_status_names_detectors_without_a_worker_and_workers_without_a_pod():
     def worker(name, pinned, state="parked"):
         return WorkerState(worker_id=name, state=state, seen_ms=1000, pools="science", pinned=pinned)
 
-    board = BoardStatus(
+    board = JobQueueStatus(
         now_ms=3000, mode=WorkerMode.CONSUMING, running=0, delayed=0, gathers_due=0, gathers_running=0, dead_letters=0,
         workers=(worker("w-0", "0 1"), worker("w-1", "2", "silent"), worker("ghost", "3")),
     )  # fmt: skip

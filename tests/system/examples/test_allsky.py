@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import find_product
@@ -98,7 +98,7 @@ class Installation:
 def test_the_whole_system_runs_it(allsky, tmp_path):
     installation = Installation(tmp_path, allsky)
     try:
-        board = Board(installation.url, "AllSkyDemo")
+        board = JobQueue(installation.url, "AllSkyDemo")
         (installation.raws / "notes.txt").write_text("nobody's raw")
         (installation.raws / "MC_O_20261120_000001_R22_S11.fits").write_bytes(b"not this camera's format")
         (installation.raws / "allsky_20261120_000007.jpg").write_bytes(make_sky(cloudy_columns=400))

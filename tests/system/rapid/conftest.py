@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.store import ResultsStore, open_results
@@ -27,7 +27,7 @@ class Roles:
         self.valkey = valkey
         self.processes: dict[str, ForkedProcess] = {}
         self.results: ResultsStore = open_results(str(folder / "data/results.sqlite"))
-        self.board = Board(valkey.url, "SmallCam9")
+        self.board = JobQueue(valkey.url, "SmallCam9")
         self.board.load()
         self._seen = "0"
         self._heard: list[Event] = []

@@ -14,7 +14,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.exposure.fits_header import scan
 from rapid.ingest.store import get_announced
 from rapid.system.settings import make_settings
@@ -91,7 +91,7 @@ def test_good_raws_between_bad_ones_are_processed_and_no_role_exits(tmp_path, mo
             resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY, MAX_MEMORY))
         with (
             httpx.Client(base_url=roles.display_url, trust_env=False, timeout=120) as display,
-            Board(roles.redis_url, "SmallCam9") as board,
+            JobQueue(roles.redis_url, "SmallCam9") as board,
         ):
 
             def read_state(exposure_id: int) -> str | None:

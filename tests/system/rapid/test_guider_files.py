@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult
@@ -25,7 +25,7 @@ SETTINGS = {"camera": CAMERA, "gather_timeout_s": 600, "regather_timeout_s": 900
 def guiders(roles: Roles) -> Roles:
     """Roles of a camera that has guiders."""
     roles.board.close()
-    roles.board = Board(roles.valkey.url, CAMERA)
+    roles.board = JobQueue(roles.valkey.url, CAMERA)
     roles.board.load()
     return roles
 

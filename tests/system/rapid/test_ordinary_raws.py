@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Job, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.nightlog.store import NightLog
@@ -37,7 +37,7 @@ class RunningHead:
         self.log = folder / "head.log"
         self.data = folder / "data"
         self.results = open_results(str(self.data / "results.sqlite"))
-        self.worker = Board(valkey.url, "LSSTCam")
+        self.worker = JobQueue(valkey.url, "LSSTCam")
         self.board = redis.Redis.from_url(valkey.url, decode_responses=True)
         variables = {
             "CAMERA": "LSSTCam",

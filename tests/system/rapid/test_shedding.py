@@ -4,7 +4,7 @@ import contextlib
 from collections.abc import Iterator
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.models import DetectorState
@@ -17,7 +17,7 @@ SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
 @contextlib.contextmanager
 def open_control(roles) -> Iterator[ControlStore]:
-    with Board(roles.valkey.url, "SmallCam9") as board:
+    with JobQueue(roles.valkey.url, "SmallCam9") as board:
         yield ControlStore(board.connection, load_and_register_camera("SmallCam9"), default_pipeline_registry())
 
 

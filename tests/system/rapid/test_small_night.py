@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
@@ -32,7 +32,7 @@ def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch, col
     supervisor.start()
     try:
         assert supervisor.display_url.startswith("http://127.0.0.1:")
-        with Board(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
             summaries: set[str] = set()
             last = "0"
 

@@ -5,7 +5,7 @@ import math
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.board.next_visit import store as visits
 from rapid.board.next_visit.announcements import VisitAnnouncements
@@ -38,10 +38,10 @@ async def test_arrivals_and_queue_events_are_recorded_until_stopped(valkey, mini
         if len(notes.raws) == 18 and len(notes.sensors) == 2:
             all_arrived.set()
 
-    async with AsyncBoard(valkey.url, mini_camera.name) as board:
+    async with AsyncJobQueue(valkey.url, mini_camera.name) as board:
         await board.load()
         recorder = LiveRecorder(mini_camera, str(tmp_path / "raws"), board, on_arrival=on_news)
-        with Board(valkey.url, mini_camera.name) as other:
+        with JobQueue(valkey.url, mini_camera.name) as other:
             other.publish(EventKind.WORKER_JOINED, data={"worker": "w0"})
         running = asyncio.create_task(recorder.run(stop))
         player = Player(night, DirectoryTarget(tmp_path / "raws"), NightClock(math.inf))
@@ -79,7 +79,7 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
     night = make_night(BIAS)
     group = "2026-11-20T22:00:00.000"
     with serve_valkey(tmp_path) as server:
-        async with AsyncBoard(server.url, mini_camera.name) as board:
+        async with AsyncJobQueue(server.url, mini_camera.name) as board:
             await board.load()
             announcements = VisitAnnouncements(mini_camera.name, board)
             for number in (94, 90):  # one message per detector, as a fan-out service sends them
@@ -107,7 +107,7 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
     assert (visit_events[0].visit.detectors, visit_events[0].life_s) == ((90, 94), pytest.approx(300, abs=1))
     write_recording(recording, tmp_path / "night.zip")
     restored = read_recording(tmp_path / "night.zip")
-    with serve_valkey(tmp_path / "other") as server, Board(server.url, mini_camera.name) as board:
+    with serve_valkey(tmp_path / "other") as server, JobQueue(server.url, mini_camera.name) as board:
         board.load()
         system_target = SystemTarget(mini_camera, board)
         Player(

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 
-from rapid.board.dispatch.models import BatchKey, BoardStatus, DeadLetter, WorkerState
+from rapid.board.dispatch.models import BatchKey, DeadLetter, JobQueueStatus, WorkerState
 from rapid.board.dispatch.worker_stats import WorkerStats
 from rapid.board.publishing.status import PublishStatus
 from rapid.definitions.camera.models import Camera
@@ -32,7 +32,7 @@ _CONDITIONS_BY_URGENCY = (
 
 def make_cluster_view(
     camera: Camera,
-    status: BoardStatus,
+    status: JobQueueStatus,
     stats_by_worker: Mapping[str, WorkerStats],
     dead_letters: Iterable[DeadLetter],
     *,

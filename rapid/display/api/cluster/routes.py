@@ -46,7 +46,7 @@ def cluster_routes(
         async with events_lock:
             for _ in range(MAX_EVENT_STREAM_READS):
                 events = await reader.query_redis(
-                    reader.board.events(latency_tracker.last_event_id, timeout_s=0.0, limit=EVENTS_PER_READ)
+                    reader.job_queue.events(latency_tracker.last_event_id, timeout_s=0.0, limit=EVENTS_PER_READ)
                 )
                 if not events:
                     return
@@ -57,10 +57,10 @@ def cluster_routes(
         """Return the current state of the cluster."""
         now = datetime.now(UTC)
         await read_new_events()
-        status = await reader.query_redis(reader.board.status())
-        stats_by_worker = await reader.query_redis(reader.board.execute(read_worker_stats))
-        dead_letters = await reader.query_redis(reader.board.dead_letters(MAX_DEAD_LETTERS))
-        publish_status = await reader.query_redis(reader.board.execute(get_status))
+        status = await reader.query_redis(reader.job_queue.status())
+        stats_by_worker = await reader.query_redis(reader.job_queue.execute(read_worker_stats))
+        dead_letters = await reader.query_redis(reader.job_queue.dead_letters(MAX_DEAD_LETTERS))
+        publish_status = await reader.query_redis(reader.job_queue.execute(get_status))
         supervisors = await reader.query_results(lambda: store.supervisors(camera.name, now=now))
         orders = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_ORDERS))
         return make_cluster_view(
@@ -99,11 +99,11 @@ def cluster_routes(
         except OrderError as error:
             raise BadRequestError(error.field, error.reason) from error
         if spec.kind in {OrderKind.RETRY, OrderKind.DISCARD}:
-            dead_letters = await reader.query_redis(reader.board.dead_letters(5000))
+            dead_letters = await reader.query_redis(reader.job_queue.dead_letters(5000))
             if not any(dead_letter.job_id == spec.target for dead_letter in dead_letters):
                 raise NotFoundError("failed job", spec.target)
         elif spec.kind is OrderKind.RESTART_WORKER:
-            workers = (await reader.query_redis(reader.board.status())).workers
+            workers = (await reader.query_redis(reader.job_queue.status())).workers
             if not any(worker.worker_id == spec.target for worker in workers):
                 raise NotFoundError("worker", spec.target)
         elif spec.kind is OrderKind.SCALE:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.reader import read_info
@@ -76,7 +76,7 @@ class RealExposure:
         job = self.stage.board.next_gather("gather-1", timeout_s=WAIT_S)
         assert job is not None
         stage = self.stage
-        board = AsyncBoard(self.settings.redis_url, self.camera.name)  # never connected: only the summary is made
+        board = AsyncJobQueue(self.settings.redis_url, self.camera.name)  # never connected: only the summary is made
         summary = Gatherer(
             "gather-1", board, stage.results, stage.products, metrics=GatherMetrics(CollectorRegistry())
         ).make_summary(job)

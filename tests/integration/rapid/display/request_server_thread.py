@@ -4,7 +4,7 @@ import asyncio
 import threading
 
 from rapid.board.campaign.plan import Listing
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from tests.integration.rapid.display.stage import WAIT_S, Stage
@@ -25,7 +25,7 @@ class RequestServerThread:
     def _run(self) -> None:
         async def main() -> None:
             self._loop, self._task = asyncio.get_running_loop(), asyncio.current_task()
-            board = AsyncBoard(self._stage.settings.redis_url, self._stage.camera.name)
+            board = AsyncJobQueue(self._stage.settings.redis_url, self._stage.camera.name)
             try:
                 await board.load()
                 token, _ = await board.acquire_leadership("head-a", ttl_ms=600_000)

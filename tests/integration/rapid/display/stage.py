@@ -11,7 +11,7 @@ from statistics import median, pstdev
 
 from PIL import Image
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.display.app import serve
@@ -55,7 +55,7 @@ class Stage:
             products_url=str(folder / "products"),
             heartbeat_s=1.0,
         )
-        self.board = Board(redis_url, camera.name)
+        self.board = JobQueue(redis_url, camera.name)
         self.results = open_results(self.settings.results_url)
         self.products = open_products(self.settings.products_url)
 

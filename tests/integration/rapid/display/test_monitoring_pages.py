@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.protocol import LeaderContext
 from rapid.stores.nightlog.store import NightLog
@@ -50,7 +50,7 @@ def order_runner(stage: Stage) -> Iterator[None]:
     async def main() -> None:
         state["stop"] = (asyncio.get_running_loop(), asyncio.current_task())
         async with asyncio.timeout(10 * WAIT_S):
-            board = AsyncBoard(stage.settings.redis_url, stage.camera.name)
+            board = AsyncJobQueue(stage.settings.redis_url, stage.camera.name)
             try:
                 await board.load()
                 ready.set()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
@@ -92,7 +92,7 @@ class IngestHarness:
     url: str
     raws: Path
     repo: Path
-    board: AsyncBoard
+    board: AsyncJobQueue
     processes: list[IngestProcess] = field(default_factory=list)
 
     async def start(
@@ -163,7 +163,7 @@ def blank_repo(tmp_path_factory) -> Path:
 @pytest.fixture
 async def stage(valkey, tmp_path, blank_repo):
     shutil.copytree(blank_repo, tmp_path / "repo")
-    board = AsyncBoard(valkey.url, "LSSTCam")
+    board = AsyncJobQueue(valkey.url, "LSSTCam")
     setup = IngestHarness(valkey.url, tmp_path / "raws", tmp_path / "repo", board)
     yield setup
     for process in setup.processes:

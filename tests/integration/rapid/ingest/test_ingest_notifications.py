@@ -8,7 +8,7 @@ import httpx
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import ConfigurationError
 from rapid.ingest import store
 from rapid.ingest.already_ingested import IngestedFiles
@@ -153,7 +153,7 @@ async def test_without_redis_the_sender_is_asked_to_retry(bucket) -> None:
 
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))  # nobody listens here
-        async with AsyncBoard(f"redis://127.0.0.1:{taken.getsockname()[1]}/0", "LSSTCam", outage_s=0.2) as board:
+        async with AsyncJobQueue(f"redis://127.0.0.1:{taken.getsockname()[1]}/0", "LSSTCam", outage_s=0.2) as board:
             endpoint = NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))
             async with make_client(endpoint) as client:
                 body = {"Records": [make_record("raws", f"x/{raw_name(1)}")]}
@@ -285,7 +285,7 @@ async def test_the_role_needs_only_the_permissions_of_its_redis_user(stage, s3, 
     try:
         with redis.Redis.from_url(stage.url) as client:
             client.lpush(queue.queue, f"{bucket.bucket}/{put(s3, bucket, 10, SCIENCE_DETECTOR_NAMES[0])}")
-        async with AsyncBoard(url_for_role("ingest", stage.url), "LSSTCam", outage_s=5.0) as restricted:
+        async with AsyncJobQueue(url_for_role("ingest", stage.url), "LSSTCam", outage_s=5.0) as restricted:
             unrestricted, stage.board = stage.board, restricted
             process = await stage.start(queues=(queue,))
             stage.raws.mkdir(exist_ok=True)

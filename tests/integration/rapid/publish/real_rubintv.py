@@ -23,7 +23,7 @@ from pathlib import Path
 import numpy as np
 import yaml
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.valkey import free_port
 from rapid.definitions.camera.store import load_camera
@@ -160,7 +160,7 @@ def _play(redis_url: str, raws: Path) -> list[int]:
     """Simulate the night, and wait until every exposure has a complete summary."""
     simulator = NightSimulator(night_plan(), directory_sink(raws))
     done: set[int] = set()
-    with Board(redis_url, CAMERA) as board:
+    with JobQueue(redis_url, CAMERA) as board:
         last = board.last_event_id()
         try:
             for exposure in simulator.exposures:

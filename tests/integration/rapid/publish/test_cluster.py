@@ -4,7 +4,15 @@ import json
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Priority, QueueDepth, WorkerMode, WorkerState
+from rapid.board.dispatch.models import (
+    BatchKey,
+    BatchState,
+    JobQueueStatus,
+    Priority,
+    QueueDepth,
+    WorkerMode,
+    WorkerState,
+)
 from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.store import load_camera
 from rapid.publish.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterView, decide_streams, put_streams
@@ -35,7 +43,7 @@ def make_cluster_view(*workers: WorkerState, queued: tuple[int, ...] = (), **sta
         posted_ms=0,
     )
     fields = {"running": 0, "delayed": 0, "gathers_due": 0, "gathers_running": 0, "dead_letters": 0}
-    board = BoardStatus(now_ms=0, mode=WorkerMode.CONSUMING, workers=workers, **fields | status)
+    board = JobQueueStatus(now_ms=0, mode=WorkerMode.CONSUMING, workers=workers, **fields | status)
     return ClusterView(board, (batch,))
 
 

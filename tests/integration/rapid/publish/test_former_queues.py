@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.publish.metrics import PublishMetrics
 from rapid.stores.results.changes import DeliveryLedger
@@ -26,7 +26,7 @@ def test_the_queues_of_an_earlier_version_are_taken_over(commit, tmp_path, monke
     )  # they can be registered only once in a process
     folder = shutil.copytree(DATA / commit, tmp_path / "data")
     with EmbeddedValkey(tmp_path) as valkey, serve_consdb() as consdb, serve_metrics() as metrics:
-        board = Board(valkey.url, "LSSTCam")
+        board = JobQueue(valkey.url, "LSSTCam")
         board.load()
         with redis.Redis.from_url(valkey.url) as client:
             client.hset(MARKS, mapping=json.loads((folder / "marks.json").read_text()))

@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.leadership import Leadership
 from rapid.board.publishing.store import get_sent
 from rapid.publish.messages import OutboxMessage
@@ -55,7 +55,7 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
     store_summary(results, products, 1)
 
     async def scenario():
-        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as theirs:
+        async with AsyncJobQueue(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as theirs:
             dead = Leadership(theirs, "publish.test", role="publish", ttl_s=1.0)
             assert await dead.take()  # and it is never renewed
             async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
@@ -68,7 +68,7 @@ def test_a_role_that_was_killed_is_replaced_once_its_lease_has_passed(valkey, bo
 @pytest.mark.parametrize("role", ["head", "publish"])
 def test_two_publishers_with_the_same_name_are_distinct(valkey, board, role):
     async def scenario():
-        async with AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as board_:
+        async with AsyncJobQueue(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as board_:
             one, other = (Leadership(board_, "same", role=role, ttl_s=10 * TIMEOUT_S) for _ in range(2))
             assert await one.take()
             assert not await other.take()
@@ -202,7 +202,7 @@ def test_redis_records_when_a_row_was_sent(valkey, board, results, products, tmp
 
     async def scenario():
         async with (
-            AsyncBoard(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as ours,
+            AsyncJobQueue(valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as ours,
             running(valkey.url, str(tmp_path / "bucket"), results, products) as stage,
         ):
             sent = asyncio.Event()

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.board.dispatch.users import user_name
 from rapid.board.dispatch.valkey import EmbeddedValkey
@@ -42,10 +42,10 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 
 
 @pytest.fixture
-def board(valkey: EmbeddedValkey) -> Iterator[Board]:
+def board(valkey: EmbeddedValkey) -> Iterator[JobQueue]:
     with redis.Redis.from_url(valkey.url) as client:
         client.flushall()
-    board = Board(valkey.url, "LSSTCam")
+    board = JobQueue(valkey.url, "LSSTCam")
     board.load()
     yield board
     board.close()
@@ -100,7 +100,7 @@ async def running(url: str, target: str, results: ResultsStore, products, **more
     place = WatchedBucket(bucket)
     outbox = Outbox(place, pause_s=0.02, pause_max_s=0.1)
     rubintv = RubinTVPublisher(load_catalogue("LSSTCam"), camera, results, products, bucket, outbox)
-    async with AsyncBoard(url, "LSSTCam", outage_s=TIMEOUT_S) as board:
+    async with AsyncJobQueue(url, "LSSTCam", outage_s=TIMEOUT_S) as board:
         publisher = Publisher(
             "publish.test", board, results, camera="LSSTCam", rubintv=rubintv, outbox=outbox,
             **{"report_s": 0.0, "cluster_s": 0.05, "today": lambda: DAY} | more,
@@ -124,7 +124,7 @@ def store_summary(results: ResultsStore, products, seq_num: int, version: int = 
     return summary
 
 
-def publish_event(board: Board, seq_num: int, kind: EventKind = EventKind.SUMMARY_READY) -> None:
+def publish_event(board: JobQueue, seq_num: int, kind: EventKind = EventKind.SUMMARY_READY) -> None:
     key = BatchKey(exposure_id=DAY * 100_000 + seq_num, pipeline="quicklook")
     board.publish(kind, batch=key)
 
@@ -243,7 +243,7 @@ def test_the_cluster_status_and_the_roles_status_are_written(valkey, board, resu
     async def scenario():
         async with (
             running(valkey.url, str(tmp_path / "bucket"), results, products) as stage,
-            AsyncBoard(valkey.url, "LSSTCam") as other,
+            AsyncJobQueue(valkey.url, "LSSTCam") as other,
         ):
             store_summary(results, products, 12, n_finished=0, is_complete=False, detectors={
                 94: DetectorStatus(state=DetectorState.FAILED, reason="broken")

@@ -22,7 +22,7 @@ from tempfile import TemporaryDirectory
 
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.store import open_results
@@ -98,7 +98,7 @@ def settings_for(folder: Path, board: str, consdb: ConsDBServer, metrics: MockMe
     )
 
 
-def take(folder: Path, board: Board, seq_num: int, gathered_at: datetime) -> None:
+def take(folder: Path, board: JobQueue, seq_num: int, gathered_at: datetime) -> None:
     """Store an exposure's results, as worker and gather do."""
     results = open_results(str(folder / "results.sqlite"))
     results.put_result(make_result(seq_num, metrics={"psf_sigma_px": 1.7, "image_median_electron": 880.0}))
@@ -125,7 +125,7 @@ def write(folder: Path) -> None:
     """Write the folder."""
     hour_ago = datetime.now(UTC) - timedelta(hours=1)
     with TemporaryDirectory() as temporary, EmbeddedValkey(Path(temporary)) as valkey, serve_consdb() as consdb:
-        board, client = Board(valkey.url, "LSSTCam"), redis.Redis.from_url(valkey.url, decode_responses=True)
+        board, client = JobQueue(valkey.url, "LSSTCam"), redis.Redis.from_url(valkey.url, decode_responses=True)
         board.load()
         with serve_metrics() as metrics, publishing(settings_for(folder, valkey.url, consdb, metrics)):
             metrics.refused = {f"{DAY}00002"}

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from lsst.daf.butler import Butler
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.ingest import store
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -34,7 +34,7 @@ def take(folder: Path, seq_num: int) -> int:
     return exposure_id
 
 
-def wait_for_announced(board: Board, exposure_id: int, *, n: int = 9) -> None:
+def wait_for_announced(board: JobQueue, exposure_id: int, *, n: int = 9) -> None:
     """Wait until ``n`` detectors of an exposure were announced as ingested."""
     last = "0-0"
     for _ in range(120):
@@ -45,7 +45,7 @@ def wait_for_announced(board: Board, exposure_id: int, *, n: int = 9) -> None:
     pytest.fail(f"{exposure_id} was not ingested")
 
 
-def wait_for_status(board: Board, condition: Callable[[store.IngestStatus], bool]) -> None:
+def wait_for_status(board: JobQueue, condition: Callable[[store.IngestStatus], bool]) -> None:
     """Wait until the status of the ingest process, which it writes every few seconds, meets a condition."""
     wait_until(
         lambda: any(condition(status) for status in board.execute(store.get_statuses)),
@@ -69,7 +69,7 @@ def test_raws_copied_in_are_in_the_butler_once_though_ingest_is_killed_in_the_mi
     supervisor.start()
     try:
         pid = supervisor.processes()["ingest"]
-        with Board(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
             first = take(folder, 1)
             wait_for_announced(board, first)
             with sqlite3.connect(repo / "gen3.sqlite3", isolation_level=None) as database:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.orders.models import ClusterOrder, OrderSpec, OrderState
 from rapid.stores.results.orders.store import ClusterOrderStore
@@ -36,7 +36,7 @@ def test_workers_are_started_and_drained_by_order(running):
     supervisor, scaler, settings = running
     results = open_results(settings.results)
     store = ClusterOrderStore(results.engine)
-    with Board(supervisor.redis_url, CAMERA) as board:
+    with JobQueue(supervisor.redis_url, CAMERA) as board:
 
         def order(n: int) -> ClusterOrder:
             """Submit an order, and return it once it has finished."""

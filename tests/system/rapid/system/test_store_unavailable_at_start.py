@@ -5,7 +5,7 @@ import asyncio
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
 from rapid.stores.results.store import open_results
 from rapid.system.starting import open_with_retries
@@ -15,7 +15,7 @@ from tests.support.valkey import serve_valkey
 async def test_a_redis_whose_password_was_changed(tmp_path):
     with serve_valkey(tmp_path) as valkey, redis.Redis.from_url(valkey.url) as operator:
         operator.execute_command("ACL", "SETUSER", "default", "resetpass", ">changed")
-        board = AsyncBoard(valkey.url, "LSSTCam", outage_s=0.1)
+        board = AsyncJobQueue(valkey.url, "LSSTCam", outage_s=0.1)
         starting = asyncio.create_task(open_with_retries(board.load, asyncio.Event()))
         assert not (await asyncio.wait({starting}, timeout=0.2))[0]
         await asyncio.to_thread(operator.execute_command, "ACL", "SETUSER", "default", "nopass")

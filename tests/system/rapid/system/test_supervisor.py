@@ -10,7 +10,7 @@ import psutil
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.stores.results.models import DetectorState
 from rapid.system.settings import make_settings
@@ -42,7 +42,7 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def wait_for_queued(board: Board, exposure_id: int) -> None:
+def wait_for_queued(board: JobQueue, exposure_id: int) -> None:
     """Wait until all raws of an exposure are queued; no worker takes them."""
     key = BatchKey(exposure_id=exposure_id, pipeline="quicklook")
     for _ in range(120):
@@ -53,7 +53,7 @@ def wait_for_queued(board: Board, exposure_id: int) -> None:
     pytest.fail(f"{exposure_id} is not queued")
 
 
-def wait_for_joined(board: Board, *, n: int = 1) -> list[str]:
+def wait_for_joined(board: JobQueue, *, n: int = 1) -> list[str]:
     """Wait until ``n`` workers have joined, and return their names."""
     last, names = "0", []
     for _ in range(120):
@@ -84,7 +84,7 @@ def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
         text, _, url = line.rpartition(" ")
         processes = {name: psutil.Process(pid) for name, pid in json.loads(text).items()}
         assert set(processes) == {"head", "gather", "worker-0", VALKEY}
-        with Board(url, "SmallCam9") as board:
+        with JobQueue(url, "SmallCam9") as board:
             wait_for_joined(board)  # it has a payload child by now
         children = processes["worker-0"].children(recursive=True)
         assert children
@@ -102,7 +102,7 @@ def test_a_killed_valkey_restores_the_job_queue_and_a_killed_worker_rejoins_it(f
     supervisor.start()
     try:
         assert set(supervisor.processes()) == {"head-0", "head-1", "gather", "worker-0", VALKEY}
-        with Board(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
             wait_for_joined(board)
             key = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
             board.post(BatchSpec(key=key, camera="SmallCam9", image_type="science", expected=frozenset({94})))
@@ -127,7 +127,7 @@ def test_jobs_lost_in_a_power_cut_are_queued_again(folder):
     supervisor = Supervisor(settings, n_workers=0, with_display=False, backoff_s=0.1)
     supervisor.start()
     try:
-        with Board(supervisor.redis_url, "SmallCam9") as board:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
             science = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
             (first,) = take_all(make_plan(science), folder / "raws")
             wait_for_queued(board, first)  # everything from the head's start is on disk by now

@@ -6,7 +6,7 @@ import pytest
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
-from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
+from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
 from rapid.display.headline import (
@@ -170,7 +170,7 @@ def test_only_live_quick_look_workers_count():
         worker("b", "silent", "science"),
         worker("c", "parked", "wavefront"),
     )
-    status = BoardStatus(
+    status = JobQueueStatus(
         now_ms=0, mode=WorkerMode.CONSUMING, workers=workers, running=0, delayed=0, gathers_due=0, gathers_running=0,
         dead_letters=0, leader="head-1",
     )  # fmt: skip
@@ -187,7 +187,7 @@ def test_a_frozen_worker_does_not_count_as_starting_but_one_that_compiles_does()
 
     def should_count(now_s: float, *states: str, n_starting: int = 0) -> bool:
         workers = tuple(WorkerState(worker_id="a", state=state, seen_ms=0, pools="science") for state in states)
-        status = BoardStatus.model_construct(workers=workers)
+        status = JobQueueStatus.model_construct(workers=workers)
         return trust.should_count(status, n_starting=n_starting, n_supervised=1, now_s=now_s)
 
     assert [should_count(0), should_count(STARTUP_GRACE_S - 1), should_count(STARTUP_GRACE_S + 1)] == [

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchState, BoardStatus, Priority, QueueDepth, WorkerMode
+from rapid.board.dispatch.models import BatchKey, BatchState, JobQueueStatus, Priority, QueueDepth, WorkerMode
 from rapid.head.calibs.builds import MISSING_RAWS_TIMEOUT_MS, expects_more_results, find_exposures_without_summary
 from rapid.head.calibs.decide import choose_builds, find_grouped_sequences
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -62,7 +62,7 @@ def test_builds_wait_for_the_rest_of_an_exposure_while_it_can_come(state, quiet_
         gathering=False, changed=False, expected=frozenset(detectors), finished=frozenset(), detectors=detectors, posted_ms=1,
     )  # fmt: skip
     queues = (QueueDepth(pool="science", current=n_queued, backlog=0, parked=0),)
-    status = BoardStatus(
+    status = JobQueueStatus(
         now_ms=1 + quiet_ms, mode=WorkerMode.CONSUMING, queues=queues, running=0, delayed=0, gathers_due=0,
         gathers_running=0, dead_letters=0,
     )  # fmt: skip

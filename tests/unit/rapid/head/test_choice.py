@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
-from rapid.board.dispatch.models import BatchKey, BoardTime, Load
+from rapid.board.dispatch.models import BatchKey, JobQueueTime, Load
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.patterns import VisitMode
@@ -39,8 +39,8 @@ class FakeBoard:
         self.asked: list[tuple[str, str]] = []
         self.now_s, self.rate = 0.0, 1.0
 
-    async def time(self) -> BoardTime:
-        return BoardTime(now_ms=round(self.now_s * 1000), rate=self.rate)
+    async def time(self) -> JobQueueTime:
+        return JobQueueTime(now_ms=round(self.now_s * 1000), rate=self.rate)
 
     async def get_load(self, pool: str, pipeline: str) -> Load:
         self.asked.append((pool, pipeline))
@@ -78,7 +78,7 @@ def make_chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=Non
 
 
 async def choose(selector: ProcessingChooser, exposure: ExposureInfo, header=None, at_s: float = 0.0, excluded=None):
-    selector._board.now_s = at_s
+    selector._job_queue.now_s = at_s
     return await selector.choose(exposure, header or {}, excluded=excluded or {})
 
 
@@ -152,7 +152,7 @@ async def test_rows_are_shed_before_detectors_and_restored_when_they_fit():
     fractions = []
     # Jobs on a fraction of the rows are quick enough for a step up, but jobs on all rows are so only at the end.
     for n, job_s in enumerate((0.36, 0.17, 0.17, 0.17, 0.08, 0.08), 1):
-        selector._board.load = make_two_worker_load(job_s)
+        selector._job_queue.load = make_two_worker_load(job_s)
         choice = await choose(selector, info(n))
         assert choice.selected == LSSTCAM.science_ids
         assert choice.config_for(load_pipeline("donut")) == {}
@@ -167,7 +167,7 @@ async def test_detectors_are_shed_at_once_if_rows_cannot_be(reason):
     selector = make_chooser(
         Control(shedding=SheddingPolicy(cadence_s=30.0), pipelines=pipelines), make_two_worker_load(0.36), camera
     )
-    selector._board.has_outdated_workers = reason == "outdated workers"
+    selector._job_queue.has_outdated_workers = reason == "outdated workers"
     control = (await choose(selector, info())).control
     assert (control["shed_to"], control.get("row_fraction")) == ("ccd_checkerboard", None)
 

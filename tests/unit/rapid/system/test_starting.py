@@ -7,23 +7,23 @@ import threading
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.models import BoardStatus, WorkerMode, WorkerState
+from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.cli import app
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system import preparation
 from rapid.system.preparation import WorkerStartup
-from rapid.system.run import open_async_board
+from rapid.system.run import open_async_job_queue
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import MAX_DISPLAY_STARTS, RoleProcess, Supervisor
 
 
-def make_queue_status(now_ms: int, *seen_ms: int) -> BoardStatus:
+def make_queue_status(now_ms: int, *seen_ms: int) -> JobQueueStatus:
     """Return the status of a job queue whose workers were last seen at these times."""
     workers = tuple(
         WorkerState(worker_id=f"worker-{n}", state="parked", seen_ms=seen) for n, seen in enumerate(seen_ms)
     )
     zero_counts = dict.fromkeys(("running", "delayed", "gathers_due", "gathers_running", "dead_letters"), 0)
-    return BoardStatus(now_ms=now_ms, mode=WorkerMode.WAITING, workers=workers, **zero_counts)
+    return JobQueueStatus(now_ms=now_ms, mode=WorkerMode.WAITING, workers=workers, **zero_counts)
 
 
 def test_workers_are_counted_as_they_get_ready_except_those_of_an_earlier_start():
@@ -65,7 +65,10 @@ def test_a_log_gets_a_line_for_each_worker_and_now_and_then_one_for_kernels(monk
 
 async def test_a_stopping_role_does_not_wait_for_an_unreachable_redis():
     stop = asyncio.Event()
-    async with open_async_board(make_settings(redis_url="redis://127.0.0.1:1/0"), stop) as board, asyncio.timeout(20):
+    async with (
+        open_async_job_queue(make_settings(redis_url="redis://127.0.0.1:1/0"), stop) as board,
+        asyncio.timeout(20),
+    ):
         asyncio.get_running_loop().call_later(0.2, stop.set)
         with pytest.raises(StoreError):
             await board.ping()

@@ -7,7 +7,7 @@ import pytest
 import redis
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -36,14 +36,14 @@ def client(valkey: EmbeddedValkey) -> Iterator[redis.Redis]:
 
 
 @pytest.fixture
-def board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Board]:
-    with Board(valkey.url, "LSSTCam") as board:
+def board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[JobQueue]:
+    with JobQueue(valkey.url, "LSSTCam") as board:
         yield board
 
 
 @pytest.fixture
-def make_store(board: Board, camera: Camera) -> Callable[..., ControlStore]:
-    def make(at: Board = board) -> ControlStore:
+def make_store(board: JobQueue, camera: Camera) -> Callable[..., ControlStore]:
+    def make(at: JobQueue = board) -> ControlStore:
         return ControlStore(at.connection, camera, default_pipeline_registry())
 
     return make

@@ -9,7 +9,7 @@ import redis
 from redis.exceptions import AuthenticationError, NoPermissionError
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.library import library_source
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Order, WorkerMode, WorkerSpec
 from rapid.board.dispatch.restart import order_restart
@@ -38,12 +38,12 @@ def spec(n_detectors: int = 4, **fields: object) -> BatchSpec:
 
 
 @pytest.fixture
-def make_role_board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Callable[[str], Board]]:
+def make_role_board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Callable[[str], JobQueue]]:
     add_users(valkey.url, "LSSTCam")
-    boards: list[Board] = []
+    boards: list[JobQueue] = []
 
-    def make(role: str) -> Board:
-        boards.append(Board(url_for_role(role, valkey.url), "LSSTCam", outage_s=2))
+    def make(role: str) -> JobQueue:
+        boards.append(JobQueue(url_for_role(role, valkey.url), "LSSTCam", outage_s=2))
         return boards[-1]
 
     make("head").load()
@@ -54,7 +54,9 @@ def make_role_board(valkey: EmbeddedValkey, client: redis.Redis) -> Iterator[Cal
 
 
 @pytest.fixture
-def make_role_client(valkey: EmbeddedValkey, make_role_board: Callable[[str], Board]) -> Callable[[str], redis.Redis]:
+def make_role_client(
+    valkey: EmbeddedValkey, make_role_board: Callable[[str], JobQueue]
+) -> Callable[[str], redis.Redis]:
     return lambda role: redis.Redis.from_url(url_for_role(role, valkey.url), decode_responses=True)
 
 
@@ -242,7 +244,10 @@ def test_a_server_accepts_the_acl_file_and_refuses_other_users(tmp_path):
         wrong = url_for_role("worker", url).replace(PASSWORDS["worker"], "something-else-entirely")
         with redis.Redis.from_url(wrong) as stranger, pytest.raises(AuthenticationError):
             stranger.ping()
-        with Board(url_for_role("head", url), "LATISS") as head, Board(url_for_role("worker", url), "LATISS") as worker:
+        with (
+            JobQueue(url_for_role("head", url), "LATISS") as head,
+            JobQueue(url_for_role("worker", url), "LATISS") as worker,
+        ):
             head.load()
             assert worker.claim(WorkerSpec(worker_id="w")) is None
         with redis.Redis.from_url(url_for_role("admin", url)) as admin:

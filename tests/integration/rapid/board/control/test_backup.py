@@ -9,7 +9,7 @@ import redis
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.models import ControlState
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import WorkerMode
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
@@ -23,14 +23,14 @@ STATE_KEY = "rapid:{LSSTCam}:control_state"
 
 
 @pytest.fixture
-async def board(valkey: EmbeddedValkey, client: redis.Redis) -> AsyncIterator[AsyncBoard]:
-    async with AsyncBoard(valkey.url, "LSSTCam") as board:
+async def board(valkey: EmbeddedValkey, client: redis.Redis) -> AsyncIterator[AsyncJobQueue]:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
         await board.load()
         yield board
 
 
 @pytest.fixture
-def store(board: AsyncBoard, camera: Camera) -> AsyncControlStore:
+def store(board: AsyncJobQueue, camera: Camera) -> AsyncControlStore:
     return AsyncControlStore(board.connection, camera, default_pipeline_registry())
 
 
@@ -136,7 +136,7 @@ async def test_a_removed_pipeline_is_reset_with_a_reason(board, camera, log, sto
 async def test_two_cameras_share_a_results_store(valkey, client, log, camera, store, backup):
     from rapid.definitions.camera.store import load_camera
 
-    async with AsyncBoard(valkey.url, "LATISS") as board:
+    async with AsyncJobQueue(valkey.url, "LATISS") as board:
         other = AsyncControlStore(board.connection, load_camera("LATISS"), default_pipeline_registry())
         await other.change({"visit_mode": "alternating"}, by="bob", door="cli")
         await store.change({"pattern": "minimal"}, by="ann", door="cli")

@@ -13,7 +13,7 @@ import redis.asyncio
 from rapid.board.control.rubintv_commands import RubinTVCommands
 from rapid.board.control.rubintv_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Order, WorkerOrder, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
@@ -93,20 +93,20 @@ class AdminPage:
 
 
 @pytest.fixture
-async def board(valkey: EmbeddedValkey, client: redis.Redis) -> AsyncIterator[AsyncBoard]:
+async def board(valkey: EmbeddedValkey, client: redis.Redis) -> AsyncIterator[AsyncJobQueue]:
     client.config_set("notify-keyspace-events", "")
-    async with AsyncBoard(valkey.url, "LSSTCam") as board:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
         await board.load()
         yield board
 
 
 @pytest.fixture
-def store(board: AsyncBoard, camera: Camera) -> AsyncControlStore:
+def store(board: AsyncJobQueue, camera: Camera) -> AsyncControlStore:
     return AsyncControlStore(board.connection, camera, default_pipeline_registry())
 
 
 @pytest.fixture
-async def page(valkey: EmbeddedValkey, board: AsyncBoard) -> AsyncIterator[AdminPage]:
+async def page(valkey: EmbeddedValkey, board: AsyncJobQueue) -> AsyncIterator[AdminPage]:
     async with AdminPage(valkey.url) as page:
         yield page
 
@@ -267,7 +267,7 @@ async def test_if_events_are_off_and_cannot_be_enabled_the_log_explains_how(tmp_
             other.config_set("notify-keyspace-events", "")
         add_users(server.url, "LSSTCam")
         url = url_for_role("head", server.url)
-        async with AsyncBoard(url, "LSSTCam") as board:
+        async with AsyncJobQueue(url, "LSSTCam") as board:
             await board.load()
             store = AsyncControlStore(board.connection, camera, default_pipeline_registry())
             running = asyncio.create_task(RubinTVCommands(board, url, store).run())

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from rapid.board.control.models import ControlState
 from rapid.board.control.store import BetweenPairError, ControlCommands, VersionChangedError
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Priority, WorkerMode, WorkerSpec
 from rapid.errors import ConfigurationError, StoreError
 from tests.support.valkey import calls_between
@@ -20,7 +20,7 @@ LOG_KEY = "rapid:{LSSTCam}:control_log"
 WAIT_S = 30.0
 
 
-def post(board: Board, seq_num: int, *, image_type: str = "cwfs", priority=Priority.CURRENT, **info: object) -> None:
+def post(board: JobQueue, seq_num: int, *, image_type: str = "cwfs", priority=Priority.CURRENT, **info: object) -> None:
     board.post(
         BatchSpec(
             key=BatchKey(exposure_id=2026112000000 + seq_num, pipeline="donut"),
@@ -89,7 +89,7 @@ def test_changes_made_at_the_same_time_all_take_effect(valkey, camera, make_stor
 
     def save(name: str) -> None:
         try:
-            with Board(valkey.url, "LSSTCam") as board:
+            with JobQueue(valkey.url, "LSSTCam") as board:
                 mine = make_store(board)
                 start.wait(WAIT_S)
                 for n in range(5):
@@ -146,7 +146,7 @@ def test_the_worker_mode_takes_effect_with_the_change(store, board):
 def test_a_waiter_is_woken_by_the_change_and_by_nothing_else(valkey, make_store, store, board):
     assert store.wait(after_version=0, timeout_s=0.05) is None
     woken = []
-    with Board(valkey.url, "LSSTCam") as other:
+    with JobQueue(valkey.url, "LSSTCam") as other:
         waiter = threading.Thread(target=lambda: woken.append(make_store(other).wait(0, WAIT_S)))
         waiter.start()
         board.publish(EventKind.WORKER_JOINED)
@@ -251,7 +251,7 @@ def test_a_corrupt_log_entry_does_not_hide_the_others(store, client):
 
 
 def test_an_unavailable_server_raises_a_store_error(camera, make_store):
-    with Board("redis://127.0.0.1:1", "LSSTCam", outage_s=0.1) as board, pytest.raises(StoreError):
+    with JobQueue("redis://127.0.0.1:1", "LSSTCam", outage_s=0.1) as board, pytest.raises(StoreError):
         make_store(board).read()
 
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.invariants import check_board
@@ -21,13 +21,13 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 
 
 @pytest.fixture
-def make_board(valkey: EmbeddedValkey) -> Iterator[Callable[..., Board]]:
+def make_board(valkey: EmbeddedValkey) -> Iterator[Callable[..., JobQueue]]:
     """Create job queue clients on an empty server, each like that of a separate process."""
     flush(valkey)
-    boards: list[Board] = []
+    boards: list[JobQueue] = []
 
-    def make(**settings: object) -> Board:
-        boards.append(Board(valkey.url, "LSSTCam", **settings))
+    def make(**settings: object) -> JobQueue:
+        boards.append(JobQueue(valkey.url, "LSSTCam", **settings))
         return boards[-1]
 
     yield make
@@ -38,7 +38,7 @@ def make_board(valkey: EmbeddedValkey) -> Iterator[Callable[..., Board]]:
 
 
 @pytest.fixture
-def board(make_board: Callable[..., Board]) -> Board:
+def board(make_board: Callable[..., JobQueue]) -> JobQueue:
     return make_board()
 
 

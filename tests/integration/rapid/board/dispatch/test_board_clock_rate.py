@@ -5,7 +5,7 @@ import threading
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
@@ -18,7 +18,7 @@ from tests.unit.rapid.head.test_choice import LSSTCAM, Control, info
 RATES = [pytest.param(1.0, id="at its own pace"), pytest.param(10.0, id="ten times as fast")]
 
 
-def pass_time(seconds: float, board: Board) -> None:
+def pass_time(seconds: float, board: JobQueue) -> None:
     """Advance the job queue's clock by a number of seconds."""
     threading.Event().wait(seconds / board.time().rate)
 
@@ -109,7 +109,7 @@ def test_a_silent_worker_loses_its_job_sooner_on_a_faster_clock(make_board):
     keeper.join()
 
 
-def decisions(board: Board, rate: float) -> list[tuple]:
+def decisions(board: JobQueue, rate: float) -> list[tuple]:
     """Return the job queue's decisions about an exposure whose detectors arrive late."""
     board.set_clock_rate(rate)
     board.post(make_spec(1, range(3), arrived=[0, 1], gather_timeout_ms=1_500, regather_timeout_ms=3_000))
@@ -134,12 +134,12 @@ def test_gathers_are_decided_alike_at_every_rate(make_board, rate):
 
 
 async def shed_levels(
-    board: Board, valkey, *, rate: float, job_s: float, expected: frozenset[int] | None = None
+    board: JobQueue, valkey, *, rate: float, job_s: float, expected: frozenset[int] | None = None
 ) -> list[int]:
     """Return the shedding levels of exposures 0.8 s apart, with one worker and a given job duration."""
     board.set_clock_rate(rate)
     control = Control(shedding={"ladder": ["ccd_checkerboard"]})
-    async with AsyncBoard(valkey.url, "LSSTCam") as other:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as other:
         chooser = ProcessingChooser(LSSTCAM, other, default_pipeline_registry(), control, GatherTimeouts())
         levels = []
         for seq_num in range(1, 5):

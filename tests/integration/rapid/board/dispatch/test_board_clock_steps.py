@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
 
@@ -55,7 +55,7 @@ def server(tmp_path, monkeypatch):
 
 def test_a_summary_is_due_in_time_when_the_clock_is_set_back(server):
     server.set_ahead(HOUR_S)
-    board = Board(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
     board.load()
     board.run_timers(timeout_s=0)
     board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
@@ -75,7 +75,7 @@ def test_a_summary_is_due_in_time_when_the_clock_is_set_back(server):
 
 
 def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
-    board = Board(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
     board.load()
     board.tick()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
@@ -91,7 +91,7 @@ def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
 
 
 def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back_under_a_head(server):
-    board = Board(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
     board.load()
     board.acquire_leadership("h", ttl_ms=10_000)
     board.post(make_spec(1, [0, 1], gather_timeout_ms=3_000))
@@ -112,7 +112,7 @@ def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back
 @pytest.mark.parametrize("is_back", [False, True], ids=["a pause of all processes", "a step back"])
 def test_the_summary_of_a_complete_exposure_is_due_at_once(server, is_back):
     server.set_ahead(HOUR_S)
-    board = Board(server.valkey.url, "LSSTCam")
+    board = JobQueue(server.valkey.url, "LSSTCam")
     board.load()
     board.acquire_leadership("h", ttl_ms=600_000)
     board.post(make_spec(1, [0]))
@@ -129,7 +129,7 @@ def test_the_summary_of_a_complete_exposure_is_due_at_once(server, is_back):
 
 
 def test_a_dead_head_does_not_stop_the_clock(server):
-    board = Board(server.valkey.url, "LSSTCam", lease_ms=8_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=8_000)
     board.load()
     board.acquire_leadership("h", ttl_ms=10_000)
     board.post(make_spec(1, [0]))
@@ -142,7 +142,7 @@ def test_a_dead_head_does_not_stop_the_clock(server):
 
 def test_a_standby_takes_over_soon_from_a_dead_head_when_the_clock_is_set_back(server):
     server.set_ahead(HOUR_S)
-    board = Board(server.valkey.url, "LSSTCam")
+    board = JobQueue(server.valkey.url, "LSSTCam")
     board.load()
     assert board.acquire_leadership("h0", ttl_ms=2_000)[0]
     server.set_ahead(0)
@@ -152,7 +152,7 @@ def test_a_standby_takes_over_soon_from_a_dead_head_when_the_clock_is_set_back(s
 
 
 def test_a_head_stays_the_leader_when_the_clock_is_stepped(server):
-    board = Board(server.valkey.url, "LSSTCam")
+    board = JobQueue(server.valkey.url, "LSSTCam")
     board.load()
     token = board.acquire_leadership("h0", ttl_ms=2_000)[0]
     for ahead_s in (HOUR_S, 0):

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.cluster import Cluster
 from tests.support.waiting import wait_until
@@ -20,7 +20,7 @@ def cluster(tmp_path_factory) -> Iterator[Cluster]:
 
 @pytest.mark.parametrize("node_index", [0, 1, 2])
 def test_an_exposure_is_processed_through_any_node(cluster: Cluster, node_index: int):
-    with Board(cluster.url(node_index), "LSSTCam") as board:
+    with JobQueue(cluster.url(node_index), "LSSTCam") as board:
         board.load()
         board.post(make_spec(node_index + 1, range(189)))
         job = board.claim(worker())
@@ -40,7 +40,7 @@ def test_an_exposure_is_processed_through_any_node(cluster: Cluster, node_index:
 
 async def test_an_exposure_is_processed_through_any_node_with_asyncio(cluster: Cluster):
     owner = cluster.owner("rapid:{LATISS}:workers")
-    async with AsyncBoard(cluster.url((owner + 1) % 3), "LATISS") as board:
+    async with AsyncJobQueue(cluster.url((owner + 1) % 3), "LATISS") as board:
         await board.load()
         await board.post(make_spec(1, range(3)))
         job = await board.claim(worker("w9"))
@@ -61,7 +61,7 @@ def test_a_job_queue_that_migrates_to_another_node_is_waited_for_and_followed(cl
     old = cluster.nodes[cluster.owner("rapid:{LATISS}:workers")]
     new = cluster.nodes[(cluster.owner("rapid:{LATISS}:workers") + 1) % 3]
     old_id, new_id = (node.execute_command("CLUSTER", "MYID") for node in (old, new))
-    with ThreadPoolExecutor() as pool, Board(cluster.url(0), "LATISS") as board:
+    with ThreadPoolExecutor() as pool, JobQueue(cluster.url(0), "LATISS") as board:
         board.post(make_spec(2, range(50)))
         new.execute_command("CLUSTER", "SETSLOT", slot, "IMPORTING", old_id)
         old.execute_command("CLUSTER", "SETSLOT", slot, "MIGRATING", new_id)
@@ -81,7 +81,7 @@ def test_a_job_queue_that_migrates_to_another_node_is_waited_for_and_followed(cl
 
 def test_a_replica_takes_over_from_a_node_that_dies(cluster: Cluster):
     owner = cluster.owner("rapid:{LSSTCam}:workers")
-    with ThreadPoolExecutor() as pool, Board(cluster.url(owner, (owner + 1) % 3), "LSSTCam") as board:
+    with ThreadPoolExecutor() as pool, JobQueue(cluster.url(owner, (owner + 1) % 3), "LSSTCam") as board:
         board.post(make_spec(9, range(3), arrived=[0]))
         job = board.claim(worker("w0"))
         cluster.nodes[owner].execute_command("WAIT", 1, 5000)

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.errors import LeaseLostError
 from rapid.stores.results.models import DetectorState, GatherReason
@@ -14,21 +14,21 @@ from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec,
 from tests.integration.rapid.board.dispatch.test_board_jobs import run_all
 
 
-def gather(board: Board) -> GatherJob | None:
+def gather(board: JobQueue) -> GatherJob | None:
     return board.next_gather("g0", timeout_s=0)
 
 
-def finish_one(board: Board) -> None:
+def finish_one(board: JobQueue) -> None:
     board.complete(board.claim(worker()), {"n": 1})
 
 
-def fail_one(board: Board) -> int:
+def fail_one(board: JobQueue) -> int:
     job = board.claim(worker())
     board.fail(job, {"code": "bad", "message": "bad", "retry": "never"})
     return job.detector
 
 
-def test_a_complete_batch_is_gathered_once(board: Board) -> None:
+def test_a_complete_batch_is_gathered_once(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1], info={"band": "r"}))
     finish_one(board)
     assert gather(board) is None
@@ -47,7 +47,7 @@ def test_a_complete_batch_is_gathered_once(board: Board) -> None:
     assert (event.data["version"], event.data["n_finished"], event.data["n_expected"]) == (1, 2, 2)
 
 
-def test_a_late_detector_is_waited_for_until_the_timeout_and_gathered_again(board: Board) -> None:
+def test_a_late_detector_is_waited_for_until_the_timeout_and_gathered_again(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1, 2], gather_timeout_ms=5_000, regather_timeout_ms=45_000))
     finish_one(board)
     board.advance_clock(4_900)
@@ -70,7 +70,7 @@ def test_a_late_detector_is_waited_for_until_the_timeout_and_gathered_again(boar
     assert gather(board) is None
 
 
-def test_a_summary_that_awaits_raws_is_made_once_more_even_if_none_comes(board: Board) -> None:
+def test_a_summary_that_awaits_raws_is_made_once_more_even_if_none_comes(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1], arrived=[0], gather_timeout_ms=5_000, regather_timeout_ms=45_000))
     finish_one(board)
     board.advance_clock(5_000)
@@ -84,7 +84,7 @@ def test_a_summary_that_awaits_raws_is_made_once_more_even_if_none_comes(board: 
     assert gather(board) is None
 
 
-def test_a_regather_comes_at_its_timeout_if_the_set_changed(board: Board) -> None:
+def test_a_regather_comes_at_its_timeout_if_the_set_changed(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1, 2]))
     finish_one(board)
     board.advance_clock(5_000)
@@ -98,7 +98,7 @@ def test_a_regather_comes_at_its_timeout_if_the_set_changed(board: Board) -> Non
     board.complete_gather(due)
 
 
-def test_a_failed_detector_settles_and_its_later_success_updates_the_summary(board: Board) -> None:
+def test_a_failed_detector_settles_and_its_later_success_updates_the_summary(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     bad = fail_one(board)
     finish_one(board)
@@ -114,7 +114,7 @@ def test_a_failed_detector_settles_and_its_later_success_updates_the_summary(boa
     board.complete_gather(due)
 
 
-def test_a_failure_after_a_partial_summary_is_reported_in_the_next_one(board: Board) -> None:
+def test_a_failure_after_a_partial_summary_is_reported_in_the_next_one(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     finish_one(board)
     board.advance_clock(5_000)
@@ -126,7 +126,7 @@ def test_a_failure_after_a_partial_summary_is_reported_in_the_next_one(board: Bo
     assert gather(board) is None
 
 
-def test_a_second_failure_of_a_retried_detector_causes_no_new_summary(board: Board) -> None:
+def test_a_second_failure_of_a_retried_detector_causes_no_new_summary(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     bad = fail_one(board)
     finish_one(board)
@@ -137,7 +137,7 @@ def test_a_second_failure_of_a_retried_detector_causes_no_new_summary(board: Boa
     assert gather(board) is None
 
 
-def test_a_result_that_comes_while_a_gather_runs_is_gathered_after_it(board: Board) -> None:
+def test_a_result_that_comes_while_a_gather_runs_is_gathered_after_it(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     finish_one(board)
     board.advance_clock(5_000)
@@ -150,7 +150,7 @@ def test_a_result_that_comes_while_a_gather_runs_is_gathered_after_it(board: Boa
     board.complete_gather(second)
 
 
-def test_without_any_raw_the_deadline_forces_a_gather(board: Board) -> None:
+def test_without_any_raw_the_deadline_forces_a_gather(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1], arrived=[], deadline_ms=120_000))
     board.advance_clock(119_000)
     assert gather(board) is None
@@ -161,12 +161,12 @@ def test_without_any_raw_the_deadline_forces_a_gather(board: Board) -> None:
     board.complete_gather(due)
 
 
-def test_a_batch_that_expects_nothing_is_complete_at_once(board: Board) -> None:
+def test_a_batch_that_expects_nothing_is_complete_at_once(board: JobQueue) -> None:
     board.post(make_spec(1, []))
     assert gather(board).reason is GatherReason.COMPLETE
 
 
-def test_an_unknown_expected_set_is_never_complete(board: Board) -> None:
+def test_an_unknown_expected_set_is_never_complete(board: JobQueue) -> None:
     board.post(make_spec(1, [0], is_expected_final=False))
     board.arrive(make_key(1), {7: "/raws/7"})
     run_all(board)
@@ -178,7 +178,7 @@ def test_an_unknown_expected_set_is_never_complete(board: Board) -> None:
     assert (due.reason, due.finished) == (GatherReason.COMPLETE, frozenset({0, 7}))
 
 
-def test_a_partial_read_out_completes_without_the_detectors_never_read(board: Board) -> None:
+def test_a_partial_read_out_completes_without_the_detectors_never_read(board: JobQueue) -> None:
     board.post(make_spec(1, range(10), arrived=[0, 1]))
     run_all(board)
     assert gather(board) is None
@@ -188,7 +188,7 @@ def test_a_partial_read_out_completes_without_the_detectors_never_read(board: Bo
     assert gather(board).reason is GatherReason.COMPLETE
 
 
-def test_excluded_and_quarantined_detectors_are_settled_with_their_reason(board: Board) -> None:
+def test_excluded_and_quarantined_detectors_are_settled_with_their_reason(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1, 2], arrived=[0], excluded={1: "off by Ann: noisy"}))
     assert board.settle(make_key(1), DetectorState.QUARANTINED, {2: "raw_truncated"}) == 1
     finish_one(board)
@@ -203,7 +203,7 @@ def test_excluded_and_quarantined_detectors_are_settled_with_their_reason(board:
     assert gather(board).version == 2
 
 
-def test_a_queued_detector_that_is_excluded_is_not_run(board: Board) -> None:
+def test_a_queued_detector_that_is_excluded_is_not_run(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     assert board.settle(make_key(1), DetectorState.EXCLUDED, {0: "off", 1: "off", 5: "?"}) == 2
     assert board.claim(worker()) is None
@@ -211,14 +211,14 @@ def test_a_queued_detector_that_is_excluded_is_not_run(board: Board) -> None:
     assert board.settle(make_key(9), DetectorState.EXCLUDED, {0: "off"}) == -1
 
 
-def test_a_running_detector_is_not_excluded_under_its_worker(board: Board) -> None:
+def test_a_running_detector_is_not_excluded_under_its_worker(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     assert board.settle(make_key(1), DetectorState.EXCLUDED, {0: "off"}) == 0
     board.complete(job, {})
 
 
-def test_shed_detectors_are_settled_and_stay_on_the_backlog(board: Board) -> None:
+def test_shed_detectors_are_settled_and_stay_on_the_backlog(board: JobQueue) -> None:
     board.post(make_spec(1, range(4), superseded={2: "shed", 3: "shed"}))
     board.post(make_spec(2, [0], key=make_key(2)))
     assert board.claim(worker("x")).batch == make_key(2)
@@ -236,13 +236,13 @@ def test_shed_detectors_are_settled_and_stay_on_the_backlog(board: Board) -> Non
     assert (due.version, len(due.finished)) == (2, 4)
 
 
-def test_a_batch_superseded_late_goes_to_the_backlog(board: Board) -> None:
+def test_a_batch_superseded_late_goes_to_the_backlog(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     assert board.settle(make_key(1), DetectorState.SUPERSEDED, {1: "shed"}) == 1
     assert [job.rpartition(".")[2] for job in run_all(board)] == ["000", "001"]
 
 
-def test_a_job_too_old_leaves_the_backlog_as_superseded(make_board: Callable[..., Board]) -> None:
+def test_a_job_too_old_leaves_the_backlog_as_superseded(make_board: Callable[..., JobQueue]) -> None:
     board = make_board(backlog_age_ms=3_600_000)
     board.post(make_spec(1, [0, 1, 2], arrived=[0, 1], deadline_ms=10_000_000))
     finish_one(board)
@@ -255,14 +255,14 @@ def test_a_job_too_old_leaves_the_backlog_as_superseded(make_board: Callable[...
     assert board.status().counters["expired"] == 1
 
 
-def test_gathers_are_taken_newest_first(board: Board) -> None:
+def test_gathers_are_taken_newest_first(board: JobQueue) -> None:
     for seq_num in (2, 3, 1):
         board.post(make_spec(seq_num, [0]))
     run_all(board)
     assert [gather(board).batch.exposure_id % 10 for _ in range(3)] == [3, 2, 1]
 
 
-def test_a_gather_whose_lease_expired_is_reassigned_and_its_completion_refused(board: Board) -> None:
+def test_a_gather_whose_lease_expired_is_reassigned_and_its_completion_refused(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     run_all(board)
     frozen = board.next_gather("g0", timeout_s=0, lease_ms=10_000)
@@ -282,7 +282,7 @@ def test_a_gather_whose_lease_expired_is_reassigned_and_its_completion_refused(b
     assert board.status().counters["gathers"] == 1
 
 
-def test_a_gather_that_fails_is_tried_again_and_ends_as_a_failed_job(board: Board) -> None:
+def test_a_gather_that_fails_is_tried_again_and_ends_as_a_failed_job(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     run_all(board)
     ends = []
@@ -299,7 +299,7 @@ def test_a_gather_that_fails_is_tried_again_and_ends_as_a_failed_job(board: Boar
     board.complete_gather(gather(board))
 
 
-def test_after_a_flush_finished_detectors_are_not_redone(board: Board) -> None:
+def test_after_a_flush_finished_detectors_are_not_redone(board: JobQueue) -> None:
     finished = {0: {"n": 1}, 1: {"n": 2}}
     board.post(make_spec(1, [0, 1, 2], finished=finished, version=1))
     assert gather(board) is None
@@ -309,7 +309,7 @@ def test_after_a_flush_finished_detectors_are_not_redone(board: Board) -> None:
     assert (due.version, due.results) == (2, {**finished, 2: {"sky_level_adu": 812.5}})
 
 
-def test_after_a_flush_a_summary_that_shows_all_is_not_redone(board: Board) -> None:
+def test_after_a_flush_a_summary_that_shows_all_is_not_redone(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1], finished={0: {}, 1: {}}, version=3))
     board.advance_clock(200_000)
     assert gather(board) is None
@@ -319,7 +319,7 @@ def test_after_a_flush_a_summary_that_shows_all_is_not_redone(board: Board) -> N
     assert (gather(board).version) == 1
 
 
-def test_a_waiting_gatherer_is_woken_by_the_last_completion(make_board: Callable[..., Board]) -> None:
+def test_a_waiting_gatherer_is_woken_by_the_last_completion(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0]))
     with ThreadPoolExecutor() as pool:
@@ -328,7 +328,7 @@ def test_a_waiting_gatherer_is_woken_by_the_last_completion(make_board: Callable
         assert due.result(timeout=30).reason is GatherReason.COMPLETE
 
 
-def test_a_waiting_gatherer_wakes_when_the_timeout_comes(make_board: Callable[..., Board]) -> None:
+def test_a_waiting_gatherer_wakes_when_the_timeout_comes(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=300))
     with ThreadPoolExecutor() as pool:
@@ -339,7 +339,7 @@ def test_a_waiting_gatherer_wakes_when_the_timeout_comes(make_board: Callable[..
     assert time.monotonic() - begin > 0.25
 
 
-def test_two_waiting_gatherers_share_what_is_due_at_once(make_board: Callable[..., Board]) -> None:
+def test_two_waiting_gatherers_share_what_is_due_at_once(make_board: Callable[..., JobQueue]) -> None:
     board = make_board()
     with ThreadPoolExecutor() as pool:
         waiting = [pool.submit(make_board().next_gather, f"g{i}", timeout_s=60) for i in range(2)]
@@ -349,7 +349,7 @@ def test_two_waiting_gatherers_share_what_is_due_at_once(make_board: Callable[..
     assert claimed == {make_key(1), make_key(2)}
 
 
-def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callable[..., Board]) -> None:
+def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callable[..., JobQueue]) -> None:
     board = make_board(lease_ms=200)
     board.post(make_spec(1, [0]))
     board.claim(worker("dead"))
@@ -358,7 +358,7 @@ def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callab
         assert make_board(lease_ms=5_000).claim(worker("w1"), timeout_s=3).attempt == 2
 
 
-def test_a_gather_is_retried_indefinitely_while_its_stores_are_full(board: Board) -> None:
+def test_a_gather_is_retried_indefinitely_while_its_stores_are_full(board: JobQueue) -> None:
     board.freeze_clock()
     board.post(make_spec(1, [0]))
     board.complete(board.claim(worker()), {})
@@ -372,7 +372,7 @@ def test_a_gather_is_retried_indefinitely_while_its_stores_are_full(board: Board
     assert board.dead_letters() == []
 
 
-def test_finished_exposures_of_earlier_nights_expire_early(board: Board) -> None:
+def test_finished_exposures_of_earlier_nights_expire_early(board: JobQueue) -> None:
     old, failed = (BatchKey(exposure_id=2026111900000 + n, pipeline="quicklook") for n in (1, 2))
     for key in (make_key(2), make_key(1), old, failed):
         board.post(make_spec(1, [0]).model_copy(update={"key": key}))

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind, Priority, WorkerMode
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError
 from rapid.stores.results.models import DetectorState
@@ -13,7 +13,7 @@ from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec,
 LEASE_MS = 10_000
 
 
-def run_all(board: Board, name: str = "w0") -> list[str]:
+def run_all(board: JobQueue, name: str = "w0") -> list[str]:
     """Complete all jobs a worker gets; return their ids in order."""
     done = []
     job = board.claim(worker(name))
@@ -23,7 +23,7 @@ def run_all(board: Board, name: str = "w0") -> list[str]:
     return done
 
 
-def test_a_job_says_what_to_run_and_for_how_long(board: Board) -> None:
+def test_a_job_says_what_to_run_and_for_how_long(board: JobQueue) -> None:
     receipt = board.post(make_spec(7, [94], config={"isr": {"flat": False}}, inputs=(1, 2), time_limit_ms=5_000))
     assert (receipt.created, receipt.queued, receipt.started, receipt.priority) == (True, 1, 0, Priority.CURRENT)
     job = board.claim(worker())
@@ -34,7 +34,7 @@ def test_a_job_says_what_to_run_and_for_how_long(board: Board) -> None:
     assert 0 <= job.claimed_ms - job.posted_ms < 5_000
 
 
-def test_posting_is_idempotent(board: Board) -> None:
+def test_posting_is_idempotent(board: JobQueue) -> None:
     board.post(make_spec(1))
     again = board.post(make_spec(1))
     assert (again.created, again.queued) == (False, 0)
@@ -43,7 +43,7 @@ def test_posting_is_idempotent(board: Board) -> None:
     assert board.claim(worker()) is None
 
 
-def test_a_raw_that_comes_late_is_queued_once(board: Board) -> None:
+def test_a_raw_that_comes_late_is_queued_once(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1, 2], arrived=[0]))
     assert board.arrive(make_key(1), {1: "/late/1"}) == 1
     assert board.arrive(make_key(1), {1: "/late/1"}) == 0
@@ -52,13 +52,13 @@ def test_a_raw_that_comes_late_is_queued_once(board: Board) -> None:
     assert board.arrive(make_key(9), {1: "/late/1"}) == -1
 
 
-def test_a_raw_outside_the_pattern_is_reported_and_not_queued(board: Board) -> None:
+def test_a_raw_outside_the_pattern_is_reported_and_not_queued(board: JobQueue) -> None:
     receipt = board.post(make_spec(1, [0, 1], arrived=[0, 1, 5]))
     assert receipt.unexpected == (5,)
     assert len(run_all(board)) == 2
 
 
-def test_newest_exposure_goes_first_whatever_the_order_of_posting(board: Board) -> None:
+def test_newest_exposure_goes_first_whatever_the_order_of_posting(board: JobQueue) -> None:
     for seq_num in (5, 3, 9, 4):
         board.post(make_spec(seq_num, [0, 1]))
     board.post(make_spec(20, [0]))
@@ -71,14 +71,14 @@ def test_newest_exposure_goes_first_whatever_the_order_of_posting(board: Board) 
     board.complete(second, {})
 
 
-def test_jobs_come_newest_exposure_first(board: Board) -> None:
+def test_jobs_come_newest_exposure_first(board: JobQueue) -> None:
     for seq_num in (5, 3, 9, 4):
         board.post(make_spec(seq_num, [0, 1]))
     order = [int(name.split(".")[1]) % 100_000 for name in run_all(board)]
     assert order == [9, 9, 5, 5, 4, 4, 3, 3]
 
 
-def test_a_reprocessing_of_the_newest_exposure_waits_behind_it(board: Board) -> None:
+def test_a_reprocessing_of_the_newest_exposure_waits_behind_it(board: JobQueue) -> None:
     rerun = make_key(2).model_copy(update={"run": "rerun"})
     board.post(make_spec(2, [0], key=rerun, priority=Priority.BACKLOG))
     board.post(make_spec(2, [0]))
@@ -87,13 +87,13 @@ def test_a_reprocessing_of_the_newest_exposure_waits_behind_it(board: Board) -> 
     assert second.startswith("rerun.")
 
 
-def test_the_millennium_offset_does_not_make_a_simulated_exposure_newer(board: Board) -> None:
+def test_the_millennium_offset_does_not_make_a_simulated_exposure_newer(board: JobQueue) -> None:
     simulated = make_key(1).model_copy(update={"exposure_id": 3026112000001})
     board.post(make_spec(1, [0], key=simulated))
     assert board.post(make_spec(2, [0])).priority is Priority.CURRENT
 
 
-def test_a_completion_counts_once_and_may_be_repeated(board: Board) -> None:
+def test_a_completion_counts_once_and_may_be_repeated(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
     following = board.complete(job, {"n": 1}, claim_next=True)
@@ -103,7 +103,7 @@ def test_a_completion_counts_once_and_may_be_repeated(board: Board) -> None:
     assert board.state(make_key(1)).metrics == {0: {"n": 1}} or board.state(make_key(1)).metrics == {1: {"n": 1}}
 
 
-def test_the_completion_of_a_lost_lease_is_refused(board: Board) -> None:
+def test_the_completion_of_a_lost_lease_is_refused(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     frozen = board.claim(worker("frozen"))
     board.advance_clock(LEASE_MS + 1)
@@ -124,7 +124,7 @@ def test_the_completion_of_a_lost_lease_is_refused(board: Board) -> None:
     assert board.state(make_key(1)).metrics == {0: {"who": "other"}}
 
 
-def test_a_token_from_before_a_flush_is_not_valid_after_it(board: Board) -> None:
+def test_a_token_from_before_a_flush_is_not_valid_after_it(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     before = board.claim(worker("old"))
     board._connection._client.flushall()
@@ -136,7 +136,7 @@ def test_a_token_from_before_a_flush_is_not_valid_after_it(board: Board) -> None
     board.complete(after, {})
 
 
-def test_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartbeats(board: Board) -> None:
+def test_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartbeats(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     for _ in range(20):
@@ -146,7 +146,7 @@ def test_a_job_longer_than_any_timeout_survives_while_its_worker_sends_heartbeat
     board.complete(job, {})
 
 
-def test_completions_count_as_heartbeats(board: Board) -> None:
+def test_completions_count_as_heartbeats(board: JobQueue) -> None:
     board.post(make_spec(1, range(12)))
     job = board.claim(worker())
     for _ in range(11):
@@ -160,7 +160,7 @@ def test_completions_count_as_heartbeats(board: Board) -> None:
 
 
 @pytest.mark.parametrize("end", ["fail", "release"])
-def test_a_released_job_counts_as_a_heartbeat(board: Board, end: str) -> None:
+def test_a_released_job_counts_as_a_heartbeat(board: JobQueue, end: str) -> None:
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     board.advance_clock(LEASE_MS // 3)
@@ -173,7 +173,7 @@ def test_a_released_job_counts_as_a_heartbeat(board: Board, end: str) -> None:
     assert [state.worker_id for state in board.workers()] == ["w0"]
 
 
-def test_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., Board]) -> None:
+def test_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., JobQueue]) -> None:
     board = make_board()
     board.post(make_spec(1, [0]))
     board.claim(worker())  # the reply was lost, so the worker does not know of the job
@@ -184,7 +184,7 @@ def test_a_heartbeat_renews_only_the_job_it_names(make_board: Callable[..., Boar
     assert make_board().claim(worker("w1")).attempt == 2
 
 
-def test_a_dead_worker_leaves_and_its_job_returns(board: Board) -> None:
+def test_a_dead_worker_leaves_and_its_job_returns(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     board.claim(worker("dead"))
     board.advance_clock(3 * LEASE_MS + 1)
@@ -193,14 +193,14 @@ def test_a_dead_worker_leaves_and_its_job_returns(board: Board) -> None:
     assert board.claim(worker("w1")).job_id == make_key(1).job_id(0)
 
 
-def test_a_worker_that_missed_the_reply_gets_its_job_again(board: Board) -> None:
+def test_a_worker_that_missed_the_reply_gets_its_job_again(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
     again = board.claim(worker())
     assert (again.job_id, again.token, again.attempt) == (job.job_id, job.token, 1)
 
 
-def test_a_worker_that_restarts_under_its_old_name_has_lost_its_job(make_board: Callable[..., Board]) -> None:
+def test_a_worker_that_restarts_under_its_old_name_has_lost_its_job(make_board: Callable[..., JobQueue]) -> None:
     first, second = make_board(), make_board()
     first.post(make_spec(1, [0]))
     job = first.claim(worker())
@@ -210,7 +210,7 @@ def test_a_worker_that_restarts_under_its_old_name_has_lost_its_job(make_board: 
         first.complete(job, {})
 
 
-def test_a_transient_failure_is_retried_after_a_backoff(board: Board) -> None:
+def test_a_transient_failure_is_retried_after_a_backoff(board: JobQueue) -> None:
     board.post(make_spec(1, [0], retry_backoff_ms=1_000))
     job = board.claim(worker())
     assert board.fail(job, {"code": "calib_missing", "retry": "later"}) == "queued"
@@ -220,7 +220,7 @@ def test_a_transient_failure_is_retried_after_a_backoff(board: Board) -> None:
     assert board.claim(worker()).attempt == 2
 
 
-def test_repeated_failures_end_as_a_failed_job_with_all_details(board: Board) -> None:
+def test_repeated_failures_end_as_a_failed_job_with_all_details(board: JobQueue) -> None:
     board.post(make_spec(1, [94], retry_backoff_ms=0, max_attempts=3, config={"isr": {"a": 1}}))
     error = {"code": "payload_crashed", "message": "boom", "traceback": "Traceback...", "retry": "later"}
     outcomes = [board.fail(board.claim(worker()), error) for _ in range(3)]
@@ -234,20 +234,20 @@ def test_repeated_failures_end_as_a_failed_job_with_all_details(board: Board) ->
     assert board.state(make_key(1)).detectors[94].reason == "boom"
 
 
-def test_a_permanent_error_is_not_retried(board: Board) -> None:
+def test_a_permanent_error_is_not_retried(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     assert board.fail(board.claim(worker()), {"code": "bad", "message": "bad", "retry": "never"}) == "dead"
     assert board.claim(worker()) is None
 
 
-def test_an_error_to_ignore_settles_without_a_failed_job(board: Board) -> None:
+def test_an_error_to_ignore_settles_without_a_failed_job(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     assert board.fail(board.claim(worker()), {"code": "x", "message": "not needed", "retry": "ignore"}) == "settled"
     assert board.dead_letters() == []
     assert board.state(make_key(1)).detectors[0].state is DetectorState.EXCLUDED
 
 
-def test_a_failed_job_is_retried_or_dropped(board: Board) -> None:
+def test_a_failed_job_is_retried_or_dropped(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     for _ in range(2):
         board.fail(board.claim(worker()), {"code": "bad", "retry": "never"})
@@ -263,7 +263,7 @@ def test_a_failed_job_is_retried_or_dropped(board: Board) -> None:
         board.retry_dead_letter(first)
 
 
-def test_a_failed_job_of_an_expired_batch_cannot_be_retried(board: Board) -> None:
+def test_a_failed_job_of_an_expired_batch_cannot_be_retried(board: JobQueue) -> None:
     board.post(make_spec(1, [0], ttl_ms=60_000))
     job = board.claim(worker())
     board.fail(job, {"code": "bad", "retry": "never"})
@@ -275,7 +275,7 @@ def test_a_failed_job_of_an_expired_batch_cannot_be_retried(board: Board) -> Non
 
 
 def test_a_batch_has_the_default_ttl_unless_it_sets_its_own(
-    make_board: Callable[..., Board],
+    make_board: Callable[..., JobQueue],
 ) -> None:
     board = make_board(batch_ttl_ms=60_000)
     board.post(make_spec(1, [0]))
@@ -292,7 +292,7 @@ def test_a_batch_has_the_default_ttl_unless_it_sets_its_own(
     assert board.recent(9) == []
 
 
-def test_a_waiting_job_is_kept_until_it_leaves_the_backlog(make_board: Callable[..., Board]) -> None:
+def test_a_waiting_job_is_kept_until_it_leaves_the_backlog(make_board: Callable[..., JobQueue]) -> None:
     board = make_board(batch_ttl_ms=60_000, backlog_age_ms=600_000)
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
@@ -310,7 +310,7 @@ def test_a_waiting_job_is_kept_until_it_leaves_the_backlog(make_board: Callable[
     assert board.recent(9) == []
 
 
-def test_a_released_job_goes_back_with_its_attempt_not_counted(board: Board) -> None:
+def test_a_released_job_goes_back_with_its_attempt_not_counted(board: JobQueue) -> None:
     board.post(make_spec(1, [0], max_attempts=1))
     for _ in range(5):
         job = board.claim(worker())
@@ -320,7 +320,7 @@ def test_a_released_job_goes_back_with_its_attempt_not_counted(board: Board) -> 
     assert board.release(job, count_attempt=True) == "dead"
 
 
-def test_a_worker_that_leaves_gives_its_job_back(make_board: Callable[..., Board]) -> None:
+def test_a_worker_that_leaves_gives_its_job_back(make_board: Callable[..., JobQueue]) -> None:
     first, second = make_board(), make_board()
     first.post(make_spec(1, [0]))
     first.claim(worker("w0"))
@@ -330,13 +330,13 @@ def test_a_worker_that_leaves_gives_its_job_back(make_board: Callable[..., Board
     assert [state.worker_id for state in second.workers()] == ["w1"]
 
 
-def test_a_missing_metric_of_a_completion_is_none(board: Board) -> None:
+def test_a_missing_metric_of_a_completion_is_none(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     board.complete(board.claim(worker()), {"fwhm": float("nan"), "n": 3})
     assert board.state(make_key(1)).metrics == {0: {"fwhm": None, "n": 3}}
 
 
-def test_events_are_published_in_order(board: Board) -> None:
+def test_events_are_published_in_order(board: JobQueue) -> None:
     last = board.last_event_id()
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
@@ -357,7 +357,7 @@ def test_events_are_published_in_order(board: Board) -> None:
     assert board.events(events[2].event_id) == events[3:]
 
 
-def test_status_gives_queue_depths_by_class_and_the_oldest_exposure(board: Board) -> None:
+def test_status_gives_queue_depths_by_class_and_the_oldest_exposure(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     board.post(make_spec(2, [0, 1, 2]))
     board.set_mode(WorkerMode.WAITING)
@@ -369,7 +369,7 @@ def test_status_gives_queue_depths_by_class_and_the_oldest_exposure(board: Board
     assert (status.workers[0].state, status.workers[0].job_id) == ("busy", job.job_id)
 
 
-def test_a_failed_job_expires_after_ten_days_and_a_new_one_of_the_same_job_has_its_own_expiry(board: Board) -> None:
+def test_a_failed_job_expires_after_ten_days_and_a_new_one_of_the_same_job_has_its_own_expiry(board: JobQueue) -> None:
     day_ms = 86_400_000
     board.post(make_spec(1, [0], ttl_ms=30 * day_ms))
     bad = {"code": "bad", "message": "bad", "retry": "never"}

@@ -7,7 +7,7 @@ import psutil
 import pytest
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.board.requests.models import RequestRecord, RequestState
 from rapid.board.requests.store import RequestBoard
@@ -40,7 +40,7 @@ def test_a_script_waits_for_a_full_server_longer_than_for_an_outage(board, valke
 
 def test_an_embedded_server_with_a_password_refuses_other_clients(tmp_path):
     with EmbeddedValkey(tmp_path, password="a #long/p@ss word") as server:
-        with Board(server.url, "LSSTCam") as board:
+        with JobQueue(server.url, "LSSTCam") as board:
             assert not board.status().workers
         with redis.Redis("127.0.0.1", server.port) as stranger, pytest.raises(redis.AuthenticationError):
             stranger.ping()

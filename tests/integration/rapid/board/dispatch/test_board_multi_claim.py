@@ -2,20 +2,20 @@
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind, Priority
 from rapid.errors import LeaseLostError
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 
 
-def test_a_worker_takes_no_more_than_it_asked_for_and_no_more_than_its_share(board: Board):
+def test_a_worker_takes_no_more_than_it_asked_for_and_no_more_than_its_share(board: JobQueue):
     board.post(make_spec(1, range(40)))
     assert len(board.claim_many(worker("w0"), 5)) == 5
     # 35 jobs wait for two workers. Each gets half of an equal share, so that none finishes long after the other.
     assert len(board.claim_many(worker("w1"), 1000)) == 9
 
 
-def test_jobs_claimed_together_belong_to_the_newest_exposure(board: Board):
+def test_jobs_claimed_together_belong_to_the_newest_exposure(board: JobQueue):
     board.post(make_spec(1, range(3)))
     board.post(make_spec(2, range(3)))
     jobs = board.claim_many(worker("w0"), 100)
@@ -23,19 +23,19 @@ def test_jobs_claimed_together_belong_to_the_newest_exposure(board: Board):
     assert len({job.token for job in jobs}) == len(jobs)
 
 
-def test_backlog_jobs_are_claimed_singly_so_that_they_can_be_preempted_singly(board: Board):
+def test_backlog_jobs_are_claimed_singly_so_that_they_can_be_preempted_singly(board: JobQueue):
     board.post(make_spec(1, range(20), priority=Priority.BACKLOG))
     assert len(board.claim_many(worker("w0"), 100)) == 1
 
 
-def test_a_repeated_claim_returns_all_jobs_that_the_worker_holds(board: Board):
+def test_a_repeated_claim_returns_all_jobs_that_the_worker_holds(board: JobQueue):
     board.post(make_spec(1, range(40)))
     first = board.claim_many(worker("w0"), 4)
     again = board.claim_many(worker("w0"), 1)
     assert [job.token for job in again] == [job.token for job in first]
 
 
-def test_one_lost_lease_does_not_spoil_the_other_results(board: Board):
+def test_one_lost_lease_does_not_spoil_the_other_results(board: JobQueue):
     board.post(make_spec(1, range(40)))
     jobs = board.claim_many(worker("w0"), 4)
     board.release(jobs[1], reason="given back meanwhile")
@@ -48,14 +48,14 @@ def test_one_lost_lease_does_not_spoil_the_other_results(board: Board):
         board.complete(jobs[1], {})
 
 
-def test_the_same_result_twice_in_one_call_counts_once(board: Board):
+def test_the_same_result_twice_in_one_call_counts_once(board: JobQueue):
     board.post(make_spec(1, range(4)))
     (job,) = board.claim_many(worker("w0"), 1)
     board.complete_many([(job, {"n": 1.0}), (job, {"n": 1.0})])
     assert board.status().counters["finished"] == 1
 
 
-def test_a_partial_completion_keeps_the_other_jobs_leased(board: Board):
+def test_a_partial_completion_keeps_the_other_jobs_leased(board: JobQueue):
     board.post(make_spec(1, range(40)))
     jobs = board.claim_many(worker("w0"), 4)
     answer = board.complete_many([(jobs[0], {})], claim_limit=10)
@@ -64,7 +64,7 @@ def test_a_partial_completion_keeps_the_other_jobs_leased(board: Board):
     assert set(state.jobs) == {job.job_id for job in jobs[1:]}
 
 
-def test_a_silent_worker_loses_all_it_holds_and_a_heartbeat_keeps_all(board: Board):
+def test_a_silent_worker_loses_all_it_holds_and_a_heartbeat_keeps_all(board: JobQueue):
     board.post(make_spec(1, range(40)))
     jobs = board.claim_many(worker("w0"), 3)
     board.advance_clock(6_000)
@@ -78,7 +78,7 @@ def test_a_silent_worker_loses_all_it_holds_and_a_heartbeat_keeps_all(board: Boa
     assert board.heartbeat("w0", *jobs).lost == {jobs[2].job_id}
 
 
-def test_every_detector_has_events_of_its_own(board: Board):
+def test_every_detector_has_events_of_its_own(board: JobQueue):
     board.post(make_spec(1, range(40)))
     jobs = board.claim_many(worker("w0"), 3)
     board.complete_many([(job, {"n": float(job.detector)}) for job in jobs])
@@ -89,7 +89,7 @@ def test_every_detector_has_events_of_its_own(board: Board):
     assert counts == {job.detector: float(job.detector) for job in jobs}
 
 
-def test_a_waiting_worker_is_handed_its_own_jobs_at_once(board: Board):
+def test_a_waiting_worker_is_handed_its_own_jobs_at_once(board: JobQueue):
     board.post(make_spec(1, range(6)))
     jobs = board.claim_many(worker("w0"), 100)
     while jobs:

@@ -6,14 +6,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Order, Priority, WorkerMode
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 
 GRACE_MS = 1_500
 
 
-def test_a_waiting_worker_is_handed_a_job_by_the_post_itself(make_board: Callable[..., Board]) -> None:
+def test_a_waiting_worker_is_handed_a_job_by_the_post_itself(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     with ThreadPoolExecutor() as pool:
         claimed = pool.submit(waiting.claim, worker(), timeout_s=60)
@@ -25,7 +25,7 @@ def test_a_waiting_worker_is_handed_a_job_by_the_post_itself(make_board: Callabl
     assert waiting.complete(job, {}, claim_next=True).batch == make_key(1)
 
 
-def wait_until_parked(board: Board, n: int) -> None:
+def wait_until_parked(board: JobQueue, n: int) -> None:
     """Wait until the event stream shows that n workers have joined."""
     last, joined = "0", 0
     while joined < n:
@@ -35,7 +35,7 @@ def wait_until_parked(board: Board, n: int) -> None:
         joined += sum(event.kind.value == "worker_joined" for event in events)
 
 
-def test_overflow_spreads_over_all_waiting_workers(make_board: Callable[..., Board]) -> None:
+def test_overflow_spreads_over_all_waiting_workers(make_board: Callable[..., JobQueue]) -> None:
     board = make_board()
     names = [f"w{i}" for i in range(6)]
     for name in names:
@@ -46,7 +46,7 @@ def test_overflow_spreads_over_all_waiting_workers(make_board: Callable[..., Boa
     assert len({job.detector for job in jobs}) == 6
 
 
-def test_a_worker_gets_the_detectors_whose_calibs_it_has(board: Board) -> None:
+def test_a_worker_gets_the_detectors_whose_calibs_it_has(board: JobQueue) -> None:
     had = run_once(board, 1, ["a", "b"], range(8))
     assert board.claim(worker("a")) is None
     assert board.claim(worker("b")) is None
@@ -59,7 +59,7 @@ def test_a_worker_gets_the_detectors_whose_calibs_it_has(board: Board) -> None:
         assert got == had[name]
 
 
-def run_once(board: Board, seq_num: int, names: list[str], detectors: range) -> dict[str, set[int]]:
+def run_once(board: JobQueue, seq_num: int, names: list[str], detectors: range) -> dict[str, set[int]]:
     """Run an exposure with workers in turn; return which detectors each ran."""
     board.post(make_spec(seq_num, detectors))
     had: dict[str, set[int]] = {name: set() for name in names}
@@ -72,7 +72,7 @@ def run_once(board: Board, seq_num: int, names: list[str], detectors: range) -> 
     return had
 
 
-def test_anyone_takes_a_preferred_workers_job_after_the_grace_time(board: Board) -> None:
+def test_anyone_takes_a_preferred_workers_job_after_the_grace_time(board: JobQueue) -> None:
     had = run_once(board, 1, ["a", "b"], range(4))
     board.post(make_spec(2, range(4)))
     board.claim(worker("a"))  # a runs a long job; its other detector waits for it
@@ -87,14 +87,14 @@ def test_anyone_takes_a_preferred_workers_job_after_the_grace_time(board: Board)
     assert job.detector in had["a"]
 
 
-def test_a_newer_image_goes_before_an_older_one_with_cached_calibs(board: Board) -> None:
+def test_a_newer_image_goes_before_an_older_one_with_cached_calibs(board: JobQueue) -> None:
     run_once(board, 1, ["a"], range(2))
     board.post(make_spec(2, [0]))
     board.post(make_spec(3, [7]))
     assert board.claim(worker("a")).batch == make_key(3)
 
 
-def test_the_jobs_of_a_worker_that_dies_go_to_anyone(board: Board) -> None:
+def test_the_jobs_of_a_worker_that_dies_go_to_anyone(board: JobQueue) -> None:
     run_once(board, 1, ["a", "b"], range(4))
     board.advance_clock(25_000)
     board.heartbeat("b")
@@ -109,7 +109,7 @@ def test_the_jobs_of_a_worker_that_dies_go_to_anyone(board: Board) -> None:
     assert got == set(range(4))
 
 
-def test_a_pinned_worker_owns_its_detectors_and_takes_no_others(board: Board) -> None:
+def test_a_pinned_worker_owns_its_detectors_and_takes_no_others(board: JobQueue) -> None:
     pinned = worker("p", pinned=frozenset({3, 4}))
     assert board.claim(pinned) is None
     board.post(make_spec(1, range(6)))
@@ -125,12 +125,12 @@ def test_a_pinned_worker_owns_its_detectors_and_takes_no_others(board: Board) ->
     assert own == {3, 4}
 
 
-def test_a_pinned_worker_that_joins_late_finds_its_jobs(board: Board) -> None:
+def test_a_pinned_worker_that_joins_late_finds_its_jobs(board: JobQueue) -> None:
     board.post(make_spec(1, range(6)))
     assert board.claim(worker("p", pinned=frozenset({4}))).detector == 4
 
 
-def test_the_detectors_of_a_pinned_worker_that_dies_go_to_anyone(board: Board) -> None:
+def test_the_detectors_of_a_pinned_worker_that_dies_go_to_anyone(board: JobQueue) -> None:
     board.claim(worker("p", pinned=frozenset({1})))
     board.post(make_spec(1, [1]))  # assigned to it, but never read
     assert board.claim(worker("any")) is None
@@ -140,7 +140,7 @@ def test_the_detectors_of_a_pinned_worker_that_dies_go_to_anyone(board: Board) -
     assert (job.detector, job.attempt) == (1, 1)
 
 
-def test_workers_take_jobs_of_their_pools_only(board: Board) -> None:
+def test_workers_take_jobs_of_their_pools_only(board: JobQueue) -> None:
     board.post(make_spec(1, [0]))
     board.post(make_spec(1, [191], key=make_key(1, "donut"), pool="wavefront"))
     assert board.claim(worker("w", pools=("wavefront",))).detector == 191
@@ -148,7 +148,7 @@ def test_workers_take_jobs_of_their_pools_only(board: Board) -> None:
     assert board.claim(worker("both", pools=("wavefront", "science"))).detector == 0
 
 
-def test_the_last_images_of_a_night_go_before_its_builds_of_calibs(board: Board) -> None:
+def test_the_last_images_of_a_night_go_before_its_builds_of_calibs(board: JobQueue) -> None:
     both = worker("w", pools=("science", "build"))
     yesterday = 7 - 100_000
     board.post(make_spec(yesterday, [0]))
@@ -164,7 +164,7 @@ def test_the_last_images_of_a_night_go_before_its_builds_of_calibs(board: Board)
     assert order == [*images, (make_key(2, "build_bias"), 0), (make_key(1), 2), (make_key(yesterday), 0)]
 
 
-def test_mode_waiting_takes_current_jobs_only_and_can_be_switched_at_run_time(board: Board) -> None:
+def test_mode_waiting_takes_current_jobs_only_and_can_be_switched_at_run_time(board: JobQueue) -> None:
     assert board.set_mode(WorkerMode.WAITING) is WorkerMode.WAITING
     board.post(make_spec(1, [0]))
     board.post(make_spec(2, [0]))
@@ -174,7 +174,7 @@ def test_mode_waiting_takes_current_jobs_only_and_can_be_switched_at_run_time(bo
     assert board.claim(worker("w1")).batch == make_key(1)
 
 
-def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., Board]) -> None:
+def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.set_mode(WorkerMode.WAITING)
     board.post(make_spec(1, [0, 5]))
@@ -189,13 +189,13 @@ def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., Board]
 
 
 @pytest.fixture
-def preempting(board: Board) -> Board:
+def preempting(board: JobQueue) -> JobQueue:
     board.set_mode(WorkerMode.PREEMPTING)
     board.post(make_spec(5, []))
     return board
 
 
-def test_a_current_job_preempts_a_backlog_job(preempting: Board) -> None:
+def test_a_current_job_preempts_a_backlog_job(preempting: JobQueue) -> None:
     board = preempting
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
@@ -214,7 +214,7 @@ def test_a_current_job_preempts_a_backlog_job(preempting: Board) -> None:
     assert following.attempt == 1
 
 
-def test_a_current_job_is_never_preempted(preempting: Board) -> None:
+def test_a_current_job_is_never_preempted(preempting: JobQueue) -> None:
     board = preempting
     board.post(make_spec(6, [0]))
     job = board.claim(worker())
@@ -224,7 +224,7 @@ def test_a_current_job_is_never_preempted(preempting: Board) -> None:
     assert board.wait_for_order("w0", timeout_s=0.01) is None
 
 
-def test_no_more_workers_are_preempted_than_current_jobs_wait(preempting: Board) -> None:
+def test_no_more_workers_are_preempted_than_current_jobs_wait(preempting: JobQueue) -> None:
     board = preempting
     board.post(make_spec(1, range(4)))
     jobs = {name: board.claim(worker(name)) for name in ("a", "b", "c", "d")}
@@ -236,7 +236,7 @@ def test_no_more_workers_are_preempted_than_current_jobs_wait(preempting: Board)
     assert board.status().counters["preemptions"] == 2
 
 
-def test_a_free_worker_goes_before_a_preemption(preempting: Board) -> None:
+def test_a_free_worker_goes_before_a_preemption(preempting: JobQueue) -> None:
     board = preempting
     board.post(make_spec(1, [0]))
     job = board.claim(worker("busy"))
@@ -246,7 +246,7 @@ def test_a_free_worker_goes_before_a_preemption(preempting: Board) -> None:
     assert board.claim(worker("free")).batch == make_key(6)
 
 
-def test_the_worker_with_the_calibs_is_preempted_for_its_detector(preempting: Board) -> None:
+def test_the_worker_with_the_calibs_is_preempted_for_its_detector(preempting: JobQueue) -> None:
     board = preempting
     run_once(board, 6, ["a", "b"], range(2))
     board.post(make_spec(1, range(20, 24)))
@@ -256,7 +256,7 @@ def test_the_worker_with_the_calibs_is_preempted_for_its_detector(preempting: Bo
     assert {board.preempted(job).batch for job in jobs.values()} == {make_key(7)}
 
 
-def test_an_order_for_a_job_that_has_ended_is_gone(preempting: Board) -> None:
+def test_an_order_for_a_job_that_has_ended_is_gone(preempting: JobQueue) -> None:
     board = preempting
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
@@ -266,7 +266,7 @@ def test_an_order_for_a_job_that_has_ended_is_gone(preempting: Board) -> None:
     assert board.wait_for_order("w0", timeout_s=0.01) is None
 
 
-def test_in_other_modes_nobody_is_preempted(board: Board) -> None:
+def test_in_other_modes_nobody_is_preempted(board: JobQueue) -> None:
     board.post(make_spec(5, []))
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
@@ -274,7 +274,7 @@ def test_in_other_modes_nobody_is_preempted(board: Board) -> None:
     assert not board.heartbeat("w0", job).preempt
 
 
-def test_concurrent_workers_lose_and_duplicate_no_job(make_board: Callable[..., Board]) -> None:
+def test_concurrent_workers_lose_and_duplicate_no_job(make_board: Callable[..., JobQueue]) -> None:
     board = make_board()
     n_exposures, names = 6, [f"w{i}" for i in range(8)]
     done: list[str] = []

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.redo import RedoSkipped, move_raws, process_replaced
 from rapid.definitions.camera.store import load_camera
@@ -20,9 +20,9 @@ RAW_MISSING_ERROR = {"code": "not_found", "message": "no raw", "retry": "wait"}
 
 
 @pytest.fixture
-async def call_as_head(board: Board, valkey):
+async def call_as_head(board: JobQueue, valkey):
     """Call the job queue's functions as the leading head does."""
-    other = AsyncBoard(valkey.url, board.instrument)
+    other = AsyncJobQueue(valkey.url, board.instrument)
 
     async def ask(function, seq_num: int, raws: dict[int, str], **more):
         return await function(other.connection, board.instrument, make_key(seq_num), raws, **more)
@@ -31,7 +31,7 @@ async def call_as_head(board: Board, valkey):
     await other.close()
 
 
-def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: Board) -> None:
+def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: JobQueue) -> None:
     board.freeze_clock()
     board.post(make_spec(1, [0]))
     job, pauses_s = board.claim(worker()), []
@@ -48,7 +48,7 @@ def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: 
     assert board.complete(job, {}) is None
 
 
-async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: Board, call_as_head) -> None:
+async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: JobQueue, call_as_head) -> None:
     board.post(make_spec(1, [0, 1]))
     job = board.claim(worker())
     board.fail(job, RAW_MISSING_ERROR)
@@ -60,7 +60,7 @@ async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: Boa
     assert await call_as_head(move_raws, 9, {0: "/x"}) is RedoSkipped.UNKNOWN
 
 
-async def test_the_results_of_a_replaced_raw_are_recomputed(board: Board, call_as_head) -> None:
+async def test_the_results_of_a_replaced_raw_are_recomputed(board: JobQueue, call_as_head) -> None:
     board.post(make_spec(1, [0, 1, 2, 3], arrived=[0, 1, 2]))
     board.complete(board.claim(worker("w0")), {"sky_level_adu": 1.0})
     running = board.claim(worker("w1"))
@@ -80,7 +80,7 @@ async def test_the_results_of_a_replaced_raw_are_recomputed(board: Board, call_a
 
 
 @pytest.mark.parametrize("version", [0, 2])
-async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: Board, valkey, tmp_path, version) -> None:
+async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: JobQueue, valkey, tmp_path, version) -> None:
     exposure = make_key(1).exposure_id
     board.post(
         make_spec(1, [0, 1, 2, 3], arrived=[0, 1, 3])
@@ -93,7 +93,7 @@ async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: Board,
         results.put_result(make_result(exposure=exposure, detector=detector))
     if version:
         results.put_summary(make_summary(exposure=exposure, version=version, n_finished=4))
-    head = AsyncBoard(valkey.url, board.instrument)
+    head = AsyncJobQueue(valkey.url, board.instrument)
     comparing = asyncio.create_task(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run())
     for _ in range(100):
         if len(board.state(make_key(1)).finished) == 3:

@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from rapid.board.dispatch import keys
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import WorkerMode
 from rapid.board.dispatch.valkey import SERVER_PORTS, EmbeddedValkey, free_port
 from rapid.errors import BadRecordError, LeaseLostError, StoreError
@@ -50,7 +50,7 @@ def restart(server: EmbeddedValkey) -> None:
 
 
 def test_a_killed_server_comes_back_with_jobs_leases_and_timers(own_valkey: EmbeddedValkey) -> None:
-    with Board(own_valkey.url, "LSSTCam") as board:
+    with JobQueue(own_valkey.url, "LSSTCam") as board:
         board.set_mode(WorkerMode.PREEMPTING)
         board.post(make_spec(1, range(4), gather_timeout_ms=60_000))
         job = board.claim(worker())
@@ -69,16 +69,16 @@ def test_a_killed_server_comes_back_with_jobs_leases_and_timers(own_valkey: Embe
 
 
 def test_a_waiting_worker_outlives_an_outage_and_gets_the_next_job(own_valkey: EmbeddedValkey) -> None:
-    with ThreadPoolExecutor() as pool, Board(own_valkey.url, "LSSTCam") as waiting:
+    with ThreadPoolExecutor() as pool, JobQueue(own_valkey.url, "LSSTCam") as waiting:
         claimed = pool.submit(waiting.claim, worker(), timeout_s=30)
-        with Board(own_valkey.url, "LSSTCam") as board:
+        with JobQueue(own_valkey.url, "LSSTCam") as board:
             board.events("0", timeout_s=10)  # it has joined
             restart(own_valkey)
             board.post(make_spec(1, [0]))
         assert claimed.result(timeout=15).batch == make_key(1)
 
 
-def test_a_worker_whose_wait_the_server_interrupts_keeps_waiting(valkey: EmbeddedValkey, board: Board) -> None:
+def test_a_worker_whose_wait_the_server_interrupts_keeps_waiting(valkey: EmbeddedValkey, board: JobQueue) -> None:
     with ThreadPoolExecutor() as pool, redis.Redis.from_url(valkey.url) as client:
         claimed = pool.submit(board.claim, worker(), timeout_s=30)
         wait_until_blocked(valkey, 1)
@@ -90,24 +90,24 @@ def test_a_worker_whose_wait_the_server_interrupts_keeps_waiting(valkey: Embedde
 
 
 def test_a_call_waits_for_an_unavailable_server_and_then_raises(own_valkey: EmbeddedValkey) -> None:
-    with Board(own_valkey.url, "LSSTCam", outage_s=0.5) as board:
+    with JobQueue(own_valkey.url, "LSSTCam", outage_s=0.5) as board:
         board.post(make_spec(1, [0]))
         own_valkey.kill()
         with pytest.raises(StoreError, match=r"^Redis: "):
             board.post(make_spec(2, [0]))
-    with Board(own_valkey.url, "LSSTCam", outage_s=20) as board, ThreadPoolExecutor() as pool:
+    with JobQueue(own_valkey.url, "LSSTCam", outage_s=20) as board, ThreadPoolExecutor() as pool:
         posted = pool.submit(board.post, make_spec(3, [0]))
         own_valkey.start()
         assert posted.result(timeout=20).created
 
 
 async def test_a_value_that_redis_cannot_store_is_not_reported_as_an_outage(
-    valkey: EmbeddedValkey, board: Board
+    valkey: EmbeddedValkey, board: JobQueue
 ) -> None:
     board.post(make_spec(1, [0, 1], arrived=[0]))
     with pytest.raises(BadRecordError):
         board.arrive(make_key(1), {1: "/raws/M\udcfcller.fits"})
-    async with AsyncBoard(valkey.url, "LSSTCam") as other:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as other:
         with pytest.raises(BadRecordError):
             await other.arrive(make_key(1), {1: "/raws/M\udcfcller.fits"})
     assert board.arrive(make_key(1), {1: "/raws/Müller.fits"}) == 1
@@ -116,7 +116,7 @@ async def test_a_value_that_redis_cannot_store_is_not_reported_as_an_outage(
 
 
 def test_a_server_that_comes_back_empty_is_given_its_functions_again(own_valkey: EmbeddedValkey) -> None:
-    with Board(own_valkey.url, "LSSTCam") as board:
+    with JobQueue(own_valkey.url, "LSSTCam") as board:
         board.post(make_spec(1, [0]))
         job = board.claim(worker())
         with redis.Redis.from_url(own_valkey.url) as client:
@@ -129,7 +129,7 @@ def test_a_server_that_comes_back_empty_is_given_its_functions_again(own_valkey:
 
 
 def test_another_version_of_the_functions_is_replaced_at_load(own_valkey: EmbeddedValkey) -> None:
-    with Board(own_valkey.url, "LSSTCam") as board, redis.Redis.from_url(own_valkey.url) as client:
+    with JobQueue(own_valkey.url, "LSSTCam") as board, redis.Redis.from_url(own_valkey.url) as client:
         old = "#!lua name=rapid_v1\nredis.register_function('rapid_v1_now', function() return 7 end)"
         client.function_load(old)
         assert board.now_ms() == 7
@@ -148,15 +148,15 @@ def test_a_server_that_outlived_its_owner_is_stopped_first(own_valkey: EmbeddedV
     owner = own_valkey.data_dir / "owner"
     # As if the owner had been killed: no process has this id.
     owner.write_text(f"{2**22 + 1} 0.0 {own_valkey.pid}")
-    with Board(own_valkey.url, "LSSTCam") as board:
+    with JobQueue(own_valkey.url, "LSSTCam") as board:
         board.post(make_spec(1, [0]))
-    with EmbeddedValkey(own_valkey.data_dir) as second, Board(second.url, "LSSTCam") as board:
+    with EmbeddedValkey(own_valkey.data_dir) as second, JobQueue(second.url, "LSSTCam") as board:
         assert board.state(make_key(1)) is not None
 
 
 @pytest.mark.parametrize("n_detectors", [1, 205])
 def test_a_fan_out_is_one_round_trip(
-    make_board: Callable[..., Board], valkey: EmbeddedValkey, n_detectors: int
+    make_board: Callable[..., JobQueue], valkey: EmbeddedValkey, n_detectors: int
 ) -> None:
     board = make_board()
     for i in range(20):
@@ -164,7 +164,7 @@ def test_a_fan_out_is_one_round_trip(
     assert calls_between(valkey, lambda: board.post(make_spec(1, range(n_detectors)))) == ["FCALL rapid_v1_post"]
 
 
-def test_a_job_is_one_round_trip(board: Board, valkey: EmbeddedValkey) -> None:
+def test_a_job_is_one_round_trip(board: JobQueue, valkey: EmbeddedValkey) -> None:
     board.post(make_spec(1, range(205)))
     job = board.claim(worker())
 
@@ -182,7 +182,7 @@ def wait_until_blocked(server: EmbeddedValkey, n: int) -> None:
         wait_until(lambda: client.info("clients")["blocked_clients"] == n, f"{n} blocked clients")
 
 
-def test_a_waiting_client_sends_nothing(make_board: Callable[..., Board], valkey: EmbeddedValkey) -> None:
+def test_a_waiting_client_sends_nothing(make_board: Callable[..., JobQueue], valkey: EmbeddedValkey) -> None:
     board = make_board()
     waiters = [make_board() for _ in range(4)]
     with ThreadPoolExecutor() as pool:
@@ -199,7 +199,7 @@ def test_a_waiting_client_sends_nothing(make_board: Callable[..., Board], valkey
 
 
 def test_memory_is_bounded_and_nothing_outlives_its_batch(
-    make_board: Callable[..., Board], valkey: EmbeddedValkey
+    make_board: Callable[..., JobQueue], valkey: EmbeddedValkey
 ) -> None:
     board = make_board()
     sizes = []
@@ -222,7 +222,7 @@ def test_memory_is_bounded_and_nothing_outlives_its_batch(
     assert board.recent() == []
 
 
-def test_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., Board]) -> None:
+def test_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., JobQueue]) -> None:
     first, second = make_board(), make_board()
     token, lasts_s = first.acquire_leadership("h1", ttl_ms=5_000)
     assert token > 0
@@ -239,7 +239,7 @@ def test_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., 
     assert second.post(make_spec(1, [0]), fencing_token=newer).created
 
 
-def test_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callable[..., Board]) -> None:
+def test_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callable[..., JobQueue]) -> None:
     first, second = make_board(), make_board()
     token, _ = first.acquire_leadership("h1", ttl_ms=60_000)
     with ThreadPoolExecutor() as pool:
@@ -250,10 +250,13 @@ def test_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callab
 
 
 async def test_the_asyncio_client_behaves_like_the_blocking_one(
-    valkey: EmbeddedValkey, make_board: Callable[..., Board]
+    valkey: EmbeddedValkey, make_board: Callable[..., JobQueue]
 ) -> None:
     make_board()
-    async with AsyncBoard(valkey.url, "LSSTCam", lease_ms=300) as board, AsyncBoard(valkey.url, "LSSTCam") as other:
+    async with (
+        AsyncJobQueue(valkey.url, "LSSTCam", lease_ms=300) as board,
+        AsyncJobQueue(valkey.url, "LSSTCam") as other,
+    ):
         keeper = asyncio.create_task(board.run_timers_forever())
         claim = asyncio.create_task(board.claim(worker(), timeout_s=10))
         gather = asyncio.create_task(other.next_gather("g0", timeout_s=10))
@@ -278,9 +281,9 @@ async def test_the_asyncio_client_behaves_like_the_blocking_one(
         await asyncio.gather(keeper, return_exceptions=True)
 
 
-async def test_a_cancelled_claim_loses_no_job(valkey: EmbeddedValkey, make_board: Callable[..., Board]) -> None:
+async def test_a_cancelled_claim_loses_no_job(valkey: EmbeddedValkey, make_board: Callable[..., JobQueue]) -> None:
     head = make_board()
-    async with AsyncBoard(valkey.url, "LSSTCam") as board:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
         for seq_num in range(1, 6):
             claim = asyncio.create_task(board.claim(worker(), timeout_s=10))
             await asyncio.wait({claim}, timeout=0.05)
@@ -293,7 +296,7 @@ async def test_a_cancelled_claim_loses_no_job(valkey: EmbeddedValkey, make_board
 
 
 def test_a_full_server_finishes_existing_jobs_and_accepts_no_new_ones(own_valkey: EmbeddedValkey) -> None:
-    with Board(own_valkey.url, "LSSTCam", outage_s=0.2) as board, redis.Redis.from_url(own_valkey.url) as client:
+    with JobQueue(own_valkey.url, "LSSTCam", outage_s=0.2) as board, redis.Redis.from_url(own_valkey.url) as client:
         board.post(make_spec(1, range(3)))
         client.config_set("maxmemory", 1)
         with pytest.raises(StoreError, match="memory"):

@@ -16,7 +16,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import GatherJob, Job, Priority, WorkerMode
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError
@@ -49,8 +49,8 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             flush(server)
             self.client = redis.Redis.from_url(server.url)
             settings_of_all = {"lease_ms": LEASE_S * 1000, "grace_ms": 0}
-            self.head = Board(server.url, "LSSTCam", **settings_of_all)
-            self.boards = {name: Board(server.url, "LSSTCam", **settings_of_all) for name in WORKERS}
+            self.head = JobQueue(server.url, "LSSTCam", **settings_of_all)
+            self.boards = {name: JobQueue(server.url, "LSSTCam", **settings_of_all) for name in WORKERS}
             self.head.freeze_clock()  # a slow machine must not be taken for time that passes
             self.model = Model()
             self.jobs: dict[str, list[Job]] = {}

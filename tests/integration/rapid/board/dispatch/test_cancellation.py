@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 
 
 @pytest.mark.parametrize("n_steps", range(12))
 async def test_a_cancelled_call_ends_at_any_stage(board, valkey, n_steps):
-    async with AsyncBoard(valkey.url, "LSSTCam") as other:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as other:
         await other.ping()  # connect first, so that a few steps reach every stage
 
         async def follow() -> None:

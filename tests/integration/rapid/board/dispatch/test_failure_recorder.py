@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
@@ -58,7 +58,7 @@ def results(tmp_path, monkeypatch):
 
 @contextlib.asynccontextmanager
 async def recording(valkey, results):
-    async with AsyncBoard(valkey.url, "LSSTCam") as board:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
         keeper = asyncio.create_task(FailureRecorder(LeaderContext(load_camera("LSSTCam"), board, results.store)).run())
         try:
             yield board

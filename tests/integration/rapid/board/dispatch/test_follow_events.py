@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from rapid.board.dispatch import event_feed
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Event, EventKind
 from tests.support.valkey import serve_valkey
 
@@ -24,7 +24,7 @@ def numbers(events: list[Event]) -> list[object]:
 async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp_path: Path) -> None:
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncBoard(server.url, "LSSTCam", outage_s=0.2) as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam", outage_s=0.2) as board, asyncio.timeout(WAIT_S):
             await board.load()
             await board.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
             async with board.feed.follow(is_control, on_gap=gaps.set) as follower:
@@ -33,7 +33,7 @@ async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp
                 server.kill()
                 await gaps.wait()
                 server.start()
-                async with AsyncBoard(server.url, "LSSTCam") as another:
+                async with AsyncJobQueue(server.url, "LSSTCam") as another:
                     await another.publish(EventKind.CONTROL_CHANGED, data={"n": "second"})
                 while "second" not in numbers(await follower.read()):
                     pass  # the server's append-only file may have kept fewer than were published
@@ -41,7 +41,7 @@ async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp
 
 async def test_a_wait_without_events_times_out(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncBoard(server.url, "LSSTCam") as board, board.feed.follow(is_control) as follower:
+        async with AsyncJobQueue(server.url, "LSSTCam") as board, board.feed.follow(is_control) as follower:
             assert await follower.read(0.01) == []
 
 
@@ -49,7 +49,7 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
     monkeypatch.setattr(event_feed, "MAX_UNREAD", 3)
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncBoard(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
             await board.load()
             before = asyncio.all_tasks()
             async with (
@@ -68,7 +68,7 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
 
 async def test_an_error_of_the_reader_reaches_its_followers_and_the_next_one_reads_again(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncBoard(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
             async with board.feed.follow(lambda event: event.data["missing"]) as follower:
                 await board.publish(EventKind.CONTROL_CHANGED, data={"n": 1})
                 with pytest.raises(KeyError, match="missing"):
@@ -80,7 +80,7 @@ async def test_an_error_of_the_reader_reaches_its_followers_and_the_next_one_rea
 
 async def test_events_arrive_even_if_the_server_lost_its_last_ones_and_its_clock_went_back(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncBoard(server.url, "LSSTCam") as board:
+        async with AsyncJobQueue(server.url, "LSSTCam") as board:
             await board.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
             ms, _, number = (await board.last_event_id()).partition("-")
             lost = f"{int(ms) + 3_600_000}-{number}"

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Judgement, Verdict
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.cli import app
 from rapid.errors import NotFoundError
@@ -29,7 +29,7 @@ code: HC
 def test_commands_find_a_camera_that_only_the_roles_have_as_a_file(valkey, tmp_path, monkeypatch):
     (tmp_path / "HomeCam.yaml").write_text(DEFINITION)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
-    with Board(valkey.url, "HomeCam") as board:
+    with JobQueue(valkey.url, "HomeCam") as board:
         board.connection.run(store_definition("HomeCam"))
     save_definition(tmp_path / "data", "HomeCam")
 
@@ -48,7 +48,7 @@ def status(url, camera, *options):
 
 
 def test_a_camera_that_only_the_roles_have_as_a_file_is_found_in_redis(valkey):
-    with Board(valkey.url, "HutCam") as board:
+    with JobQueue(valkey.url, "HutCam") as board:
         board.acquire_leadership("head-1", ttl_ms=60_000)
         shown = status(valkey.url, "HutCam", "--verbose")
     assert shown.exit_code == 0
@@ -63,7 +63,7 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
         data = {"verdict": verdict, "image_type": "science", "version": 1}
         board.publish(EventKind.SUMMARY_READY, batch=key, data=data)
 
-    with Board(valkey.url, "TestCam205") as board:
+    with JobQueue(valkey.url, "TestCam205") as board:
         spec = BatchSpec(
             key=BatchKey(run="prompt", exposure_id=2026112000005, pipeline="quicklook"),
             raws={0: "/raws/a.fits"},
@@ -84,7 +84,7 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
 
 
 def test_a_firing_alert_needs_attention_and_otherwise_nothing_does(valkey, tmp_path):
-    with Board(valkey.url, "LATISS") as board, closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+    with JobQueue(valkey.url, "LATISS") as board, closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         board.acquire_leadership("head-1", ttl_ms=60_000)
         assert "Alerts were not checked" in status(valkey.url, "LATISS", "--data", str(tmp_path / "none")).output
         assert status(valkey.url, "LATISS", "--data", str(tmp_path)).output.endswith("Nothing needs attention.\n")
@@ -96,7 +96,7 @@ def test_a_firing_alert_needs_attention_and_otherwise_nothing_does(valkey, tmp_p
 
 def test_quarantined_raws_are_counted_and_replaced_ones_are_left_out(valkey):
     key = BatchKey(run="prompt", exposure_id=2026112000005, pipeline="quicklook")
-    with Board(valkey.url, "TestCam205") as board:
+    with JobQueue(valkey.url, "TestCam205") as board:
         for number in range(8):
             board.publish(EventKind.RAW_QUARANTINED, data={"uri": f"/raws/{number}.fits", "reason": "it is empty"})
         board.post(BatchSpec(key=key, raws={7: "/raws/7.fits"}, expected={7}, camera="TestCam205", image_type="bias"))

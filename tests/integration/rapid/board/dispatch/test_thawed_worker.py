@@ -3,7 +3,7 @@
 import pytest
 from prometheus_client import CollectorRegistry
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import LeaseLostError
 from rapid.stores.results.store import open_results
 from rapid.worker.messages import ChildReply, ChildSettings
@@ -23,7 +23,7 @@ def results(tmp_path):
 @pytest.fixture
 async def thawed(board, valkey, results, tmp_path):
     """Create a worker whose last heartbeat was before this machine was started."""
-    async with AsyncBoard(valkey.url, "LSSTCam") as own:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as own:
         settings = ChildSettings(results_url="", products_url=str(tmp_path), calibs_path=tmp_path)
         yield Worker(worker(), own, results, settings, metrics=WorkerMetrics(CollectorRegistry()))
 

@@ -8,7 +8,7 @@ import pytest
 import redis
 from prometheus_client import CollectorRegistry
 
-from rapid.board.dispatch.board import AsyncBoard, Board
+from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.models import Job, Priority, WorkerMode
 from rapid.board.dispatch.restart import order_restart
 from rapid.board.dispatch.valkey import EmbeddedValkey
@@ -23,13 +23,13 @@ WAIT_S = 60.0
 
 
 @pytest.fixture
-async def own_board(valkey: EmbeddedValkey) -> AsyncIterator[AsyncBoard]:
-    async with AsyncBoard(valkey.url, "LSSTCam") as own:
+async def own_board(valkey: EmbeddedValkey) -> AsyncIterator[AsyncJobQueue]:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as own:
         yield own
 
 
 @pytest.fixture
-async def watch(own_board: AsyncBoard) -> AsyncIterator[OrderListener]:
+async def watch(own_board: AsyncJobQueue) -> AsyncIterator[OrderListener]:
     """Listen for orders to worker w0."""
     watch = OrderListener(own_board, "w0")
     listening = asyncio.create_task(watch.run())
@@ -39,7 +39,7 @@ async def watch(own_board: AsyncBoard) -> AsyncIterator[OrderListener]:
         await listening
 
 
-def claim_backlog(board: Board) -> Job:
+def claim_backlog(board: JobQueue) -> Job:
     """Have worker w0 run a backlog job, in mode preempting."""
     board.set_mode(WorkerMode.PREEMPTING)
     board.post(make_spec(5, []))
@@ -54,14 +54,14 @@ async def wait_for_order(watch: OrderListener, job: Job) -> None:
         await watch.wait_for_preemption(job)
 
 
-async def test_a_worker_with_a_backlog_job_is_ordered_to_give_it_up(board: Board, watch: OrderListener) -> None:
+async def test_a_worker_with_a_backlog_job_is_ordered_to_give_it_up(board: JobQueue, watch: OrderListener) -> None:
     job = claim_backlog(board)
     waiting = asyncio.create_task(wait_for_order(watch, job))
     board.post(make_spec(6, [0]))
     await waiting
 
 
-async def test_an_order_received_before_its_job_is_watched_is_kept(board: Board, watch: OrderListener) -> None:
+async def test_an_order_received_before_its_job_is_watched_is_kept(board: JobQueue, watch: OrderListener) -> None:
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
     board.execute(order_restart, worker_id="w0")
@@ -70,7 +70,7 @@ async def test_an_order_received_before_its_job_is_watched_is_kept(board: Board,
     await wait_for_order(watch, job)
 
 
-async def test_an_order_is_for_one_attempt_and_no_later_one(board: Board, watch: OrderListener) -> None:
+async def test_an_order_is_for_one_attempt_and_no_later_one(board: JobQueue, watch: OrderListener) -> None:
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
     await wait_for_order(watch, job)
@@ -86,7 +86,7 @@ async def test_an_order_is_for_one_attempt_and_no_later_one(board: Board, watch:
     waiting[0].cancel()
 
 
-async def test_a_lost_connection_is_reopened(board: Board, watch: OrderListener, valkey: EmbeddedValkey) -> None:
+async def test_a_lost_connection_is_reopened(board: JobQueue, watch: OrderListener, valkey: EmbeddedValkey) -> None:
     job = claim_backlog(board)
     with redis.Redis.from_url(valkey.url) as client:
         client.client_kill_filter(_type="normal", skipme=True)
@@ -95,7 +95,7 @@ async def test_a_lost_connection_is_reopened(board: Board, watch: OrderListener,
 
 
 async def test_job_after_job_is_watched_over_the_same_connection(
-    board: Board, own_board: AsyncBoard, watch: OrderListener, valkey: EmbeddedValkey
+    board: JobQueue, own_board: AsyncJobQueue, watch: OrderListener, valkey: EmbeddedValkey
 ) -> None:
     board.set_mode(WorkerMode.PREEMPTING)
     board.post(make_spec(5, []))
@@ -116,7 +116,7 @@ async def test_job_after_job_is_watched_over_the_same_connection(
 
 
 async def test_a_lost_order_is_delivered_by_the_next_heartbeat(
-    make_board: Callable[..., Board], own_board: AsyncBoard, valkey: EmbeddedValkey, tmp_path: object
+    make_board: Callable[..., JobQueue], own_board: AsyncJobQueue, valkey: EmbeddedValkey, tmp_path: object
 ) -> None:
     board = make_board(lease_ms=900)
     job = claim_backlog(board)

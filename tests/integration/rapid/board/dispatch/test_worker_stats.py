@@ -2,7 +2,7 @@
 
 import redis
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Order
 from rapid.board.dispatch.restart import order_restart
 from rapid.board.dispatch.worker_stats import (
@@ -14,7 +14,7 @@ from rapid.board.dispatch.worker_stats import (
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
 
 
-def read_stats(board: Board) -> dict:
+def read_stats(board: JobQueue) -> dict:
     return board.execute(read_worker_stats)
 
 

@@ -13,7 +13,7 @@ from fastapi import FastAPI
 from typer.testing import CliRunner
 
 from rapid.base.http.access import Access, AccessSettings
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
@@ -59,7 +59,7 @@ def valkey(tmp_path_factory):
 
 @pytest.fixture
 async def board(valkey):
-    async with AsyncBoard(valkey.url, "LSSTCam") as client:
+    async with AsyncJobQueue(valkey.url, "LSSTCam") as client:
         await client.load()
         await client.connection.run(_flush())
         await client.load()

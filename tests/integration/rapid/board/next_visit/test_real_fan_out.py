@@ -14,7 +14,7 @@ import pytest
 from fastapi import FastAPI
 
 from rapid.base.http.access import Access, AccessSettings
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.http import visit_router
@@ -72,7 +72,7 @@ async def test_the_messages_for_all_detectors_become_one_visit(platform, tmp_pat
     source, now = Path(os.environ["FAN_OUT_CHECKOUT"]) / "src", datetime.now(UTC).timestamp()
     visit = SUMMIT_MESSAGE | dict.fromkeys(("startTime", "private_sndStamp", "private_efdStamp"), now)
     with serve_valkey(tmp_path / "valkey") as valkey:
-        async with AsyncBoard(valkey.url, "LSSTCam") as board:
+        async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
             await board.load()
             visits, app, stop = VisitAnnouncements("LSSTCam", board), FastAPI(), asyncio.Event()
             app.include_router(visit_router(visits, Access(AccessSettings(token=TOKEN))))

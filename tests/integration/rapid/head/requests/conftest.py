@@ -10,7 +10,7 @@ import pytest
 import redis
 import structlog
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.client import AsyncRapidClient
@@ -53,7 +53,7 @@ class RequestHarness:
         self.camera = camera
         self.url = url
         self.results = results
-        self.board = AsyncBoard(url, camera.name)
+        self.board = AsyncJobQueue(url, camera.name)
         self.client = AsyncRapidClient(url, camera.name, by="tester")
         self.exposures = RecentExposures()
         self.server: RequestServer | None = None

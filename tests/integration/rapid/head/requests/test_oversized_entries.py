@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.store import follow, get_announced
 from rapid.board.requests.store import RequestBoard
@@ -72,7 +72,7 @@ async def test_a_script_reads_an_oversized_entry_that_no_head_has_taken(stage, c
     ticket = client.eval(
         f"return redis.call('XADD', KEYS[1], '*', 'by', 'ann', 'request', {OVERSIZED_LUA_STRING})", 1, INBOX
     )
-    with Board(stage.url, "SmallCam9") as board, in_little_memory():
+    with JobQueue(stage.url, "SmallCam9") as board, in_little_memory():
         record = RequestBoard(board.connection, "SmallCam9").read(ticket)
     assert (record.state.value, record.asked_by) == ("posted", "ann")
 
@@ -95,7 +95,7 @@ async def test_replies_within_the_limit_are_those_of_redis_py(stage, client, mon
     client.xadd("stream", {"a": "", "line\r\nbreak": b"\xff\r"})
     client.xadd("stream", {"b": "$-1\r\n"})
     calls = [("XREAD", "STREAMS", "stream", 0), ("XREAD", "STREAMS", "none", 0), ("GET", "none"), ("XLEN", "stream")]
-    with Board(stage.url, "SmallCam9") as board:
+    with JobQueue(stage.url, "SmallCam9") as board:
         for words in [*calls, ("PING",), ("XRANGE", "none", "-", "+")]:
             whole = board.connection.run(say(*words))
             assert board.connection.run(say(*words, max_bytes=99)) == whole
@@ -107,7 +107,7 @@ async def test_replies_within_the_limit_are_those_of_redis_py(stage, client, mon
 
 
 async def test_a_url_that_asks_for_another_protocol_gives_the_same_replies(stage):
-    with Board(f"{stage.url}?protocol=3", "SmallCam9") as board:
+    with JobQueue(f"{stage.url}?protocol=3", "SmallCam9") as board:
         board.connection.run(say("XADD", "stream", "1-1", "name", "value"))
         reply = board.connection.run(say("XREAD", "STREAMS", "stream", "0", max_bytes=100))
     assert reply == [[b"stream", [[b"1-1", [b"name", b"value"]]]]]

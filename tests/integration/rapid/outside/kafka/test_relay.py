@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import fastavro
 import pytest
 
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.next_visit.topics import VisitTopics
@@ -39,7 +39,7 @@ def valkey(tmp_path_factory):
 
 @pytest.fixture
 async def board(valkey, request):
-    async with AsyncBoard(valkey.url, f"LSSTCam_{abs(hash(request.node.name))}") as items:
+    async with AsyncJobQueue(valkey.url, f"LSSTCam_{abs(hash(request.node.name))}") as items:
         await items.load()
         yield items
 
@@ -97,7 +97,7 @@ def notification(bucket: str, key: str) -> dict:
     }
 
 
-async def queued(board: AsyncBoard) -> list[str]:
+async def queued(board: AsyncJobQueue) -> list[str]:
     """Return the ingest role's queue, oldest first."""
 
     def ask():

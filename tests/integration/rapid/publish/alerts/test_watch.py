@@ -7,7 +7,7 @@ import pytest
 
 from payloads.trend.models import Alarm
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.board import AsyncBoard
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.models import NextVisit
@@ -77,7 +77,7 @@ class AlertHarness:
 @pytest.fixture
 async def night(results, read, tmp_path):
     with serve_valkey(tmp_path / "valkey") as server:
-        board = AsyncBoard(server.url, CAMERA.name)
+        board = AsyncJobQueue(server.url, CAMERA.name)
         await board.load()
         yield AlertHarness(board, results, read)
         await board.close()

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.board import Board
+from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
@@ -29,7 +29,7 @@ def server(tmp_path_factory):
 @pytest.fixture
 def board(server):
     flush(server)
-    with Board(server.url, "LSSTCam") as board:
+    with JobQueue(server.url, "LSSTCam") as board:
         board.load()
         yield board
 

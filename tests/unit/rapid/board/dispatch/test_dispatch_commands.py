@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import ValidationError
 
-from rapid.board.dispatch.commands import BoardCommands
+from rapid.board.dispatch.commands import JobQueueCommands
 from rapid.board.dispatch.models import BatchKey, BatchSpec, DeadLetter, Priority, WorkerMode, WorkerSpec
 from rapid.board.dispatch.redis_operation import Command, to_json
 from rapid.board.dispatch.replies import decode_jobs
@@ -18,15 +18,15 @@ KEY = BatchKey(exposure_id=2026112000012, pipeline="quicklook")
 
 
 @pytest.fixture
-def commands() -> BoardCommands:
-    return BoardCommands("redis://nowhere", "LSSTCam")
+def commands() -> JobQueueCommands:
+    return JobQueueCommands("redis://nowhere", "LSSTCam")
 
 
 def first_command(operation) -> Command:
     return next(operation)
 
 
-def test_enqueuing_is_one_command_whatever_the_number_of_detectors(commands: BoardCommands) -> None:
+def test_enqueuing_is_one_command_whatever_the_number_of_detectors(commands: JobQueueCommands) -> None:
     spec = BatchSpec(
         key=KEY, camera="c", image_type="science", expected=frozenset(range(205)), raws={i: f"/{i}" for i in range(205)}
     )
@@ -40,7 +40,7 @@ def test_enqueuing_is_one_command_whatever_the_number_of_detectors(commands: Boa
     assert (receipt.started, receipt.queued, receipt.priority) == (3, 205, Priority.CURRENT)
 
 
-def test_a_posted_summary_without_a_count_is_taken_to_show_all_that_finished(commands: BoardCommands) -> None:
+def test_a_posted_summary_without_a_count_is_taken_to_show_all_that_finished(commands: JobQueueCommands) -> None:
     spec = BatchSpec(key=KEY, camera="c", image_type="s", expected=frozenset({1}), finished={1: {"a": 1}}, version=2)
     options = json.loads(next(commands.post(spec)).args[7])
     assert (options["version"], options["gathered_n"]) == (2, 1)
@@ -83,7 +83,7 @@ def test_order_follows_day_and_sequence_whoever_took_the_exposure(day_obs: int, 
     assert float(2 * chronological_key(exposure_id) + 1) == 2 * chronological_key(exposure_id) + 1
 
 
-def test_a_waiting_worker_blocks_on_its_own_list_until_the_timeout(commands: BoardCommands) -> None:
+def test_a_waiting_worker_blocks_on_its_own_list_until_the_timeout(commands: JobQueueCommands) -> None:
     operation = commands.claim(WorkerSpec(worker_id="w0"), timeout_s=2.0)
     assert next(operation).args[1] == "rapid_v1_claim"
     blocked = operation.send(5_000)
@@ -92,7 +92,7 @@ def test_a_waiting_worker_blocks_on_its_own_list_until_the_timeout(commands: Boa
     assert operation.send(None).args[1] == "rapid_v1_claim"
 
 
-def test_a_waiting_gatherer_blocks_until_the_next_timer(commands: BoardCommands) -> None:
+def test_a_waiting_gatherer_blocks_until_the_next_timer(commands: JobQueueCommands) -> None:
     operation = commands.next_gather("g0", timeout_s=60.0)
     next(operation)
     blocked = operation.send([1_234])
