@@ -59,16 +59,16 @@ def make_batch(number: int, detectors: range) -> BatchSpec:
 def rapid_worker(url: str, name: str) -> None:
     """Complete every job at once, as many at a time as `ClaimSizer` allows, and report the start time of ping jobs."""
     worker, claim_sizer = WorkerSpec(worker_id=name), ClaimSizer()
-    with JobQueue(url, "LSSTCam") as board, redis.Redis.from_url(url) as client:
+    with JobQueue(url, "LSSTCam") as job_queue, redis.Redis.from_url(url) as client:
         while True:
-            jobs = board.claim_many(worker, claim_sizer.limit, timeout_s=60)
+            jobs = job_queue.claim_many(worker, claim_sizer.limit, timeout_s=60)
             if jobs and jobs[0].image_type == "ping":
                 client.lpush("started", time.monotonic_ns())
             while jobs:
                 begin = time.perf_counter()
                 results = [(job, no_op(job)) for job in jobs]
                 claim_sizer.observe(time.perf_counter() - begin, len(jobs))
-                jobs = board.complete_many(results, claim_limit=claim_sizer.limit).following
+                jobs = job_queue.complete_many(results, claim_limit=claim_sizer.limit).following
 
 
 def no_op(_job: Job) -> dict[str, float]:
@@ -108,15 +108,15 @@ class RapidSystem:
     """The job queue of Rapid Analysis."""
 
     def __init__(self, url: str) -> None:
-        self.board = JobQueue(url, "LSSTCam")
+        self.job_queue = JobQueue(url, "LSSTCam")
 
     def run_round(self, number: int) -> float:
         begin = time.perf_counter()
-        self.board.post(make_batch(number, range(N_JOBS)))
-        gather = self.board.next_gather("g0", timeout_s=60)
+        self.job_queue.post(make_batch(number, range(N_JOBS)))
+        gather = self.job_queue.next_gather("g0", timeout_s=60)
         assert gather is not None
         assert len(gather.finished) == N_JOBS
-        self.board.complete_gather(gather)
+        self.job_queue.complete_gather(gather)
         return time.perf_counter() - begin
 
 
@@ -150,19 +150,19 @@ def count_client_commands(client: redis.Redis) -> int:
     return sum(stats.get(f"cmdstat_{name}", {"calls": 0})["calls"] for name in ("fcall", "blpop"))
 
 
-def measure_idle_latencies(board: JobQueue, client: redis.Redis, rounds: int) -> None:
+def measure_idle_latencies(job_queue: JobQueue, client: redis.Redis, rounds: int) -> None:
     """Print the latencies from enqueuing to the job's start, and from the last result to the gather, on an idle queue."""
     starts, gathers = [], []
     for number in range(rounds):
         spec = make_batch(10_000 + number, range(1)).model_copy(update={"image_type": "ping"})
         begin = time.monotonic_ns()
-        board.post(spec)
+        job_queue.post(spec)
         _, started = client.blpop(["started"], 60)
         starts.append((int(started) - begin) / 1e6)
-        gather = board.next_gather("g0", timeout_s=60)
+        gather = job_queue.next_gather("g0", timeout_s=60)
         assert gather is not None
-        gathers.append(board.now_ms() - (gather.last_result_ms or 0))
-        board.complete_gather(gather)
+        gathers.append(job_queue.now_ms() - (gather.last_result_ms or 0))
+        job_queue.complete_gather(gather)
     for name, values in (("post to worker start", starts), ("last result to gather", gathers)):
         values.sort()
         p99 = values[int(0.99 * len(values))]
@@ -188,7 +188,7 @@ def main() -> None:
                 medians["rapid"] = statistics.median(measure("rapid", system, rounds))
                 per_round = (count_client_commands(client) - before) / (rounds + 3)
                 print(f"{'':20} {per_round:.0f} round trips an exposure of {N_JOBS} jobs, one of them the fan-out")
-                measure_idle_latencies(system.board, client, 300)
+                measure_idle_latencies(system.job_queue, client, 300)
         for name, peer in dispatch_peers.PEERS.items():
             if (selected and name not in selected) or importlib.util.find_spec(peer.module) is None:
                 continue

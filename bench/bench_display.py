@@ -103,7 +103,7 @@ class ExposureSimulator:
 
     def __init__(self, camera, redis_url: str, results, *, pace_s: float) -> None:
         self._camera = camera
-        self._board = JobQueue(redis_url, camera.name)
+        self._job_queue = JobQueue(redis_url, camera.name)
         self._results = results
         self._pace_s = pace_s
         self.job_completion_times: dict[tuple[int, int], float] = {}
@@ -116,7 +116,7 @@ class ExposureSimulator:
             key = BatchKey(exposure_id=DAY_OBS * 100_000 + seq_num, pipeline="quicklook")
             info = {"begin": "2026-11-21T03:00:00", "exposure_time_s": 30.0, "physical_filter": "r_57"}
             raws = {number: f"/raws/{seq_num}/{number}.fits" for number in detectors}
-            self._board.post(
+            self._job_queue.post(
                 BatchSpec(
                     key=key,
                     camera=self._camera.name,
@@ -126,9 +126,9 @@ class ExposureSimulator:
                     info=info,
                 )
             )
-            while jobs := self._board.claim_many(WorkerSpec(worker_id="poster"), 32, timeout_s=0.01):
+            while jobs := self._job_queue.claim_many(WorkerSpec(worker_id="poster"), 32, timeout_s=0.01):
                 metrics = {"psf_fwhm_arcsec": 0.8, "psf_e1": 0.01, "psf_e2": 0.02, "n_stars": 200, "sky_level_e": 400.0}
-                self._board.complete_many([(job, metrics | {"n_stars": job.detector}) for job in jobs])
+                self._job_queue.complete_many([(job, metrics | {"n_stars": job.detector}) for job in jobs])
                 now = time.time()  # noqa: TID251 - compared with a browser's clock on the same machine
                 for job in jobs:
                     self.job_completion_times[key.exposure_id, job.detector] = now

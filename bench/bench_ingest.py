@@ -51,22 +51,24 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
     raws = root / "raws"
     raws.mkdir()
     settings = RepositorySettings(str(root / "role"))
-    async with AsyncJobQueue(url, "LSSTCam") as board:
-        await board.load()
+    async with AsyncJobQueue(url, "LSSTCam") as job_queue:
+        await job_queue.load()
         source = DirectorySource(raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0))
         writer = ButlerWriter(CAMERA, lambda: open_repository(settings, CAMERA), run=RUN)
-        ingester = Ingester("bench", CAMERA, board, writer, repository="bench", sources=(source,), batching=Batching())
+        ingester = Ingester(
+            "bench", CAMERA, job_queue, writer, repository="bench", sources=(source,), batching=Batching()
+        )
         stop = asyncio.Event()
         running = asyncio.create_task(ingester.run(stop))
         await ingester.ready.wait()
         latencies: list[float] = []
         begin = time.monotonic()
         for seq_num in range(1, n_exposures + 1):
-            last_message_id = await board.execute(store.last_ingested_id)
+            last_message_id = await job_queue.execute(store.last_ingested_id)
             writing = asyncio.create_task(asyncio.to_thread(write_raws, raws, seq_num, names))
             announced_at: dict[int, float] = {}
             while len(announced_at) < len(names) and time.monotonic() < begin + TIMEOUT_S:
-                messages = await board.execute(store.follow_ingested, last_message_id, timeout_s=5.0)
+                messages = await job_queue.execute(store.follow_ingested, last_message_id, timeout_s=5.0)
                 now = time.monotonic()
                 for _, message in messages:
                     announced_at |= {detector: now for detector in message.detectors if detector not in announced_at}

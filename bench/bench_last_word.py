@@ -56,15 +56,15 @@ def main() -> None:
         supervisor = Supervisor(settings, n_workers=options.workers)
         supervisor.start()
         try:
-            with JobQueue(supervisor.redis_url, CAMERA) as board:
-                events = follow_events(board)
+            with JobQueue(supervisor.redis_url, CAMERA) as job_queue:
+                events = follow_events(job_queue)
                 next(event for event in events if event.kind is EventKind.WORKER_JOINED)
                 for exposure_id, paths in exposures.items():
                     cpu_before_s = wait_until_idle(supervisor)
                     for path in paths:
                         ThreadEvent().wait(options.spread_s / (len(paths) - 1))
                         path.rename(folder / "raws" / path.name)
-                    begin_ms = board.now_ms()
+                    begin_ms = job_queue.now_ms()
                     for event in events:
                         if event.exposure_id == exposure_id and (verdict := get_verdict(event)):
                             delay_s = (event.at_ms - begin_ms) / 1000

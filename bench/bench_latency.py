@@ -94,14 +94,14 @@ def main() -> None:
         load_and_register_camera(str(folder / "OneChip.yaml"))
         raws = simulate_raws(options.rounds + 3)
         start_delays_ms, gather_delays_ms = [], []
-        with JobQueue(server.url, "OneChip") as board, start_roles(server.url, folder) as processes:
-            board.load()
-            waiter = EventWaiter(board)
+        with JobQueue(server.url, "OneChip") as job_queue, start_roles(server.url, folder) as processes:
+            job_queue.load()
+            waiter = EventWaiter(job_queue)
             for number, (key, data) in enumerate(sorted(raws.items())):
                 staged, target = folder / "aside" / Path(key).name, folder / "raws" / key
                 staged.write_bytes(data)
                 target.parent.mkdir(parents=True, exist_ok=True)
-                begin = board.now_ms()
+                begin = job_queue.now_ms()
                 staged.replace(target)
                 batch = f"prompt.{2026112000001 + number}.quicklook"
                 started = waiter.wait_for(EventKind.JOB_STARTED, batch)

@@ -70,7 +70,7 @@ async def deliver_exposures(
     on_ready: Callable[[], object] = lambda: None,
 ) -> list[float]:
     """Deliver exposures at a steady cadence; return the time to each complete summary [s]."""
-    board = AsyncJobQueue(supervisor.redis_url, camera)
+    job_queue = AsyncJobQueue(supervisor.redis_url, camera)
     delivery_times: dict[int, float] = {}
     latencies_s: dict[int, float] = {}
     last_event_id, n_joined, next_delivery_s = "0", 0, 0.0
@@ -79,7 +79,7 @@ async def deliver_exposures(
     try:
         while len(latencies_s) < len(moves) and time.monotonic() < deadline:
             timeout_s = min(max(next_delivery_s - time.monotonic(), 0.001), 1.0) if waiting and next_delivery_s else 1.0
-            for event in await board.events(last_event_id, timeout_s=timeout_s):
+            for event in await job_queue.events(last_event_id, timeout_s=timeout_s):
                 last_event_id = event.event_id
                 n_joined += event.kind is EventKind.WORKER_JOINED
                 if event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete"):
@@ -95,7 +95,7 @@ async def deliver_exposures(
                     staged.rename(destination)
                 next_delivery_s += cadence_s
     finally:
-        await board.close()
+        await job_queue.close()
     return [latencies_s[number] for number in sorted(latencies_s)]
 
 

@@ -47,9 +47,9 @@ def write_two_raws(folder: Path) -> list[tuple[int, str]]:
 class EventWaiter:
     """Waits for events of the job queue."""
 
-    def __init__(self, board: JobQueue) -> None:
-        self.board = board
-        self.last_event_id = board.last_event_id()
+    def __init__(self, job_queue: JobQueue) -> None:
+        self.job_queue = job_queue
+        self.last_event_id = job_queue.last_event_id()
         self.unread_events: list[Event] = []
 
     def wait_for(self, kind: EventKind, batch_id: str) -> int:
@@ -59,7 +59,7 @@ class EventWaiter:
                 if event.kind is kind and event.batch_id == batch_id:
                     del self.unread_events[: index + 1]
                     return event.at_ms
-            events = self.board.events(self.last_event_id, timeout_s=120)
+            events = self.job_queue.events(self.last_event_id, timeout_s=120)
             if not events:
                 raise TimeoutError(f"no {kind} of {batch_id}")
             self.last_event_id = events[-1].event_id
@@ -104,14 +104,14 @@ def main() -> None:
         (folder / "OneCCD.yaml").write_text(CAMERA_YAML)
         load_and_register_camera(str(folder / "OneCCD.yaml"))
         (backlog_exposure, backlog_raw), (current_exposure, current_raw) = write_two_raws(folder / "raws")
-        with JobQueue(server.url, "OneCCD") as board:
-            board.load()
-            board.set_mode(WorkerMode.PREEMPTING)
-            waiter = EventWaiter(board)
+        with JobQueue(server.url, "OneCCD") as job_queue:
+            job_queue.load()
+            job_queue.set_mode(WorkerMode.PREEMPTING)
+            waiter = EventWaiter(job_queue)
 
             def post(exposure_id: int, raw: str, run: str, priority: Priority) -> str:
                 key = BatchKey(run=run, exposure_id=exposure_id, pipeline="quicklook")
-                board.post(
+                job_queue.post(
                     BatchSpec(
                         key=key, camera="OneCCD", image_type="science", expected=frozenset({DETECTOR}),
                         raws={DETECTOR: raw}, priority=priority,
@@ -120,7 +120,7 @@ def main() -> None:
                 return key.id
 
             def run_current_job(run: str) -> tuple[int, int, int]:
-                begin = board.now_ms()
+                begin = job_queue.now_ms()
                 batch = post(current_exposure, current_raw, run, Priority.CURRENT)
                 started = waiter.wait_for(EventKind.JOB_STARTED, batch)
                 return begin, started, waiter.wait_for(EventKind.JOB_FINISHED, batch)
@@ -137,7 +137,7 @@ def main() -> None:
                     busy.append(run_current_job(f"busy{n}"))
                     waiter.wait_for(EventKind.JOB_FINISHED, backlog)
                     wait_for_line(process, "spare child ready")
-            preemptions = board.status().counters.get("preemptions", 0)
+            preemptions = job_queue.status().counters.get("preemptions", 0)
     print(f"{preemptions} pre-emptions in {rounds} rounds")
     print_latencies("idle worker: post to start", [float(s - b) for b, s, _ in idle])
     print_latencies("busy worker: post to start (the switch)", [float(s - b) for b, s, _ in busy])

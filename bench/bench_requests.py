@@ -46,18 +46,18 @@ def percentiles(seconds: list[float]) -> dict[str, float]:
     }
 
 
-def finish_job_and_gather(board: JobQueue, results: ResultsStore) -> float:
+def finish_job_and_gather(job_queue: JobQueue, results: ResultsStore) -> float:
     """Run the job and the gather; return the time at which the gather was completed."""
-    job = board.claim(WorkerSpec(worker_id="bench"), timeout_s=30.0)
+    job = job_queue.claim(WorkerSpec(worker_id="bench"), timeout_s=30.0)
     assert job is not None
     results.put_result(make_result(job.batch.exposure_id % 100_000, DETECTOR, run=job.batch.run))
-    board.complete(job, {"psf_fwhm_arcsec": 0.8})
-    gather = board.next_gather("bench", timeout_s=30.0)
+    job_queue.complete(job, {"psf_fwhm_arcsec": 0.8})
+    gather = job_queue.next_gather("bench", timeout_s=30.0)
     assert gather is not None
     summary = summarise(gather, run=gather.batch.run)
     summary.gathered_at = datetime.now(UTC)
     results.put_summary(summary)
-    board.complete_gather(gather, make_event_data(summary))
+    job_queue.complete_gather(gather, make_event_data(summary))
     return time.perf_counter()
 
 
@@ -75,7 +75,7 @@ def main() -> None:
         head = subprocess.Popen([sys.executable, "-m", "rapid", "head"], env=environment, stderr=subprocess.DEVNULL)
         accept_delays_s, wake_delays_s = [], []
         try:
-            with JobQueue(valkey.url, CAMERA) as board, RapidClient(valkey.url, CAMERA) as client:
+            with JobQueue(valkey.url, CAMERA) as job_queue, RapidClient(valkey.url, CAMERA) as client:
                 for index in range(n + 10):
                     begin = time.perf_counter()
                     request = client.request(
@@ -94,7 +94,7 @@ def main() -> None:
 
                     waiter = threading.Thread(target=wait)
                     waiter.start()
-                    gathered_at = finish_job_and_gather(board, results)
+                    gathered_at = finish_job_and_gather(job_queue, results)
                     waiter.join()
                     if index >= 10:  # the first ones warm connections and caches
                         accept_delays_s.append(accepted_s)

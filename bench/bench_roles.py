@@ -71,13 +71,13 @@ def measure_usage() -> dict[str, Usage]:
 
 async def wait_until_idle(redis_url: str, camera: str) -> None:
     """Return when nothing has happened for `IDLE_S`."""
-    board = AsyncJobQueue(redis_url, camera)
+    job_queue = AsyncJobQueue(redis_url, camera)
     try:
-        last = await board.last_event_id()
-        while events := await board.events(last, timeout_s=IDLE_S):
+        last = await job_queue.last_event_id()
+        while events := await job_queue.events(last, timeout_s=IDLE_S):
             last = events[-1].event_id
     finally:
-        await board.close()
+        await job_queue.close()
 
 
 def main() -> None:

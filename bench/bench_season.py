@@ -36,7 +36,7 @@ def exposure_id(number: int) -> int:
     return ((2026 + year) * 10_000 + (month + 1) * 100 + day + 1) * 100_000 + seq_num + 1
 
 
-def run_exposure(board: JobQueue, number: int, n_detectors: int) -> float:
+def run_exposure(job_queue: JobQueue, number: int, n_detectors: int) -> float:
     """Send one exposure through the job queue; return the time [s]."""
     detectors = range(n_detectors)
     spec = BatchSpec(
@@ -47,19 +47,19 @@ def run_exposure(board: JobQueue, number: int, n_detectors: int) -> float:
         raws={d: f"s3://rubin/{number}/{d}.fits" for d in detectors},
     )
     begin = time.perf_counter()
-    board.post(spec)
-    job = board.claim(WorkerSpec(worker_id="w0"))
+    job_queue.post(spec)
+    job = job_queue.claim(WorkerSpec(worker_id="w0"))
     if job is not None and number % 500 == 0:
-        board.fail(job, {"code": "bad", "message": "no star", "retry": "never"})
-        job = board.claim(WorkerSpec(worker_id="w0"))
+        job_queue.fail(job, {"code": "bad", "message": "no star", "retry": "never"})
+        job = job_queue.claim(WorkerSpec(worker_id="w0"))
     while job is not None:
-        job = board.complete(job, METRICS, claim_next=True)
-    gather = board.next_gather("g0", timeout_s=0)
+        job = job_queue.complete(job, METRICS, claim_next=True)
+    gather = job_queue.next_gather("g0", timeout_s=0)
     assert gather is not None
-    board.complete_gather(gather)
+    job_queue.complete_gather(gather)
     elapsed = time.perf_counter() - begin
-    board.advance_clock(CADENCE_S * 1000 if (number + 1) % EXPOSURES_PER_NIGHT else 15 * 3600 * 1000)
-    while board.tick() == 0:
+    job_queue.advance_clock(CADENCE_S * 1000 if (number + 1) % EXPOSURES_PER_NIGHT else 15 * 3600 * 1000)
+    while job_queue.tick() == 0:
         pass
     return elapsed
 
@@ -92,21 +92,21 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as folder,
         EmbeddedValkey(Path(folder)) as server,
-        JobQueue(server.url, "LSSTCam") as board,
+        JobQueue(server.url, "LSSTCam") as job_queue,
         redis.Redis.from_url(server.url) as client,
     ):
         times: list[float] = []
         print(f"{'exposures':>10} {'ms each':>8} {'memory MB':>10} {'keys':>8} {'events':>8} {'dead':>6}")
         for number in range(options.exposures):
-            times.append(run_exposure(board, number, options.detectors) * 1000)
+            times.append(run_exposure(job_queue, number, options.detectors) * 1000)
             if (number + 1) % step == 0:
                 row = (
                     number + 1,
                     round(statistics.median(times), 3),
                     round(client.info("memory")["used_memory"] / 1e6, 2),
                     client.dbsize(),
-                    client.xlen(board.prefix + "events"),
-                    board.status().dead_letters,
+                    client.xlen(job_queue.prefix + "events"),
+                    job_queue.status().dead_letters,
                 )
                 print("{:>10} {:>8} {:>10} {:>8} {:>8} {:>6}".format(*row), flush=True)
                 rows.append(row)

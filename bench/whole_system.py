@@ -91,10 +91,10 @@ def measure_cpu_s(supervisor: Supervisor) -> Counter[str]:
     return cpu_s
 
 
-def follow_events(board: JobQueue) -> Iterator[Event]:
+def follow_events(job_queue: JobQueue) -> Iterator[Event]:
     """Yield the events of the job queue, and exit if they stop."""
     last_id = "0"
-    while events := board.events(last_id, timeout_s=EVENT_TIMEOUT_S):
+    while events := job_queue.events(last_id, timeout_s=EVENT_TIMEOUT_S):
         yield from events
         last_id = events[-1].event_id
     sys.exit(f"There was no event for {EVENT_TIMEOUT_S:.0f} s.")
@@ -173,11 +173,14 @@ def start_system(folder: Path, *, n_workers: int, calibs: Path | None = None) ->
     supervisor = Supervisor(settings, n_workers=n_workers)
     supervisor.start()
     try:
-        with JobQueue(supervisor.redis_url, CAMERA_NAME) as board, closing(open_results(settings.results)) as results:
+        with (
+            JobQueue(supervisor.redis_url, CAMERA_NAME) as job_queue,
+            closing(open_results(settings.results)) as results,
+        ):
             # Exposures follow each other quickly here, and load shedding would measure only some of their rows.
-            control = ControlStore(board.connection, load_camera(CAMERA_NAME), default_pipeline_registry())
+            control = ControlStore(job_queue.connection, load_camera(CAMERA_NAME), default_pipeline_registry())
             control.change({"shedding": {"enabled": False}}, by="bench", door="cli", reason="benchmark")
-            events = follow_events(board)
+            events = follow_events(job_queue)
             for _ in range(n_workers):
                 next(event for event in events if event.kind is EventKind.WORKER_JOINED)
             yield System(supervisor, events, results, raws)

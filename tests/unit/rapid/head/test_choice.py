@@ -29,7 +29,7 @@ def info(seq_num: int = 12, image_type: ImageType = ImageType.SCIENCE) -> Exposu
     )
 
 
-class FakeBoard:
+class FakeJobQueue:
     """Reports a given load and the earlier posts."""
 
     def __init__(self, load: Load, control: dict[str, object] | None = None):
@@ -74,7 +74,7 @@ OVERLOADED = Load(workers=4, running_current=4, running_backlog=0, queued_curren
 
 
 def make_chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
-    return ProcessingChooser(camera, FakeBoard(load, before), default_pipeline_registry(), control, GatherTimeouts())
+    return ProcessingChooser(camera, FakeJobQueue(load, before), default_pipeline_registry(), control, GatherTimeouts())
 
 
 async def choose(selector: ProcessingChooser, exposure: ExposureInfo, header=None, at_s: float = 0.0, excluded=None):

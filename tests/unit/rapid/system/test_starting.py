@@ -66,12 +66,12 @@ def test_a_log_gets_a_line_for_each_worker_and_now_and_then_one_for_kernels(monk
 async def test_a_stopping_role_does_not_wait_for_an_unreachable_redis():
     stop = asyncio.Event()
     async with (
-        open_async_job_queue(make_settings(redis_url="redis://127.0.0.1:1/0"), stop) as board,
+        open_async_job_queue(make_settings(redis_url="redis://127.0.0.1:1/0"), stop) as job_queue,
         asyncio.timeout(20),
     ):
         asyncio.get_running_loop().call_later(0.2, stop.set)
         with pytest.raises(StoreError):
-            await board.ping()
+            await job_queue.ping()
 
 
 @pytest.fixture
