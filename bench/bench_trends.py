@@ -140,7 +140,7 @@ def run(name, open_database, args):
 
         def search():
             series, key = next((s, k) for s, k in keys.items() if k.metric == metric and k.image_type == image_type)
-            window = store.numbers(series, key, first_day=first, n_channels=len(names))
+            window = store.series_values(series, key, first_day=first, n_channels=len(names))
             return trend_search.search_window(
                 window, names, policy.find_entry(metric, image_type), day, datetime.now(UTC)
             )

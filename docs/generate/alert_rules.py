@@ -17,6 +17,6 @@ def _describe_rules() -> Iterator[str]:
     for rule in sorted(load_alerts(None).alerts, key=lambda rule: rule.name):
         fields = rule.model_dump(mode="json", exclude_unset=True, exclude={"description"})
         yield f"## {format_code(rule.name)}"
-        yield f"{format_text(rule.description)} The severity is {format_code(rule.alert.value)}."
+        yield f"{format_text(rule.description)} The severity is {format_code(rule.severity.value)}."
         definition = yaml.safe_dump(fields, sort_keys=False, default_flow_style=False, allow_unicode=True, width=100)
         yield format_block(definition.strip(), "yaml")

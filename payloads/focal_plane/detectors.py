@@ -8,7 +8,7 @@ from textwrap import fill
 from typing import TYPE_CHECKING, Any
 
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.patterns.layout import get_layout
 from rapid.definitions.patterns.listing import list_patterns
 from rapid.definitions.patterns.pattern import parse_pattern
@@ -22,11 +22,15 @@ _TEXT_COLOUR = "#e6e8ee"
 _FAINT_TEXT_COLOUR = "#626a78"
 _UNSELECTED_COLOUR = "#1a1f29"
 _EDGE_COLOUR = "#3a4150"
-_SELECTED_COLOURS = {Purpose.SCIENCE: "#f0a63c", Purpose.GUIDER: "#41b883", Purpose.WAVEFRONT: "#b47ae0"}
+_SELECTED_COLOURS = {
+    DetectorPurpose.SCIENCE: "#f0a63c",
+    DetectorPurpose.GUIDER: "#41b883",
+    DetectorPurpose.WAVEFRONT: "#b47ae0",
+}
 """Amber, green and violet differ in lightness too, and an unselected detector is dark, so colour vision is not needed."""
 
 _VENDOR_COLOURS = {"E2V": "#2f5f8f", "ITL": "#8a5a2b"}
-_PURPOSE_COLOURS = {Purpose.GUIDER: "#2e7d5b", Purpose.WAVEFRONT: "#7a4594"}
+_PURPOSE_COLOURS = {DetectorPurpose.GUIDER: "#2e7d5b", DetectorPurpose.WAVEFRONT: "#7a4594"}
 _OTHER_VENDOR_COLOUR = "#555b66"
 
 FORMATS = ("png", "svg", "pdf")
@@ -241,9 +245,9 @@ def _label_detector(axes: "Axes", detector: Detector, text: str, size: float, **
 def _format_selection_counts(camera: Camera, ids: Collection[int]) -> str:
     """Return the number of selected detectors by purpose."""
     parts = []
-    for purpose in Purpose:
+    for purpose in DetectorPurpose:
         members = [detector.id for detector in camera.detectors if detector.purpose is purpose]
         n_selected = sum(detector_id in ids for detector_id in members)
-        if n_selected or (members and purpose is Purpose.SCIENCE):
+        if n_selected or (members and purpose is DetectorPurpose.SCIENCE):
             parts.append(f"{n_selected} of {len(members)} {purpose.value.lower()}")
     return f"{camera.name}: {', '.join(parts)}"

@@ -13,7 +13,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from payloads.measured import Metric
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 
 CLIP_SIGMA = 4.0
 """Detectors farther from the surface than this many robust standard deviations are left out of the fit."""
@@ -133,7 +133,7 @@ def _fit_metric(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key
     for detector_id, detector_metrics in metrics.items():
         detector = camera.by_id.get(detector_id)
         value = detector_metrics.get(key)
-        if detector is None or detector.purpose is not Purpose.SCIENCE or isinstance(value, bool):
+        if detector is None or detector.purpose is not DetectorPurpose.SCIENCE or isinstance(value, bool):
             continue
         if isinstance(value, int | float):
             positions.append((detector.x_mm, detector.y_mm))

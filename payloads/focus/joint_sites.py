@@ -10,7 +10,7 @@ from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint_documents import STAMPS_PRODUCT
 from payloads.focus.pairs import FocusSide
 from payloads.measured import MeasuredDetector, MeasuredExposure
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 
 MAX_PARTNER_SEQ_DISTANCE = 2
@@ -33,7 +33,7 @@ def corner_sites(camera_name: str, stamps: StampKeys) -> dict[str, tuple[str, st
     camera = load_camera(camera_name)
     for detector_id, key in stamps.items():
         detector = camera.by_id[detector_id]
-        if detector.purpose is Purpose.WAVEFRONT and detector.z_mm:
+        if detector.purpose is DetectorPurpose.WAVEFRONT and detector.z_mm:
             # A positive height is towards the incoming light, so the half at -1.5 mm is the extra-focal one.
             keys_by_raft.setdefault(detector.raft, {})[detector.z_mm < 0] = key
     return {
@@ -49,7 +49,7 @@ def pair_sites(camera_name: str, extra: StampKeys, intra: StampKeys) -> dict[str
     return {
         camera.by_id[detector_id].name: (extra[detector_id], intra[detector_id])
         for detector_id in sorted(extra.keys() & intra.keys())
-        if camera.by_id[detector_id].purpose is Purpose.SCIENCE
+        if camera.by_id[detector_id].purpose is DetectorPurpose.SCIENCE
     }
 
 

@@ -16,13 +16,13 @@ from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.focus import zernike
 from payloads.focus.joint_documents import JointReport, SiteWavefront
 from payloads.focus.optics import intrinsic_zernikes_m
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
 
 def find_site_detector(camera: Camera, site: SiteWavefront) -> Detector:
     """Return the detector under which a field position's wavefront is stored; for a corner, the extra-focal half."""
     for detector in camera.detectors:
-        if detector.raft == site.name and detector.purpose is Purpose.WAVEFRONT and detector.z_mm < 0:
+        if detector.raft == site.name and detector.purpose is DetectorPurpose.WAVEFRONT and detector.z_mm < 0:
             return detector
     return camera.by_name[site.name]
 

@@ -15,7 +15,7 @@ from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wa
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import PayloadError
 
@@ -70,7 +70,7 @@ def cut_donut(
         pixel_m=detector.pixel_mm * 1e-3 * bin_factor,
         pixel_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm * bin_factor,
         # A positive height is towards the incoming light, so the half at -1.5 mm is the extra-focal one.
-        defocus_mm=-detector.z_mm if detector.purpose is Purpose.WAVEFRONT else 0.0,
+        defocus_mm=-detector.z_mm if detector.purpose is DetectorPurpose.WAVEFRONT else 0.0,
         camera_mm=camera_mm,
         thx_rad=math.radians(float(y_deg)),
         thy_rad=math.radians(float(x_deg)),
@@ -83,7 +83,7 @@ def camera_defocus_mm(info: ExposureInfo, detector: Detector) -> float:
     This is FOCUSZ, except for a corner sensor of a sky image. There FOCUSZ is the assumed position of focus, and the
     sensor measures the deviation from it.
     """
-    if detector.purpose is Purpose.WAVEFRONT and info.image_type is not ImageType.CWFS:
+    if detector.purpose is DetectorPurpose.WAVEFRONT and info.image_type is not ImageType.CWFS:
         return 0.0
     return info.focus_z_mm or 0.0
 

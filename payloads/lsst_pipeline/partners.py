@@ -13,7 +13,7 @@ from typing import Any
 
 from payloads.focus.pairs import FocusSide, focus_side
 from payloads.lsst_pipeline.pipeline import import_middleware
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 OBSERVATION_DIMENSIONS = frozenset({"exposure", "visit", "group"})
@@ -105,10 +105,10 @@ class RunScope:
 
 def find_other_half(detector: Detector, camera: Camera) -> Detector | None:
     """Return the half of a corner wavefront sensor on the other side of focus; None for other detectors."""
-    if detector.purpose is not Purpose.WAVEFRONT:
+    if detector.purpose is not DetectorPurpose.WAVEFRONT:
         return None
     halves = (other for other in camera.detectors if other.raft == detector.raft and other.z_mm * detector.z_mm < 0)
-    return next((other for other in halves if other.purpose is Purpose.WAVEFRONT), None)
+    return next((other for other in halves if other.purpose is DetectorPurpose.WAVEFRONT), None)
 
 
 def find_incomplete_combination(graph: Any, target: PipelineTarget, *, shares_outputs: bool) -> str | None:

@@ -3,7 +3,7 @@
 from enum import StrEnum
 
 from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 
 DONUT_DIAMETER_PX = 50.0
@@ -48,7 +48,7 @@ def commanded_defocus_um(info: ExposureInfo, detector: Detector) -> float | None
     heights of the wavefront sensors' halves have the opposite sign: the halves SW0, at -1.5 mm, are extra-focal. Where
     FOCUSZ moves the secondary mirror, it is converted to the defocus at the detector.
     """
-    height_mm = detector.z_mm if detector.purpose is Purpose.WAVEFRONT else 0.0
+    height_mm = detector.z_mm if detector.purpose is DetectorPurpose.WAVEFRONT else 0.0
     total_mm = (info.focus_z_mm or 0.0) * DEFOCUS_PER_FOCUSZ.get(info.camera, 1.0) - height_mm
     return total_mm * 1000.0 if total_mm else None
 

@@ -59,10 +59,12 @@ def list_alerts(
         print_json(alerts)
         return
     for alert in alerts:
-        period = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.over_at:%H:%M}" if alert.over_at else "firing  ")
-        notes = f" (acknowledged by {alert.seen_by})" if alert.seen_by else ""
+        period = f"{alert.begun_at:%m-%d %H:%M} " + (
+            f"to {alert.resolved_at:%H:%M}" if alert.resolved_at else "firing  "
+        )
+        notes = f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else ""
         notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
-        condition = alert.trouble
+        condition = alert.problem
         print(f"{alert.id:5}  {period}  {condition.severity:8}  {one_line(condition.text + notes)}")
     if not alerts:
         print("no alerts")
@@ -86,7 +88,7 @@ def acknowledge(
             stores.camera.name, number, by=whoami(), now=datetime.now(UTC)
         )
         stores.notify("log_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
-    print(f"alert {alert.id}: acknowledged by {one_line(alert.seen_by)}")
+    print(f"alert {alert.id}: acknowledged by {one_line(alert.acknowledged_by)}")
 
 
 @alerts_app.command("silence")
@@ -110,7 +112,7 @@ def silence(
     silence_duration = _parse_duration(duration)
     with Stores(camera, data=data, redis_url=redis, alerts=rules) as stores:
         if re.fullmatch(r"[0-9]{1,15}", target):
-            silenced_key = AlertStore(stores.results.engine).get(stores.camera.name, int(target)).trouble.key
+            silenced_key = AlertStore(stores.results.engine).get(stores.camera.name, int(target)).problem.key
         else:
             # Rules of one group raise a common alert, so the whole group is silenced.
             group_by_name = {rule.name: rule.group or rule.name for rule in read_alerts(stores.settings).alerts}
@@ -213,7 +215,7 @@ def check(rules: RulesFile = None) -> None:
         notes += [f"{name} is not a listed metric: try the rule on a night" for name in rule.unlisted_names]
         now = datetime.now(UTC)
         notes += filter(None, [one_line(_make_mixed_sensors_warning(rule, settings, now - timedelta(hours=1), now))])
-        print(f"{rule.name:24} {rule.alert:8}  {one_line(rule.quantity)}", *(f" ({note})" for note in notes))
+        print(f"{rule.name:24} {rule.severity:8}  {one_line(rule.quantity)}", *(f" ({note})" for note in notes))
     for receiver in alerts_file.receivers:
         delay = f", if not acknowledged within {receiver.escalate_after_s:g} s" if receiver.escalate_after_s else ""
         print(f"to {receiver.name}: {receiver.threshold} and worse{delay}")
@@ -277,7 +279,7 @@ def try_on_nights(
                 print(f"    {firing.at:%H:%M:%S} UTC  {one_line(firing.text)}")
             for escalation in trials[rule.name].rises[:MAX_FIRINGS_SHOWN]:
                 print(
-                    f"    {escalation.at:%H:%M:%S} UTC  a firing alert becomes {rule.alert}: {one_line(escalation.text)}"
+                    f"    {escalation.at:%H:%M:%S} UTC  a firing alert becomes {rule.severity}: {one_line(escalation.text)}"
                 )
 
 

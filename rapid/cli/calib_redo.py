@@ -11,7 +11,7 @@ from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from rapid.stores.calibs.affected.models import Affected
+    from rapid.stores.calibs.affected.models import AffectedCalibsAndResults
     from rapid.stores.results.models import CalibRecord
 
 EXIT_NOT_DONE = 1
@@ -34,20 +34,20 @@ def _check_calib_or_exposure(calib_id: str, exposure: int | None) -> None:
         raise ConfigurationError("calib", "give the id of a calib, or --exposure")
 
 
-def _format_affected(affected: "Affected") -> str:
+def _format_affected(affected: "AffectedCalibsAndResults") -> str:
     bad_inputs = ", ".join(map(str, (*affected.calibs, *affected.exposures)[:5]))
     lines = [f"bad: {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}"]
-    lines.append(f"{len(affected.built)} affected calibs")
+    lines.append(f"{len(affected.derived_calibs)} affected calibs")
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.state:10} with {', '.join(calib.because_of[:3])}"
-        for calib in affected.built[:MAX_LINES_SHOWN]
+        for calib in affected.derived_calibs[:MAX_LINES_SHOWN]
     ]
     lines.append(f"{affected.n_results} affected results of {affected.n_exposures} exposures")
     lines += [
         f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {len(batch.detectors)} detectors"
         for batch in affected.batches[:MAX_LINES_SHOWN]
     ]
-    if len(affected.built) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
+    if len(affected.derived_calibs) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
         lines.append("  ... (--json prints all)")
     return "\n".join(lines)
 

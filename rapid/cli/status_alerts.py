@@ -29,8 +29,8 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
         alerts = AlertStore(results.engine).list_firing(camera, now=datetime.now(UTC))
     return [
         one_line(
-            f"alert {alert.id} ({alert.trouble.severity.value}): {alert.trouble.text}"
-            + (f" (acknowledged by {alert.seen_by})" if alert.seen_by else "")
+            f"alert {alert.id} ({alert.problem.severity.value}): {alert.problem.text}"
+            + (f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else "")
             + (" (silenced)" if alert.silence else "")
         )
         for alert in alerts

@@ -15,7 +15,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal
 
-from pydantic import Field, ValidationError
+from pydantic import AliasChoices, Field, ValidationError
 
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_misspelled
@@ -41,7 +41,11 @@ class DisplayTile(FrozenModel):
     id: str = Field(description="Metrics with the same id are alternatives: the first measured one is shown.")
     page: Literal["sky", "calibration"] = "sky"
     title: str = ""
-    is_note: bool = Field(default=False, description="Show it as a small note below the tile.")
+    is_secondary: bool = Field(
+        default=False,
+        validation_alias=AliasChoices("is_secondary", "is_note"),
+        description="Show the metric in small type below the main number of the tile.",
+    )
     is_optional: bool = Field(default=False, description="Show the tile only in nights with a measured value.")
     needs: str = Field(default="", description="What the measurement requires; shown if there is no value.")
 

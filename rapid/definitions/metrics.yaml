@@ -79,7 +79,7 @@ metrics:
     decimals: 2
     description: "The FWHM converted to the zenith and a wavelength of 500 nm."
     range: [0.5, 2.0]
-    tile: {id: seeing, title: "zenith, 500 nm", is_note: true}
+    tile: {id: seeing, title: "zenith, 500 nm", is_secondary: true}
     report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:
@@ -92,7 +92,7 @@ metrics:
     tile: {id: ellipticity, needs: stars}
     report: {plot: Image-quality/ellipticity, is_plotted: true}
     rubintv: {image_quality: {name: PSF e, digits: 3}}
-  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: scatter, is_note: true}}
+  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: scatter, is_secondary: true}}
   defocus_residual_um:
     title: Residual defocus
     decimals: 0
@@ -142,7 +142,7 @@ metrics:
     decimals: 2
     description: "Magnitude of a star that gives one electron per second."
     map: zero_point_map
-    tile: {id: transparency, title: zero point, is_note: true}
+    tile: {id: transparency, title: zero point, is_secondary: true}
     report: {plot: Sky/zero_point, better: larger}
     rubintv: {image_quality: {name: Zero point, digits: 5}}
     consdb: {detector: zero_point, visit: zero_point}
@@ -151,7 +151,7 @@ metrics:
     unit: mag
     decimals: 2
     description: "Magnitude of a star with a signal-to-noise ratio of 5."
-    tile: {id: transparency, title: depth, is_note: true}
+    tile: {id: transparency, title: depth, is_secondary: true}
     report: {better: larger}
     rubintv: {image_quality: {name: Magnitude limit}}
     consdb: {detector: stats_mag_lim, visit: stats_mag_lim}
@@ -175,14 +175,14 @@ metrics:
     decimals: 2
     description: "Brightness of the sky, from its level and the zero point."
     of_exposure: true
-    tile: {id: sky, is_note: true}
+    tile: {id: sky, is_secondary: true}
     report: {better: larger}
   moon_separation_deg:
     title: Moon separation
     decimals: 0
     description: "Angle from the field to the moon."
     of_exposure: true
-    tile: {id: sky, title: moon separation, is_note: true}
+    tile: {id: sky, title: moon separation, is_secondary: true}
   moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Fraction of the moon's disc that is lit."}
   moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
   sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
@@ -209,17 +209,17 @@ metrics:
 
   # Bias, dark and flat
   mean_e: {title: Mean pixel value, decimals: 1, column: true, tile: {id: level, page: calibration, title: Level}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad pixels and cosmic rays. A detector has the median of its amplifiers."}
-  mean_e_scatter: {tile: {id: level, page: calibration, title: scatter, is_note: true}}
+  mean_e_scatter: {tile: {id: level, page: calibration, title: scatter, is_secondary: true}}
   stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust standard deviation of the pixels. A detector has the median of its amplifiers."}
   read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amplifiers."}
-  read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_note: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
+  read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_secondary: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark divided by its dark time."}
   n_hot_px: {title: Hot pixels, tile: {id: hot, page: calibration, needs: a dark}, description: "Number of pixels in a dark that are far above the others."}
   flat_scatter: {title: Excess pixel scatter of a flat, decimals: 4, description: "Scatter of a flat's pixels beyond its noise, as a fraction of its level."}
   bias_mean_pull_max: {title: "Bias mean, worst pull", decimals: 1, description: "Mean of a bias divided by its standard error, for the worst amplifier."}
   amp_median_scatter: {title: Scatter between amplifiers, decimals: 4, description: "Scatter of the amplifiers' median levels, as a fraction of their mean."}
   n_saturated: {title: Saturated pixels, tile: {id: saturated, page: calibration}, description: "Number of pixels at the full well or at the maximum count of the converter."}
-  n_bad: {title: Bad pixels, tile: {id: saturated, page: calibration, title: bad, is_note: true}, description: "Number of pixels that are masked by the calibs or the camera's definition."}
+  n_bad: {title: Bad pixels, tile: {id: saturated, page: calibration, title: bad, is_secondary: true}, description: "Number of pixels that are masked by the calibs or the camera's definition."}
   bias_mean_e: {title: Bias level, decimals: 2, around: 0, description: "Mean of a corrected bias; the median over the amplifiers."}
   bias_stdev_e: {title: Bias scatter, decimals: 2, description: "Standard deviation of a corrected bias; the median over the amplifiers."}
   bias_mean_pull: {title: "Bias mean, pull", decimals: 1, around: 0, description: "Mean of a bias divided by its standard error."}

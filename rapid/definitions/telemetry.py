@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal
 
-from pydantic import Field
+from pydantic import AliasChoices, Field
 
 from rapid.documents import FrozenModel
 
@@ -21,10 +21,12 @@ class SeriesName(FrozenModel):
 
 
 class SeriesStatistic(SeriesName):
-    """A statistic (``take``) of the samples of a series in the last ``last_s`` seconds."""
+    """A statistic of the samples of a series in the last ``last_s`` seconds."""
 
     last_s: float = Field(default=60.0, gt=0, le=86_400, description="Age of the oldest sample that counts [s].")
-    take: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = "mean"
+    statistic: Literal["mean", "median", "min", "max", "spread", "stddev", "sum", "last"] = Field(
+        default="mean", validation_alias=AliasChoices("statistic", "take")
+    )
     every_s: float = Field(default=60.0, ge=1, le=86_400, description="Time between two queries [s].")
 
 

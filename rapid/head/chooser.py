@@ -15,7 +15,7 @@ from rapid.board.control.models import ControlDocument, ControlState
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Load
 from rapid.board.dispatch.worker_stats import has_outdated_workers
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, VisitMode, choose_phase, is_guaranteed, parse_pattern
@@ -181,7 +181,7 @@ class ProcessingChooser:
         try:
             if info.image_type in state.pipelines:
                 return load_pipeline(state.pipelines[info.image_type], self._registry)
-            return choose_pipeline(science, dict(header), self._registry, purpose=Purpose.SCIENCE)
+            return choose_pipeline(science, dict(header), self._registry, purpose=DetectorPurpose.SCIENCE)
         except RapidError:
             return None
 

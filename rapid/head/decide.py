@@ -14,7 +14,7 @@ from typing import Any
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
 from rapid.board.dispatch.models import Load
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, parse_pattern
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
@@ -397,12 +397,12 @@ def plan_batches(
     raws_by_pipeline: dict[tuple[str, bool], list[RawHeader]] = {}
     for raw in arrived_raws:
         detector = camera.by_id[raw.info.detector]
-        is_science = detector.purpose is Purpose.SCIENCE and not raw.info.is_guider
+        is_science = detector.purpose is DetectorPurpose.SCIENCE and not raw.info.is_guider
         chosen_pipeline, *additional = choose_pipelines(raw.info, dict(raw.header), registry, purpose=detector.purpose)
         pipeline_names = [chosen_pipeline.name, *(pipeline.name for pipeline in additional)]
         if is_science:
             pipeline_names[0] = pipelines.get(raw.info.image_type.value, pipeline_names[0])
-        elif detector.purpose is Purpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in pipelines:
+        elif detector.purpose is DetectorPurpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in pipelines:
             pipeline_names = (
                 [*pipeline_names[:1], pipelines[WAVEFRONT_PIPELINE_KEY]]
                 if additional

@@ -14,7 +14,7 @@ from pydantic import Field
 from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import physical_rotator_deg
 from payloads.focus.optics import OPTICS
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
 from rapid.documents import FrozenModel
@@ -217,7 +217,7 @@ def is_science_summary(summary: ExposureSummary) -> bool:
     except NotFoundError:
         return True
     detectors = [by_id[number] for number in summary.detectors if number in by_id]
-    return not detectors or any(detector.purpose is Purpose.SCIENCE for detector in detectors)
+    return not detectors or any(detector.purpose is DetectorPurpose.SCIENCE for detector in detectors)
 
 
 def make_tables(
@@ -285,4 +285,4 @@ def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], pro
 
 def _is_guider(result: DetectorResult) -> bool:
     detector = load_camera(result.camera).by_id.get(result.detector)
-    return detector is not None and detector.purpose is Purpose.GUIDER
+    return detector is not None and detector.purpose is DetectorPurpose.GUIDER

@@ -141,7 +141,7 @@ class Delivery:
         self._destination = destination
         self._results = results
         self._ledger = DeliveryLedger(results.engine)
-        self.here = (destination.place, camera)
+        self.ledger_key = (destination.place, camera)
         """The key of this delivery in the ledger: the destination's name there, and the camera."""
 
         self.has_calibs = not destination.run
@@ -156,6 +156,11 @@ class Delivery:
 
         self._n_undelivered = 0
         self._counted_at = -COUNT_INTERVAL_S
+
+    @property
+    def here(self) -> tuple[str, str]:
+        """The former name of `ledger_key`."""
+        return self.ledger_key
 
     async def run(self, stop: asyncio.Event) -> None:
         """Send until ``stop`` is set."""
@@ -196,7 +201,7 @@ class Delivery:
 
     async def begin(self) -> None:
         """Add a new destination to the ledger, and retry its latest failures."""
-        ledger_name, camera = self.here
+        ledger_name, camera = self.ledger_key
         try:
             await in_thread(lambda: self._destination.prepare(camera))
         except Exception as error:  # noqa: BLE001 - see `ResultsDestination.prepare`
@@ -213,7 +218,7 @@ class Delivery:
         await in_thread(lambda: self._ledger.retry_rejected(ledger_name, camera, limit=MAX_RETRIED))
 
     def _import_legacy_state(self, former: LegacyDeliveryState) -> None:
-        self._ledger.make_due(*self.here, former.unsent(self.name))
+        self._ledger.make_due(*self.ledger_key, former.unsent(self.name))
         former.forget(self.name)
 
     async def offer_due(self) -> int:
@@ -235,24 +240,24 @@ class Delivery:
         for result in unqueued:
             # Send the newest night first. Calibs have no night, and rank after the newest night's prompt results.
             rank = (-(result.day_obs or newest_night), int(result.run != "prompt"), -result.exposure)
-            self._outbox.offer(self._make_message(result, rank))
+            self._outbox.enqueue(self._make_message(result, rank))
         self._outbox.is_incomplete = self._outbox.is_incomplete and bool(unqueued)
         return len(unqueued)
 
     def _find_undelivered(self, limit: int) -> list[DueSummary]:
         self._record_outcomes()
-        due = self._ledger.due(*self.here, limit=limit, calibs=self.has_calibs)
+        due = self._ledger.due(*self.ledger_key, limit=limit, calibs=self.has_calibs)
         if len(due) < limit:
             self._n_undelivered = len(due)
         elif time.monotonic() - self._counted_at > COUNT_INTERVAL_S:
-            self._n_undelivered = self._ledger.n_due(*self.here)
+            self._n_undelivered = self._ledger.n_due(*self.ledger_key)
             self._counted_at = time.monotonic()
         self._metrics.missing.labels(destination=self.name).set(self._n_undelivered)
         return due
 
     def _record_outcomes(self) -> None:
         finished = dict(self._unrecorded_outcomes)
-        self._ledger.record_outcomes(*self.here, finished.values())
+        self._ledger.record_outcomes(*self.ledger_key, finished.values())
         for key, outcome in finished.items():
             # Leave an entry that changed meanwhile: the result was sent again, or another thread has already recorded it.
             if self._unrecorded_outcomes.get(key) is outcome:
@@ -263,7 +268,7 @@ class Delivery:
         now = datetime.now(UTC)
 
         def build_body() -> bytes | None:
-            results, camera = self._results, self.here[1]
+            results, camera = self._results, self.ledger_key[1]
             if due.day_obs == NO_NIGHT:
                 # For calibs, the ledger reuses its columns: pipeline is the kind, exposure the detector, run the filter.
                 selection: dict[str, Any] = {"kind": due.pipeline, "detector": due.exposure, "physical_filter": due.run}

@@ -146,32 +146,40 @@ class Outbox:
 
     # Queueing
 
-    def know(self, checksums: dict[str, str]) -> None:
+    def record_checksums(self, checksums: dict[str, str]) -> None:
         """Record the checksums of objects that the destination has, so that they are not sent again."""
         for key, md5 in checksums.items():
             self._checksums[key] = md5
 
-    def offer(self, parcel: OutboxMessage) -> bool:
+    def enqueue(self, message: OutboxMessage) -> bool:
         """Queue a message; return False if a newer one of its key was offered before."""
-        if parcel.version < self._versions.get(parcel.key, parcel.version):
+        if message.version < self._versions.get(message.key, message.version):
             return False
-        self._versions[parcel.key] = parcel.version
-        entry = _QueueEntry(parcel.rank, next(self._sequence_numbers), parcel)
-        if previous := self._waiting.get(parcel.key):
+        self._versions[message.key] = message.version
+        entry = _QueueEntry(message.rank, next(self._sequence_numbers), message)
+        if previous := self._waiting.get(message.key):
             entry.inherit_failures(previous)
-            obsolete = dict.fromkeys((*previous.message.obsolete, *parcel.obsolete))
-            entry.message = replace(parcel, obsolete=tuple(obsolete))
-        self._waiting[parcel.key] = entry
+            obsolete = dict.fromkeys((*previous.message.obsolete, *message.obsolete))
+            entry.message = replace(message, obsolete=tuple(obsolete))
+        self._waiting[message.key] = entry
         heapq.heappush(self._heap, entry)
         if len(self._waiting) > self._max_waiting:
             self._drop_least_urgent()
         if len(self._heap) > 2 * len(self._waiting) + 64:
             self._heap = list(self._waiting.values())
             heapq.heapify(self._heap)
-        self._dead_letters.pop(parcel.key, None)
+        self._dead_letters.pop(message.key, None)
         self._metrics.waiting.labels(destination=self._destination.name).set(len(self._waiting))
         self._changed.set()
         return True
+
+    def know(self, checksums: dict[str, str]) -> None:
+        """Call `record_checksums`, by its former name."""
+        self.record_checksums(checksums)
+
+    def offer(self, parcel: OutboxMessage) -> bool:
+        """Call `enqueue`, by its former name."""
+        return self.enqueue(parcel)
 
     def _drop_least_urgent(self) -> None:
         least_urgent = max(self._waiting.values())

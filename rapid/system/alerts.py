@@ -33,7 +33,7 @@ def read_alerts(settings: RoleSettings) -> AlertFile:
     tolerances = [
         rule
         for tile, tolerance in tolerance_ranges
-        for rule in tolerance_rules(tile, low=tolerance.low, high=tolerance.high, why=tolerance.why)
+        for rule in tolerance_rules(tile, low=tolerance.low, high=tolerance.high, explanation=tolerance.why)
     ]
     return load_alerts(settings.alerts, tolerances=tolerances)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError
@@ -160,7 +160,7 @@ class Regenerator:
             stored_pixels is None
             and kind is not PixelKind.SEED
             and must_be_stored
-            and detector.purpose is not Purpose.GUIDER
+            and detector.purpose is not DetectorPurpose.GUIDER
         ):
             # Do not silently fall back to simulated pixels when the recording should have stored ones.
             raise ConfigurationError(f"pixels/{key}", f"is missing: the recording says that pixels are kept as {kind}")

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from payloads.focus.optics import OPTICS, donut_factory, intrinsic_zernikes_m
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.errors import PayloadError
 from replay.simulated.plan import PlannedExposure
 
@@ -23,7 +23,7 @@ NOLL_INDICES = (6, 7, 8)
 
 def has_corner_donuts(exposure: PlannedExposure, camera: Camera, detector: Detector) -> bool:
     """Return whether a detector gets donuts: it is a wavefront sensor with known optics, and the camera is in focus."""
-    if detector.purpose is not Purpose.WAVEFRONT or not detector.z_mm or exposure.defocus_mm:
+    if detector.purpose is not DetectorPurpose.WAVEFRONT or not detector.z_mm or exposure.defocus_mm:
         return False
     if camera.name not in OPTICS or exposure.physical_filter is None:
         return False

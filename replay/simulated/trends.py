@@ -16,7 +16,7 @@ from scipy.signal import lfilter
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
 from payloads.trend.models import day_obs_of_ordinal
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.stores.results.trend_schema import trend_values
 from rapid.stores.trends.arrays import pack
 from rapid.stores.trends.channels import load_channels, save_channels
@@ -92,7 +92,9 @@ def list_channels(camera: Camera, *, rafts: Iterable[str] | None = None) -> Chan
     selected_rafts = None if rafts is None else set(rafts)
     channels = Channels()
     for detector in camera.detectors:
-        if detector.purpose is not Purpose.GUIDER and (selected_rafts is None or detector.raft in selected_rafts):
+        if detector.purpose is not DetectorPurpose.GUIDER and (
+            selected_rafts is None or detector.raft in selected_rafts
+        ):
             for amp in sorted(amp.name for amp in detector.amps):
                 channels.add(detector.id, detector.name, amp)
     return channels

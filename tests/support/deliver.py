@@ -26,7 +26,7 @@ async def delivering(delivery: Delivery):
 
 async def until_delivered(delivery: Delivery, results) -> None:
     """Wait until the ledger shows that every item was delivered or given up."""
-    ledger, (destination, camera) = DeliveryLedger(results.engine), delivery.here
+    ledger, (destination, camera) = DeliveryLedger(results.engine), delivery.ledger_key
     async with asyncio.timeout(TIMEOUT_S):
         while ledger.due(destination, camera, limit=1, calibs=delivery.has_calibs):
             delivery.search_now()

@@ -382,7 +382,7 @@ FORMER_NAMES = {
         "Talk": "rapid.board.dispatch.redis_operation:RedisOperation",
     },
     "rapid.client.tables": {"without_login": "rapid.base.text.plain_text:strip_credentials"},
-    "rapid.definitions.camera.models": {"FixedDocument": "rapid.documents:FrozenModel"},
+    "rapid.definitions.camera.models": {"Purpose": "DetectorPurpose", "FixedDocument": "rapid.documents:FrozenModel"},
     "rapid.definitions.camera.store": {
         "folder_files": "rapid.base.text.site_files:list_yaml_files",
         "reason_of": "rapid.base.text.validation_errors:describe_error",
@@ -415,6 +415,8 @@ FORMER_NAMES = {
         "phase_of": "choose_phase",
     },
     "rapid.definitions.pipeline.models": {
+        "HeaderCondition": "ValueCondition",
+        "Purpose": "DetectorPurpose",
         "FixedDocument": "rapid.documents:FrozenModel",
         "PipelineBook": "PipelineRegistry",
         "base_of": "base_pipeline_name",
@@ -425,6 +427,7 @@ FORMER_NAMES = {
         "LAST": "LAST_PAYLOAD_KEY",
     },
     "rapid.definitions.pipeline.store": {
+        "Purpose": "DetectorPurpose",
         "Document": "rapid.documents:NoExtraFieldsModel",
         "folder_files": "rapid.base.text.site_files:list_yaml_files",
         "PipelineBook": "PipelineRegistry",
@@ -439,6 +442,7 @@ FORMER_NAMES = {
         "entries_of": "rapid.base.runtime.plugins:list_entry_points",
     },
     "rapid.display.api.campaigns.routes": {"CampaignDoor": "CampaignService"},
+    "rapid.stores.trends.feed": {"TrendFeed": "TrendUpdater"},
     "rapid.display.headline": {"Staff": "AvailableRoles"},
     "rapid.display.images.image_cache": {
         "Darkroom": "ImageCache",
@@ -535,6 +539,7 @@ FORMER_NAMES = {
         "note_for_trends": "rapid.stores.results.trend_schema:queue_for_trends",
     },
     "rapid.stores.trends.store": {
+        "TrendFeed": "TrendUpdater",
         "history_of": "make_detector_history",
         "ITEM": "ITEM_BYTES",
         "equal": "match_values",

@@ -15,7 +15,7 @@ from typing import Any
 
 from rapid.board.control.models import ControlState
 from rapid.board.dispatch.models import WorkerMode
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import VisitMode, parse_pattern
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -160,12 +160,12 @@ def _format_pipeline(name: str | None, prefix: str) -> str:
 
 
 def _find_default_pipeline(
-    registry: PipelineRegistry, camera: Camera, image_type: ImageType, purpose: Purpose
+    registry: PipelineRegistry, camera: Camera, image_type: ImageType, purpose: DetectorPurpose
 ) -> str | None:
     """Return the pipeline that the registry's rules choose for a kind of image, ignoring rules on headers."""
     for rule in registry.rules:
         matches_type = image_type in rule.image_types if rule.image_types else True
-        matches_purpose = purpose in rule.purposes if rule.purposes else purpose is Purpose.SCIENCE
+        matches_purpose = purpose in rule.purposes if rule.purposes else purpose is DetectorPurpose.SCIENCE
         if (
             matches_type
             and matches_purpose
@@ -177,12 +177,12 @@ def _find_default_pipeline(
 
 
 def _format_wavefront_pipeline(state: ControlState, camera: Camera, registry: PipelineRegistry) -> str:
-    default = _find_default_pipeline(registry, camera, ImageType.SCIENCE, Purpose.WAVEFRONT)
+    default = _find_default_pipeline(registry, camera, ImageType.SCIENCE, DetectorPurpose.WAVEFRONT)
     return _format_pipeline(state.wavefront_pipeline or default, "AOS_")
 
 
 def _format_pair_pipeline(state: ControlState, camera: Camera, registry: PipelineRegistry) -> str:
-    default = _find_default_pipeline(registry, camera, ImageType.CWFS, Purpose.SCIENCE)
+    default = _find_default_pipeline(registry, camera, ImageType.CWFS, DetectorPurpose.SCIENCE)
     return _format_pipeline(state.pipelines.get(ImageType.CWFS) or default, "AOS_FAM_")
 
 

@@ -13,7 +13,7 @@ from payloads.analyses import analysis_names
 from rapid.base.text.known_names import suggest_names
 from rapid.board.requests.models import SERIES, RequestRecord, RequestSpec
 from rapid.config import read_table
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detectors
 from rapid.definitions.metrics import check_metric
 from rapid.definitions.patterns import PatternError, parse_pattern
@@ -195,7 +195,7 @@ def check_spec(
         guiders = [
             camera.by_id[detector].name
             for detector in sorted(detectors)
-            if camera.by_id[detector].purpose is Purpose.GUIDER
+            if camera.by_id[detector].purpose is DetectorPurpose.GUIDER
         ]
         if guiders:
             raise BadRequestError("detectors", f"{guiders[0]} is a guider: guiders have no calibs")

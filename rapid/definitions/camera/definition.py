@@ -14,7 +14,7 @@ from typing import Any, Literal
 from pydantic import Field, model_validator
 
 from rapid.definitions.camera.headers import HeaderKeys
-from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, Purpose
+from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
 from rapid.documents import FiniteFrozenModel
@@ -187,7 +187,7 @@ class DetectorRow(FiniteFrozenModel):
 
     id: int = Field(ge=0)
     name: str = Field(pattern=r"^[A-Za-z0-9]+_[A-Za-z0-9]+$")
-    purpose: Purpose = Purpose.SCIENCE
+    purpose: DetectorPurpose = DetectorPurpose.SCIENCE
     physical_type: str
     vendor: str = ""
     serial: str = ""

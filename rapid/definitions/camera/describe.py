@@ -3,7 +3,7 @@
 from typing import Any
 
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
 
 def camera_to_json(camera: Camera) -> dict[str, Any]:
@@ -43,7 +43,7 @@ def describe(camera: Camera) -> str:
         "  raft  detectors  purpose    type     pixels       names",
     ]
     for raft, raft_detectors in rafts.items():
-        for purpose in Purpose:
+        for purpose in DetectorPurpose:
             detectors = [detector for detector in raft_detectors if detector.purpose is purpose]
             if not detectors:
                 continue

@@ -30,7 +30,7 @@ Parity = Literal[-1, 1]
 """Handedness of the focal plane on the sky: if +y points north, +x points east (1) or west (-1)."""
 
 
-class Purpose(StrEnum):
+class DetectorPurpose(StrEnum):
     """The purpose of a detector."""
 
     SCIENCE = "SCIENCE"
@@ -98,7 +98,7 @@ class Detector(FrozenModel):
     name: str = Field(description="Name, e.g. R22_S11.")
     raft: str  # the group of CCDs that it is mounted in, e.g. R22
     slot: str  # its position within the raft, e.g. S11
-    purpose: Purpose
+    purpose: DetectorPurpose
     physical_type: str = Field(description="E2V, ITL, ITL_G, ITL_WF, ...")
     vendor: str
     serial: str = Field(default="", description="Manufacturer's serial, as in the LSST_NUM header.")
@@ -203,7 +203,7 @@ class Camera(FrozenModel):
     @cached_property
     def science_ids(self) -> frozenset[int]:
         """Numbers of the science detectors."""
-        return frozenset(d.id for d in self.detectors if d.purpose is Purpose.SCIENCE)
+        return frozenset(d.id for d in self.detectors if d.purpose is DetectorPurpose.SCIENCE)
 
     @property
     def night_turn(self) -> timedelta:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.patterns import shapes
 from rapid.definitions.patterns.layout import Layout
 from rapid.definitions.patterns.shapes import Cycle
@@ -86,7 +86,7 @@ def _without_arguments(make: Callable[[Layout], Cycle]) -> Callable[[Layout, tup
     return lambda layout, _: make(layout)
 
 
-def _select_by_purpose(purpose: Purpose) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _select_by_purpose(purpose: DetectorPurpose) -> Callable[[Layout, tuple[str, ...]], Cycle]:
     return lambda layout, _: (layout.with_purpose(purpose),)
 
 
@@ -224,10 +224,10 @@ BUILT_INS = (
     BuiltIn(
         "wavefront",
         "wavefront sensors",
-        _select_by_purpose(Purpose.WAVEFRONT),
+        _select_by_purpose(DetectorPurpose.WAVEFRONT),
         ("cwfs", "wavefronts", "wavefront_sensors"),
     ),
-    BuiltIn("guiders", "guide sensors", _select_by_purpose(Purpose.GUIDER), ("guider",)),
+    BuiltIn("guiders", "guide sensors", _select_by_purpose(DetectorPurpose.GUIDER), ("guider",)),
     BuiltIn(
         "usdf_testing",
         "the middle raft and the next one on the diagonal, a small set for tests",

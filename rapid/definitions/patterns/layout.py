@@ -11,7 +11,7 @@ from itertools import pairwise
 from math import floor
 from statistics import median
 
-from rapid.definitions.camera.models import Camera, Detector, Purpose
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
 PITCH_TOLERANCE = 0.05
 """Relative difference below which the row pitch and the column pitch count as equal."""
@@ -86,7 +86,7 @@ class Layout:
     ids_by_vendor: Mapping[str, frozenset[int]]
     id_by_name: Mapping[str, int]
 
-    def with_purpose(self, purpose: Purpose) -> frozenset[int]:
+    def with_purpose(self, purpose: DetectorPurpose) -> frozenset[int]:
         """Return the detectors of a purpose."""
         return frozenset(d.id for d in self.camera.detectors if d.purpose is purpose)
 
@@ -265,7 +265,7 @@ class _CameraKey:
 def _make_layout(key: _CameraKey) -> Layout:
     camera = key.camera
     detectors = camera.detectors
-    science = [d for d in detectors if d.purpose is Purpose.SCIENCE] or list(detectors)
+    science = [d for d in detectors if d.purpose is DetectorPurpose.SCIENCE] or list(detectors)
     rafts: dict[str, list[Detector]] = {}
     for detector in science:
         rafts.setdefault(detector.raft, []).append(detector)

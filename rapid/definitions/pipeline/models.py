@@ -16,7 +16,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Discriminator, Field, Tag, model_validator
 
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
 from rapid.documents import FrozenModel
@@ -143,8 +143,8 @@ class Pipeline(FrozenModel):
         return hashlib.sha256(text.encode()).hexdigest()
 
 
-class HeaderCondition(FrozenModel):
-    """A condition on a header value: a wildcard pattern, a range, or the presence of its key."""
+class ValueCondition(FrozenModel):
+    """A condition on a header, metric or telemetry value: a wildcard pattern, a range, or the presence of a value."""
 
     like: str | None = Field(default=None, description="Case-insensitive pattern with * and ?, such as `r_*`.")
     min: float | None = Field(default=None, description="Minimum value.")
@@ -152,15 +152,15 @@ class HeaderCondition(FrozenModel):
     present: bool | None = Field(default=None, description="Whether the key is present.")
 
     @model_validator(mode="after")
-    def _check_not_empty(self) -> "HeaderCondition":
-        if self == HeaderCondition.model_construct():
+    def _check_not_empty(self) -> "ValueCondition":
+        if self == ValueCondition.model_construct():
             raise ValueError("needs like, min, max or present")
         if self.min is not None and self.max is not None and self.min > self.max:
             raise ValueError("min is above max")
         return self
 
     def is_met(self, value: Any) -> bool:
-        """Whether a header's value meets the condition; None is a missing value."""
+        """Whether a value meets the condition; None is a missing value."""
         if self.present is not None and (value is not None) != self.present:
             return False
         if self.like is not None and not fnmatchcase(str("" if value is None else value).lower(), self.like.lower()):
@@ -174,7 +174,7 @@ class HeaderCondition(FrozenModel):
 
 def _choose_condition_form(condition: Any) -> str:
     """Return the tag of the union member that validates a condition, so that errors mention only that member."""
-    if isinstance(condition, dict | HeaderCondition):
+    if isinstance(condition, dict | ValueCondition):
         return "condition"
     return "list" if isinstance(condition, list) else "value"
 
@@ -184,17 +184,17 @@ _TRUE_STRINGS, _FALSE_STRINGS = frozenset({"yes", "on", "true", "t"}), frozenset
 
 HeaderValue = Annotated[str | int | float | bool, Tag("value")]
 OneCondition = Annotated[
-    HeaderValue | Annotated[HeaderCondition, Tag("condition")], Discriminator(_choose_condition_form)
+    HeaderValue | Annotated[ValueCondition, Tag("condition")], Discriminator(_choose_condition_form)
 ]
 Condition = Annotated[
-    HeaderValue | Annotated[HeaderCondition, Tag("condition")] | Annotated[list[OneCondition], Tag("list")],
+    HeaderValue | Annotated[ValueCondition, Tag("condition")] | Annotated[list[OneCondition], Tag("list")],
     Discriminator(_choose_condition_form),
 ]
 
 
 def is_met(condition: Any, value: Any) -> bool:
     """Whether a value meets a `Condition`."""
-    if isinstance(condition, HeaderCondition):
+    if isinstance(condition, ValueCondition):
         return condition.is_met(value)
     if isinstance(condition, list):
         return any(is_met(alternative, value) for alternative in condition)
@@ -219,7 +219,7 @@ class Rule(FrozenModel):
         default_factory=dict,
         description="Header keys and the value, the list of values, or the condition (like, min, max, present) they meet.",
     )
-    purposes: frozenset[Purpose] = Field(default=frozenset(), description="Purposes of the detector.")
+    purposes: frozenset[DetectorPurpose] = Field(default=frozenset(), description="Purposes of the detector.")
     guider: bool = Field(default=False, description="Whether this rule is for guider files.")
     needs: tuple[str, ...] = Field(
         default=(), description="Python modules, or packages as NAME>=1.1, without which the rule is skipped."
@@ -237,7 +237,7 @@ class Rule(FrozenModel):
         if self.cameras:
             phrases.append(f"of {', '.join(sorted(self.cameras))}")
         for key, condition in self.header.items():
-            shown = condition.model_dump(exclude_none=True) if isinstance(condition, HeaderCondition) else condition
+            shown = condition.model_dump(exclude_none=True) if isinstance(condition, ValueCondition) else condition
             phrases.append(f"with {key} {shown}")
         if self.beside:
             phrases.append("beside another pipeline")
@@ -255,7 +255,7 @@ class Rule(FrozenModel):
         return (not self.cameras or camera in self.cameras) and not self.missing
 
     def is_for(
-        self, *, camera: str, image_type: ImageType, header: dict[str, Any], guider: bool, purpose: Purpose
+        self, *, camera: str, image_type: ImageType, header: dict[str, Any], guider: bool, purpose: DetectorPurpose
     ) -> bool:
         """Whether an image meets every condition."""
         if self.guider != guider:

@@ -18,7 +18,7 @@ from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import list_yaml_files, read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.calib_kinds import CALIB_KINDS
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
@@ -194,7 +194,7 @@ def choose_pipelines(
     header: dict[str, Any],
     book: PipelineRegistry | None = None,
     *,
-    purpose: Purpose = Purpose.SCIENCE,
+    purpose: DetectorPurpose = DetectorPurpose.SCIENCE,
 ) -> tuple[Pipeline, ...]:
     """Return the pipelines of an image by the rules: the main one, then the additional ones.
 
@@ -225,7 +225,7 @@ def choose_pipeline(
     header: dict[str, Any],
     book: PipelineRegistry | None = None,
     *,
-    purpose: Purpose = Purpose.SCIENCE,
+    purpose: DetectorPurpose = DetectorPurpose.SCIENCE,
 ) -> Pipeline:
     """Return the one pipeline that the rules choose for an image; see `choose_pipelines`."""
     return choose_pipelines(info, header, book, purpose=purpose)[0]

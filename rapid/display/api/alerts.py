@@ -126,7 +126,7 @@ def alert_routes(
     )
     async def get_alert_mosaic(alert_id: AlertId) -> AlertMosaic:
         """Return the product key of the mosaic of the newest exposure that shows the alert's problem."""
-        alert_condition = (await get_alert(alert_id)).trouble
+        alert_condition = (await get_alert(alert_id)).problem
         exposure_id = alert_condition.exposure_id or 0
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
         return AlertMosaic(picture=summary.products.get("mosaic") if summary else None)
@@ -166,7 +166,7 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
     ) -> Silence:
         """Stop the notifications of this alert, and of later alerts about the same problem, for a time."""
         alert = await asyncio.to_thread(alert_store.get, camera, alert_id)
-        alert_condition = alert.trouble
+        alert_condition = alert.problem
         silence = await asyncio.to_thread(
             silence_store.add,
             camera,

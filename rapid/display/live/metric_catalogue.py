@@ -60,7 +60,7 @@ def make_dashboard_tiles(tolerances: Mapping[str, Tolerance]) -> dict[str, list[
     for name, metric in metric_catalogue().items():
         if (tile_spec := metric.tile) is None:
             continue
-        if tile_spec.is_note:  # a secondary metric, shown in small type on another metric's tile
+        if tile_spec.is_secondary:  # a secondary metric, shown in small type on another metric's tile
             secondary_metrics.append(
                 (tile_spec, _make_metric_view(metric_name_in_summary(name), metric, tile_spec.title))
             )

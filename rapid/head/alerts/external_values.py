@@ -142,7 +142,7 @@ class ExternalValueReader:
         return RecordOutcome.TAKEN
 
     async def _forward(self, rule: AlertRule, value: Any, *, error_if_missing: str) -> None:
-        if rule.counts(value):
+        if rule.is_usable_reading(value):
             self._errors_by_rule.pop(rule.name, None)
             await self._on_value(rule, value)
         else:

@@ -110,10 +110,10 @@ class AlertService(LeaderService):
             Monitor(self._camera, rules, now=now, alerts=alerts, history=history),
             None,
         )
-        self._severities = _get_severities(alert.trouble for alert in alerts if alert.is_open)
+        self._severities = _get_severities(alert.problem for alert in alerts if alert.is_open)
         await self._read_night_state()
         for rule in rules:
-            if rule.system is SystemValue.N_UNREADABLE and (last_reading := self._monitor.engine.newest(rule)):
+            if rule.system is SystemValue.N_UNREADABLE_RAWS and (last_reading := self._monitor.engine.newest(rule)):
                 self._n_unreadable, self._last_arrival_at = int(last_reading.value or 0), last_reading.at
         for alert in alerts:
             await self._start_analysis(alert)
@@ -216,7 +216,7 @@ class AlertService(LeaderService):
 
     def _set_unreadable(self, n_unreadable: int, reason: object) -> None:
         self._n_unreadable = n_unreadable
-        self._set_system_value(SystemValue.N_UNREADABLE, n_unreadable, str(reason)[:160])
+        self._set_system_value(SystemValue.N_UNREADABLE_RAWS, n_unreadable, str(reason)[:160])
 
     # The night's state, as set by the observers
 
@@ -260,7 +260,7 @@ class AlertService(LeaderService):
                     can_query_config = True
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
-                self._monitor.update_missed_cadences(now, arrived_at=self._last_arrival_at)
+                self._monitor.update_cadences_since_last_image(now, arrived_at=self._last_arrival_at)
                 visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)
                 # Skip the visits that were announced before this head started: an earlier head may have received
                 # their raws, so they would be reported as missing by mistake.
@@ -273,7 +273,7 @@ class AlertService(LeaderService):
                 ]
                 self._set_system_value(SystemValue.N_RULES_WITHOUT_DATA, len(rule_errors), "; ".join(rule_errors)[:400])
                 self._monitor.engine.set_system_value(
-                    SystemValue.N_MIXED_SENSORS, self._external_reader.read_mixed_sensors(now)
+                    SystemValue.N_SENSORS_IN_ONE_SERIES, self._external_reader.read_mixed_sensors(now)
                 )
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
                 # Processing archival calibrations raises alarms now for nights long past. Ignore those nights.
@@ -319,8 +319,8 @@ class AlertService(LeaderService):
             )
             self._stored_conditions, self._severities = conditions, new_severities
             for alert in changed:
-                is_transition = now in {alert.begun_at, alert.raised_at, alert.over_at}
-                has_changed_state = old_severities.get(alert.trouble.key) != new_severities.get(alert.trouble.key)
+                is_transition = now in {alert.begun_at, alert.raised_at, alert.resolved_at}
+                has_changed_state = old_severities.get(alert.problem.key) != new_severities.get(alert.problem.key)
                 data = alert.to_event(alert.status if is_transition else "final" if has_changed_state else "update")
                 if is_transition:
                     log.warning("alert", **data)
@@ -329,7 +329,7 @@ class AlertService(LeaderService):
 
     async def _start_analysis(self, alert: Alert) -> None:
         """Submit the analysis request that an alert's rule asks for, unless it was already submitted."""
-        rule = next((rule for rule in self._settings.rules if rule.name == alert.trouble.rule), None)
+        rule = next((rule for rule in self._settings.rules if rule.name == alert.problem.rule), None)
         if rule is None or rule.analysis is None or alert.request_id is not None or not alert.is_open:
             return
         series = {SERIES: rule.telemetry.model_dump(include=set(SeriesName.model_fields))} if rule.telemetry else {}

@@ -12,7 +12,7 @@ from typing import Any
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_kinds import calib_kind
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.calib_keys import calib_key
@@ -95,7 +95,7 @@ def find_build_inputs(
     selected = {
         detector
         for detector in (candidates if detectors is None else candidates & set(detectors))
-        if detector in camera.by_id and camera.by_id[detector].purpose is not Purpose.GUIDER
+        if detector in camera.by_id and camera.by_id[detector].purpose is not DetectorPurpose.GUIDER
     }
     n_required = calib_kind(kind).min_inputs if min_inputs is None else min_inputs
     unusable_reasons = {

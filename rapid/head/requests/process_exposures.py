@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Priority
 from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord, RequestSpec
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import chronological_key
@@ -69,7 +69,7 @@ class ExposureProcessor:
         if self.spec.pipeline is not None:
             return [(load_pipeline(self.spec.pipeline, self._context.registry), requested_detectors)]
         plans: dict[str, tuple[Pipeline, frozenset[int]]] = {}
-        for purpose in Purpose:
+        for purpose in DetectorPurpose:
             detectors = frozenset(
                 detector_id for detector_id in requested_detectors if camera.by_id[detector_id].purpose is purpose
             )

@@ -91,7 +91,7 @@ class RedoFulfilment(Fulfilment):
         if plan is None:
             return
         stored_batch = await self._context.batches.load_stored(batch.key)
-        bad_calib_ids = frozenset((*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)))
+        bad_calib_ids = frozenset((*plan.affected.calibs, *(built.calib_id for built in plan.affected.derived_calibs)))
         skip_reasons = await asyncio.to_thread(find_unreplaceable, results, camera, batch, stored_batch, bad_calib_ids)
         skip_reasons |= dict.fromkeys(
             batch.requested_detectors - stored_batch.results.keys(), "its result was deleted since"
@@ -168,7 +168,7 @@ class RedoFulfilment(Fulfilment):
         plan = self._plan
         if plan is None:
             return set()
-        bad_calib_ids = {*plan.affected.calibs, *(built.calib_id for built in plan.affected.built)}
+        bad_calib_ids = {*plan.affected.calibs, *(built.calib_id for built in plan.affected.derived_calibs)}
         bad_exposure_ids = set(plan.affected.exposures)
         stored_batch = await self._context.batches.load_stored(key)
         return {

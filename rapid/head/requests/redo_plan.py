@@ -12,7 +12,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
 from rapid.head.batch_tracker import StoredBatch, TrackedBatch
 from rapid.head.requests.build_calib import VERIFY_SUFFIX
-from rapid.stores.calibs.affected.models import Affected, AffectedBatch, AffectedError
+from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.calibs.replace import make_withdrawal_reason, replace_calib
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
@@ -63,7 +63,7 @@ class RedoBatch(TrackedBatch):
 class RedoPlan:
     """The batches to process again, and the reason, by job id, for each result that cannot be recomputed."""
 
-    affected: Affected
+    affected: AffectedCalibsAndResults
     batches: list[RedoBatch]
     not_redone: dict[str, str] = field(default_factory=dict)
 
@@ -100,7 +100,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
             else {exclusion.detector for exclusion in excluded if exclusion.detector is not None}
         )
         affected = store.affected(camera.name, exposure=exposure, detectors=detectors)
-    for built_calib in affected.built:
+    for built_calib in affected.derived_calibs:
         if built_calib.state == CalibState.CERTIFIED.value:
             reason = make_withdrawal_reason(built_calib.because_of[0])
             results.set_calib_state(
@@ -122,7 +122,7 @@ def _replace_calibs(
     results: ResultsStore,
     camera: Camera,
     store: ProvenanceStore,
-    affected: Affected,
+    affected: AffectedCalibsAndResults,
     replacement: str | None,
     *,
     author: str,
@@ -192,10 +192,12 @@ def find_unreplaceable(
     return reasons
 
 
-def find_replacement_calibs(results: ResultsStore, camera: Camera, affected: Affected) -> dict[str, str]:
+def find_replacement_calibs(
+    results: ResultsStore, camera: Camera, affected: AffectedCalibsAndResults
+) -> dict[str, str]:
     """Return the current replacement for each calib that was built with bad inputs."""
     replacements: dict[str, str] = {}
-    for built_calib in affected.built:
+    for built_calib in affected.derived_calibs:
         try:
             record = results.calib(camera.name, built_calib.calib_id)
         except RapidError as error:

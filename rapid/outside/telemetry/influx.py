@@ -118,7 +118,7 @@ class TelemetryReader:
 
     def statistics(self, series: SeriesStatistic, moments: Sequence[datetime]) -> list[Scalar]:
         """Return a statistic over the time window that ends at each of ``moments``; None where the window has no samples."""
-        column, window_ns = f"{series.take}({_quote(series.field)})", round(series.last_s * 1e9)
+        column, window_ns = f"{series.statistic}({_quote(series.field)})", round(series.last_s * 1e9)
         window_ends_ns = [to_database_timestamp_ns(moment, self.config.time_scale) for moment in moments]
         statements = [_select(column, series.measurement, end - window_ns, end, series.where) for end in window_ends_ns]
         return [

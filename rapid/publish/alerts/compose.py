@@ -63,7 +63,7 @@ class Composer:
 
         ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`.
         """
-        condition, status = alert.trouble, notification.status
+        condition, status = alert.problem, notification.status
         summary = self.read_summary(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
         action = condition.action or (verdict.advice if verdict and verdict.advice in condition.text else "")
@@ -96,9 +96,9 @@ class Composer:
 
     def read_summary(self, alert: Alert) -> ExposureSummary | None:
         """Return the newest summary with a verdict of the alert's exposure, if there is one."""
-        if self._results is None or alert.trouble.exposure_id is None:
+        if self._results is None or alert.problem.exposure_id is None:
             return None
-        versions = self._results.summary_versions(alert.camera, alert.trouble.exposure_id)
+        versions = self._results.summary_versions(alert.camera, alert.problem.exposure_id)
         with_verdict = select_main_pipeline_summaries(
             summary for summary in reversed(versions) if summary.run == "prompt" and summary.verdict
         )
@@ -146,15 +146,15 @@ def _make_title(text: str) -> str:
 def _describe_status_change(alert: Alert, status: Status, title: str) -> str:
     prefix = f"Alert {alert.id} of {alert.begun_at:%H:%M} UTC ({title})"
     if status is Status.ACKNOWLEDGE:
-        return f"{prefix} was acknowledged by {alert.seen_by}."
+        return f"{prefix} was acknowledged by {alert.acknowledged_by}."
     return f"{prefix} {RESOLUTION_TEXTS.get(alert.resolution or Resolution.RECOVERED, 'is resolved.')}"
 
 
 def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[str, str]:
     numbers = {}
-    if alert.trouble.limits and alert.trouble.readings and isinstance(alert.trouble.readings[-1].value, float):
-        limits = " and ".join(f"{limit:g}" for limit in alert.trouble.limits)
-        numbers[alert.trouble.quantity] = f"{alert.trouble.readings[-1].value:.4g} (limit {limits})"
+    if alert.problem.limits and alert.problem.readings and isinstance(alert.problem.readings[-1].value, float):
+        limits = " and ".join(f"{limit:g}" for limit in alert.problem.limits)
+        numbers[alert.problem.quantity] = f"{alert.problem.readings[-1].value:.4g} (limit {limits})"
     if summary is None:
         return numbers
     header = summary.metadata

@@ -31,7 +31,7 @@ def read_severity(state: str | None) -> Severity | None:
 
 def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, now: datetime) -> list[Notification]:
     """Return the notifications that are due, in order. ``last_sent_state`` is None if nothing was sent yet."""
-    condition, notified_severity = alert.trouble, read_severity(last_sent_state)
+    condition, notified_severity = alert.problem, read_severity(last_sent_state)
     due = []
     if _should_trigger(alert, last_sent_state, receiver, now):
         notified_severity = condition.severity
@@ -45,7 +45,7 @@ def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, n
     elif (
         notified_severity
         and receiver.acknowledge
-        and alert.seen_by
+        and alert.acknowledged_by
         and not condition.is_provisional
         and last_sent_state != ACKNOWLEDGED_PREFIX + notified_severity
     ):
@@ -54,7 +54,7 @@ def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, n
 
 
 def _should_trigger(alert: Alert, last_sent_state: str | None, receiver: Receiver, now: datetime) -> bool:
-    condition, notified_severity = alert.trouble, read_severity(last_sent_state)
+    condition, notified_severity = alert.problem, read_severity(last_sent_state)
     if alert.silence or condition.severity.rank <= (notified_severity or Severity.NONE).rank:
         return False
     if alert.resolution is Resolution.CORRECTED or (condition.is_provisional and not receiver.can_update):
@@ -68,4 +68,9 @@ def _should_trigger(alert: Alert, last_sent_state: str | None, receiver: Receive
     if receiver.escalate_after_s is None:
         return True
     waited_s = (now - (alert.raised_at or alert.begun_at)).total_seconds()
-    return alert.is_open and not alert.seen_by and not condition.is_recovering and waited_s >= receiver.escalate_after_s
+    return (
+        alert.is_open
+        and not alert.acknowledged_by
+        and not condition.is_recovering
+        and waited_s >= receiver.escalate_after_s
+    )

@@ -169,9 +169,9 @@ class AlertSender:
         return list(due.values())
 
     def _compose(self, alert: Alert, notification: Notification, sent: str | None) -> Message:
-        if alert.trouble.limits:  # `AlertStore.deliveries` omits the readings, so load the full alert
-            readings = self._store.get(self._camera, alert.id).trouble.readings
-            alert = alert.model_copy(update={"trouble": alert.trouble.model_copy(update={"readings": readings})})
+        if alert.problem.limits:  # `AlertStore.deliveries` omits the readings, so load the full alert
+            readings = self._store.get(self._camera, alert.id).problem.readings
+            alert = alert.model_copy(update={"trouble": alert.problem.model_copy(update={"readings": readings})})
         return self._composer.compose(alert, notification, receiver_key=self._receiver.key, sent=sent)
 
     def _deliver(self, due: _DueNotification, now: datetime) -> None:
@@ -219,7 +219,7 @@ class AlertSender:
                 and (last_sent_at is None or (now - last_sent_at).total_seconds() >= (repeat_s or 0.0))
             ):
                 alert_as_notified = alert.model_copy(
-                    update={"trouble": alert.trouble.model_copy(update={"severity": severity})}
+                    update={"trouble": alert.problem.model_copy(update={"severity": severity})}
                 )
                 self._sent_at[alert.id] = now
                 message = self._compose(alert_as_notified, Notification(Status.TRIGGER, severity), sent)

@@ -35,7 +35,7 @@ class SeriesWebhook(Webhook):
 
     def make_document(self, message: Message) -> dict[str, Any]:
         """Return the fields of the message."""
-        condition, summary = message.alert.trouble, self.read_summary(message.alert)
+        condition, summary = message.alert.problem, self.read_summary(message.alert)
         verdict = summary.model_dump(mode="json", include={"verdict"}) if summary else {"verdict": None}
         return super().make_document(message) | {"text": condition.text, "exposures": condition.exposures, **verdict}
 
@@ -44,7 +44,7 @@ class SeriesSender(AlertSender):
     """Sends a message when the series of poor exposures reaches certain lengths. The stored state is the message index."""
 
     def _find_due(self, alert: Alert, sent: str | None, now: datetime) -> list[Notification]:  # noqa: ARG002 - overrides
-        condition = alert.trouble
+        condition = alert.problem
         message_index = max(len(condition.exposures) - FIRST_MESSAGE_AT, 0) // MESSAGE_INTERVAL
         is_firing_series = (
             condition.rule == POOR_EXPOSURES_RULE and condition.severity is not Severity.NONE and not alert.silence

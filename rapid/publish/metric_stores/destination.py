@@ -74,8 +74,8 @@ class MetricDestination(ResultsDestination):
             indices = progress.pending[start : start + MAX_DOCUMENTS_PER_REQUEST]
             send_result = self._sink.send([documents[index] for index in indices])
             progress.refused.update(send_result.rejected.values())
-            deferred_indices += [indices[n] for n in send_result.held]
-            error = send_result.why or error
+            deferred_indices += [indices[n] for n in send_result.deferred]
+            error = send_result.error_message or error
             if send_result.retry:
                 progress.pending = (
                     deferred_indices
@@ -83,7 +83,7 @@ class MetricDestination(ResultsDestination):
                     + progress.pending[start + len(indices) :]
                 )
                 self._partial_deliveries[parcel.key] = progress
-                raise StoreError(send_result.why, wait_s=send_result.wait_s)
+                raise StoreError(send_result.error_message, wait_s=send_result.wait_s)
         if deferred_indices:
             progress.pending = deferred_indices
             self._partial_deliveries[parcel.key] = progress

@@ -188,7 +188,7 @@ class InfluxSink:
         if response.is_ok and not response.is_html:
             return SendResult()
         if _is_transient(response):
-            return SendResult(retry=tuple(indices), wait_s=response.wait_s, why=response.description)
+            return SendResult(retry=tuple(indices), wait_s=response.wait_s, error_message=response.description)
         if len(indices) == 1:
             return SendResult(rejected={indices[0]: response.description})
         # InfluxDB has written the valid points and reports one error. Sending halves again finds the refused ones, and
@@ -199,7 +199,7 @@ class InfluxSink:
             rejected=first.rejected | second.rejected,
             retry=first.retry + second.retry,
             wait_s=first.wait_s or second.wait_s,
-            why=first.why or second.why,
+            error_message=first.error_message or second.error_message,
         )
 
 

@@ -62,19 +62,19 @@ class SendResult:
         Refused documents, by their index in the list, with the reason.
     retry
         Indices of documents to send again later. The server is unavailable or busy, so nothing else is sent meanwhile.
-    held
+    deferred
         Indices of documents to send again later, while the server accepts others.
     wait_s
         Backoff that the server has requested.
-    why
+    error_message
         Message of the server, if some documents must be sent again.
     """
 
     rejected: dict[int, str] = field(default_factory=dict)
     retry: tuple[int, ...] = ()
     wait_s: float | None = None
-    why: str = ""
-    held: tuple[int, ...] = ()
+    error_message: str = ""
+    deferred: tuple[int, ...] = ()
 
 
 class Sink(Protocol):

@@ -240,12 +240,12 @@ class SasquatchSink:
         for topic, indices in topics.items():
             send_result = self._send_topic(topic, documents, indices)
             rejected |= send_result.rejected
-            if len(indices) > len(send_result.rejected) + len(send_result.retry) + len(send_result.held):
+            if len(indices) > len(send_result.rejected) + len(send_result.retry) + len(send_result.deferred):
                 accepted_topics.add(topic)
                 self._missing_topics.discard(topic)
             retry += send_result.retry
-            deferred += send_result.held
-            wait_s, error = wait_s or send_result.wait_s, error or send_result.why
+            deferred += send_result.deferred
+            wait_s, error = wait_s or send_result.wait_s, error or send_result.error_message
         if accepted_topics - {self._choose_topic(documents[index]) for index in retry}:
             retry, deferred = [], sorted(deferred + retry)  # the proxy is available, so only these topics have to wait
         return SendResult(rejected, tuple(retry), wait_s, error, tuple(deferred))
@@ -296,14 +296,14 @@ class SasquatchSink:
         if is_schema_error(response):
             if does_registry_refuse(response):
                 return SendResult(rejected=dict.fromkeys(indices, _registry_reason(response)))
-            return SendResult(held=tuple(indices), why=f"{topic}: {_registry_reason(response)}")
+            return SendResult(deferred=tuple(indices), error_message=f"{topic}: {_registry_reason(response)}")
         if _parse_error(response)[0] == UNKNOWN_TOPIC_CODE:
             self._missing_topics.add(topic)
-            return SendResult(held=tuple(indices), why=f"{topic}: {response.description}")
+            return SendResult(deferred=tuple(indices), error_message=f"{topic}: {response.description}")
         if response.is_retryable and _parse_error(response)[0] in NOT_PERMITTED_CODES:
-            return SendResult(held=tuple(indices), why=f"{topic}: {response.description}")
+            return SendResult(deferred=tuple(indices), error_message=f"{topic}: {response.description}")
         if response.is_retryable:
-            return SendResult(retry=tuple(indices), wait_s=response.wait_s, why=response.description)
+            return SendResult(retry=tuple(indices), wait_s=response.wait_s, error_message=response.description)
         if len(indices) == 1:
             return SendResult(rejected={indices[0]: response.description})
         # The proxy refuses the whole request for one bad record. Bisect to find it, and to deliver the others.
@@ -314,8 +314,8 @@ class SasquatchSink:
             first.rejected | second.rejected,
             first.retry + second.retry,
             first.wait_s or second.wait_s,
-            first.why or second.why,
-            first.held + second.held,
+            first.error_message or second.error_message,
+            first.deferred + second.deferred,
         )
 
 
@@ -367,4 +367,4 @@ def _parse_record_outcomes(response: HttpResponse, indices: list[int]) -> SendRe
         else:
             rejected[index] = f"{code}: {offset.get('error') or 'no reason given'}"[:300]
     error = "the proxy could not accept some records" if retry else "not permitted" if deferred else ""
-    return SendResult(rejected, tuple(retry), why=error, held=tuple(deferred))
+    return SendResult(rejected, tuple(retry), error_message=error, deferred=tuple(deferred))

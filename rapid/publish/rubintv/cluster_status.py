@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from rapid.board.dispatch.models import BatchState, JobQueueStatus, WorkerState
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.publishing.status import DestinationStatus
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.stores.results.models import DetectorState
 
 STREAM = "stream:CLUSTER_STATUS_"
@@ -60,9 +60,11 @@ class ClusterView:
 
 def decide_streams(camera: Camera, view: ClusterView) -> dict[str, Document]:
     """Return the document of every stream, by the part of its name after ``CLUSTER_STATUS_``. Pure function."""
-    wavefront_ids = [detector.id for detector in camera.detectors if detector.purpose is Purpose.WAVEFRONT]
+    wavefront_ids = [detector.id for detector in camera.detectors if detector.purpose is DetectorPurpose.WAVEFRONT]
     imaging_ids = [
-        detector.id for detector in camera.detectors if detector.purpose not in {Purpose.WAVEFRONT, Purpose.GUIDER}
+        detector.id
+        for detector in camera.detectors
+        if detector.purpose not in {DetectorPurpose.WAVEFRONT, DetectorPurpose.GUIDER}
     ]
     workers = view.status.workers
     science_workers = [worker for worker in workers if _serves(worker, "science")]

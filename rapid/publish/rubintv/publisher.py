@@ -163,7 +163,7 @@ class RubinTVPublisher:
 
     def set_known_objects(self, checksums: Mapping[str, str]) -> None:
         """Record the bucket's contents, so that they are not sent again and the next movie replaces the old one."""
-        self._outbox.know(dict(checksums))
+        self._outbox.record_checksums(dict(checksums))
         for key in sorted(checksums):
             if key.endswith(".mp4"):
                 self._movie_key_by_folder[key.rsplit("/", 2)[0]] = key
@@ -178,7 +178,7 @@ class RubinTVPublisher:
             if not camera.columns or (camera.rows == "with_products" and not night.get_rows(camera.name)):
                 continue
             included_rows: list[SentRow] = []  # the versions in the document when it was built
-            self._outbox.offer(
+            self._outbox.enqueue(
                 OutboxMessage(
                     metadata_key(camera.name, night.day_obs),
                     self._table_builder(night, camera.name, included_rows),
@@ -245,7 +245,7 @@ class RubinTVPublisher:
         key = image_key(camera.name, summary.day_obs, channel, summary.seq_num, extension)
         epoch = self._claim_key(key, summary)
         if epoch is not None:
-            self._outbox.offer(
+            self._outbox.enqueue(
                 OutboxMessage(
                     key,
                     make,
@@ -336,7 +336,7 @@ class RubinTVPublisher:
                     self._enqueue_movie(camera, channel, night, FINAL if is_over else last_frame, n_frames=n_frames)
 
     def _enqueue_night_object(self, key: str, make: Callable[[], bytes | None], content_type: str) -> None:
-        self._outbox.offer(
+        self._outbox.enqueue(
             OutboxMessage(key, make, version=next(self._version_counter), rank=(RANK_NIGHT,), content_type=content_type)
         )
 
@@ -373,7 +373,7 @@ class RubinTVPublisher:
         if previous_key is not None and previous_key.endswith(f"_{FINAL}.mp4") and last_seq_num != FINAL:
             return
         obsolete = (previous_key,) if previous_key is not None and previous_key != key else ()
-        self._outbox.offer(
+        self._outbox.enqueue(
             OutboxMessage(
                 key,
                 lambda: self._read_movie(night.day_obs, n_frames),

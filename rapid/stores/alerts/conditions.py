@@ -8,7 +8,7 @@ from types import NoneType
 from typing import Any, get_args
 
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.definitions.pipeline.models import HeaderCondition, is_met
+from rapid.definitions.pipeline.models import ValueCondition, is_met
 
 GRADES = ("good", "usable", "bad")
 NUMERIC_FORM = "a number without quotes or unit, such as 2.5, or limits like {min: 12} or {min: 2, max: 3}"
@@ -110,11 +110,11 @@ class Domain:
         if not alternatives:
             raise ValueError(f"an empty list is never met; write {self.allowed_form}")
         for alternative in alternatives:
-            is_pattern = isinstance(alternative, HeaderCondition) and alternative.like is not None and not self.choices
+            is_pattern = isinstance(alternative, ValueCondition) and alternative.like is not None and not self.choices
             if not is_pattern and not any(is_met(alternative, value) for value in self.list_test_values(alternative)):
                 displayed_value = (
                     alternative.model_dump(exclude_none=True)
-                    if isinstance(alternative, HeaderCondition)
+                    if isinstance(alternative, ValueCondition)
                     else alternative
                 )
                 raise ValueError(f"{displayed_value!r} is never met; write {self.allowed_form}")
@@ -130,7 +130,7 @@ def list_alternatives(condition: Any) -> list[Any]:
 
 
 def _iter_mentioned_values(alternative: Any) -> Iterator[Any]:
-    if not isinstance(alternative, HeaderCondition):
+    if not isinstance(alternative, ValueCondition):
         yield alternative
         return
     yield from (limit for limit in (alternative.min, alternative.max) if limit is not None)

@@ -54,7 +54,7 @@ class RuleEngine:
         self._started_at: dict[str, datetime] = {}
         self._episodes: dict[str, Episode] = {}
         for alert in sorted(alerts, key=lambda alert: alert.begun_at):
-            problem = alert.trouble  # the stored name of the alert's problem
+            problem = alert.problem
             self._started_at[problem.key] = alert.begun_at
             if problem.rule not in self._rules or alert.resolution is Resolution.CORRECTED:
                 continue
@@ -72,7 +72,7 @@ class RuleEngine:
 
     def add_value(self, rule: AlertRule, value: Any, *, at: datetime) -> None:
         """Add a value of a rule's telemetry or topic."""
-        if rule.counts(value := _to_scalar(value)):
+        if rule.is_usable_reading(value := _to_scalar(value)):
             self._add_reading(rule, "", Reading(at=at, value=value))
 
     def set_system_value(self, name: SystemValue, readings: Mapping[str, Reading]) -> None:
@@ -94,7 +94,7 @@ class RuleEngine:
         if exposures:
             self.set_exposure_clock(exposures[-1])
         for rule in self._rules.values():
-            if rule.summary is None:
+            if rule.formula is None:
                 continue
             self._readings[rule.name] = {}
             watched_exposures = [exposure for exposure in exposures if _applies_to_exposure(rule, exposure)]
@@ -102,7 +102,7 @@ class RuleEngine:
                 self._add_grades_by_cause(rule, watched_exposures)
                 continue
             for exposure in watched_exposures:
-                if rule.counts(value := _to_scalar(evaluate(rule.summary, exposure.values))):
+                if rule.is_usable_reading(value := _to_scalar(evaluate(rule.formula, exposure.values))):
                     self._add_reading(
                         rule, "" if exposure.is_sky else exposure.image_type, _make_reading(exposure, value)
                     )
@@ -127,7 +127,7 @@ class RuleEngine:
 
     def _rule_time(self, rule: AlertRule, now: datetime) -> datetime:
         """Return the present time for a rule: the wall clock, or for a rule on summaries, the time in the headers."""
-        return now if rule.summary is None else now - self._exposure_delay
+        return now if rule.formula is None else now - self._exposure_delay
 
     # Episodes
 
@@ -173,7 +173,7 @@ class RuleEngine:
         if self.night_state not in rule.during:
             return Resolution.NOT_OBSERVING
         readings = self._readings[rule.name].get(problem.subject, [])
-        if rule.summary is not None and problem.exposure_id in self._exposures:
+        if rule.formula is not None and problem.exposure_id in self._exposures:
             exposure_readings = (reading for reading in readings if reading.exposure_id == problem.exposure_id)
             if not any(rule.is_met(reading.value) for reading in exposure_readings):
                 return Resolution.CORRECTED
@@ -214,7 +214,7 @@ class RuleEngine:
 
     def _apply_exposure_flags(self, rule: AlertRule, problem: AlertCondition) -> AlertCondition:
         """Return a problem with the severity ``none`` if its exposure is old, or flagged if its verdict is provisional."""
-        exposure = self._exposures.get(problem.exposure_id) if rule.summary is not None else None
+        exposure = self._exposures.get(problem.exposure_id) if rule.formula is not None else None
         if exposure is None:
             return problem
         episode = self._episodes.get(problem.key)
@@ -287,7 +287,7 @@ def _make_problem(
         "subject": subject,
         "detail": newest.detail,
     }
-    sentence = PLACEHOLDER.sub(lambda match: str(placeholders[match[1]]), rule.sentence)
+    sentence = PLACEHOLDER.sub(lambda match: str(placeholders[match[1]]), rule.message)
     if not sentence:
         state = "has a new message" if rule.kafka and not rule.kafka.field else f"is {placeholders['value']}"
         exposure_phrase = f" in {placeholders['seq_num']}" if newest.exposure_id else ""
@@ -296,14 +296,14 @@ def _make_problem(
         key=rule.make_key(subject),
         rule=rule.name,
         subject=subject,
-        severity=rule.alert,
-        text=f"{sentence} {rule.text}".strip(),
+        severity=rule.severity,
+        text=f"{sentence} {rule.action}".strip(),
         exposure_id=newest.exposure_id,
         exposures=tuple(reading.exposure_id for reading in problem_readings if reading.exposure_id),
         quantity=rule.quantity,
         limits=rule.limits,
         readings=tuple(readings),
-        action=rule.text,
+        action=rule.action,
         last_met_at=newest.at if rule.episode_gap_s else None,
         is_recovering=rule.is_clear(unresolved_readings[-1].value),
     )

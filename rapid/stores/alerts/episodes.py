@@ -51,7 +51,7 @@ def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Readin
     for reading in readings:
         if (
             unresolved
-            and rule.summary is not None
+            and rule.formula is not None
             and (reading.at - unresolved[-1].at).total_seconds() > rule.max_age_s
         ):
             unresolved = []

@@ -130,15 +130,15 @@ class AlertExposure:
 
     def is_affected_by(self, alert: Alert) -> bool:
         """Return whether an alert lists this exposure, or was firing while it was taken or processed."""
-        problem = alert.trouble
+        problem = alert.problem
         if self.exposure_id in problem.exposures:
             return True
-        if alert.over_at and problem.exposures and self.exposure_id > max(problem.exposures):
+        if alert.resolved_at and problem.exposures and self.exposure_id > max(problem.exposures):
             return False  # it is the good exposure that ended the alert
         start = tai_to_utc(self.values.get("begin")) or self.taken_at
         time_spans = ((start, self.taken_at), (self.summarised_at, self.summarised_at))
         return any(
-            alert.begun_at <= span_end and span_start <= (alert.over_at or datetime.now(UTC))
+            alert.begun_at <= span_end and span_start <= (alert.resolved_at or datetime.now(UTC))
             for span_start, span_end in time_spans
         )
 
@@ -225,7 +225,7 @@ class RecentExposures:
         is_running = bool(self.tonight) and now - self.tonight[-1].summarised_at < timedelta(hours=1)
         return exposure_id_to_day_obs(self.tonight[-1].exposure_id) if is_running else self._camera.day_obs_at(now)
 
-    def missed_cadences(self, now: datetime, *, arrived_at: datetime | None = None) -> Reading:
+    def cadences_since_last_image(self, now: datetime, *, arrived_at: datetime | None = None) -> Reading:
         """Return the time since the last image in units of the usual interval between exposures; 0 if none is expected.
 
         Parameters

@@ -68,7 +68,7 @@ class Message:
     @property
     def severity(self) -> Severity:
         """The alert's severity."""
-        return self.alert.trouble.severity  # `trouble` is the alert's problem
+        return self.alert.problem.severity
 
     @property
     def text(self) -> str:

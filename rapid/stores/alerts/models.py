@@ -142,9 +142,24 @@ class Alert(FrozenModel):
     silence: Silence | None = Field(default=None, description="The silence that suppresses it; looked up on reading.")
 
     @property
+    def problem(self) -> AlertCondition:
+        """The problem that the alert is about. It is stored as ``trouble``."""
+        return self.trouble
+
+    @property
+    def resolved_at(self) -> datetime | None:
+        """When it was resolved, UTC; None while it is firing. It is stored as ``over_at``."""
+        return self.over_at
+
+    @property
+    def acknowledged_by(self) -> str:
+        """Name of the first person who has acknowledged it. It is stored as ``seen_by``."""
+        return self.seen_by
+
+    @property
     def is_open(self) -> bool:
         """Whether it is firing."""
-        return self.over_at is None
+        return self.resolved_at is None
 
     @property
     def status(self) -> str:
@@ -153,11 +168,11 @@ class Alert(FrozenModel):
 
     def continued(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert updated with the current problem. It keeps its highest severity; a higher one notifies again."""
-        changes: dict[str, Any] = {"first_key": self.trouble.key} if problem.key != self.trouble.key else {}
-        if problem.severity.rank > self.trouble.severity.rank:
+        changes: dict[str, Any] = {"first_key": self.problem.key} if problem.key != self.problem.key else {}
+        if problem.severity.rank > self.problem.severity.rank:
             changes |= {"seen_by": "", "seen_at": None, "raised_at": now}
         else:
-            problem = problem.model_copy(update={"severity": self.trouble.severity})
+            problem = problem.model_copy(update={"severity": self.problem.severity})
         return self.model_copy(update={"trouble": problem, **changes})
 
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
@@ -171,5 +186,5 @@ class Alert(FrozenModel):
             "what": ALERT,
             ALERT: self.id,
             "status": status,
-            **self.trouble.model_dump(mode="json", include={"rule", "severity", "text"}),
+            **self.problem.model_dump(mode="json", include={"rule", "severity", "text"}),
         }

@@ -44,16 +44,16 @@ class Monitor:
         self._amps = DeadAmplifiers(camera)
         self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
-        dead_amp_alerts = [alert for alert in alerts if alert.trouble.rule in self._dead_amp_rule_names]
-        reported_exposure_ids = {alert.trouble.exposure_id for alert in dead_amp_alerts}
+        dead_amp_alerts = [alert for alert in alerts if alert.problem.rule in self._dead_amp_rule_names]
+        reported_exposure_ids = {alert.problem.exposure_id for alert in dead_amp_alerts}
         for exposure in sorted(history, key=lambda exposure: (exposure.is_master, exposure.taken_at)):
             self.recent.add(exposure, now=now)
             self._amps.add(
                 exposure, should_alert=exposure.is_current and exposure.exposure_id not in reported_exposure_ids
             )
         for alert in dead_amp_alerts:
-            if alert.is_open and alert.trouble.readings:
-                self._amps.restore(alert.trouble.readings[-1], alert.trouble.components)
+            if alert.is_open and alert.problem.readings:
+                self._amps.restore(alert.problem.readings[-1], alert.problem.components)
         self.update_readings()
 
     def add_exposure(self, exposure: AlertExposure, *, now: datetime) -> None:
@@ -77,7 +77,7 @@ class Monitor:
         """Set the state of the night."""
         if change.state is not self.night.state and change.at is not None:
             # The time without images is counted again from here.
-            self.engine.set_system_value(SystemValue.MISSED_CADENCES, {"": Reading(at=change.at, value=0)})
+            self.engine.set_system_value(SystemValue.CADENCES_SINCE_LAST_IMAGE, {"": Reading(at=change.at, value=0)})
         self.night, self.engine.night_state = change, change.state
         if change.state is not NightState.OBSERVING:
             self._interrupted_at = change.at
@@ -96,15 +96,15 @@ class Monitor:
             return None
         return NightStateChange(reason=f"Resumed by exposure {newest.exposure_id}.", at=newest.summarised_at)
 
-    def update_missed_cadences(self, now: datetime, *, arrived_at: datetime | None = None) -> None:
+    def update_cadences_since_last_image(self, now: datetime, *, arrived_at: datetime | None = None) -> None:
         """Update the time since the last image, in units of the usual interval between exposures."""
         if self.night.by and self.night.at and self.recent.tonight:
             # Somebody who resumes the night needs time for the first exposure.
             arrived_at = max(arrived_at or self.recent.tonight[-1].summarised_at, self.night.at)
-        reading = self.recent.missed_cadences(now, arrived_at=arrived_at)
+        reading = self.recent.cadences_since_last_image(now, arrived_at=arrived_at)
         if self._was_last_exposure():
             reading = reading.model_copy(update={"value": 0, "detail": ""})
-        self.engine.set_system_value(SystemValue.MISSED_CADENCES, {"": reading})
+        self.engine.set_system_value(SystemValue.CADENCES_SINCE_LAST_IMAGE, {"": reading})
 
     def _was_last_exposure(self) -> bool:
         """Whether the newest exposure had begun before the night was interrupted, so that no further one is expected."""

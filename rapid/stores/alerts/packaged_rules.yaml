@@ -1,62 +1,63 @@
-# The rules of every installation. In a site's file, an entry with the same name changes single fields.
+# The default alert rules. An entry with the same name in a site's own file overrides individual fields.
+# Good, Usable and Bad are the grades of an exposure's verdict. The fields are described in docs/howto/alerts.md.
 
 - name: lasting_cloud
   description: It fires when three exposures in a row are not Good because of a low transparency.
   group: exposures
-  summary: verdict
+  formula: verdict
   by_cause: true
   causes: [transparency]
   when: [usable, bad]
   in_a_row: 3
   resolve_after: 3
-  episode_gap_s: 1860  # half an hour, and a minute more so that a cadence that divides it does not split an episode
+  episode_gap_s: 1860  # 30 min plus a 1 min margin, so that exposures exactly 30 min apart stay in one episode
   during: [observing, paused]
-  sentence: "{n} exposures have lost light. {seq_num}: {detail}"
+  message: "{n} exposures have lost light. {seq_num}: {detail}"
 
 - name: bad_exposure
-  description: It fires when an exposure of the sky is Bad.
+  description: It fires when an on-sky exposure is graded Bad.
   group: exposures
-  summary: verdict
+  formula: verdict
   by_cause: true
   when: bad
   until: good
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  sentence: "{seq_num}: {detail}"
+  message: "{seq_num}: {detail}"
 
 - name: poor_exposures
-  description: It fires when three exposures in a row are not Good, and the episode includes a Bad one.
+  description: It fires when three exposures in a row are not Good, and at least one exposure since the problem began is Bad.
   group: exposures
-  summary: verdict
+  formula: verdict
   by_cause: true
   when: [usable, bad]
   in_a_row: 3
   only_while: bad_exposure
-  alert: serious
+  severity: serious
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  sentence: "{n} exposures are not good. {seq_num}: {detail}"
+  message: "{n} exposures are not good. {seq_num}: {detail}"
 
 - name: failed_calibration
   description: It fires when a bias, dark, flat or master calibration has failed its verification.
-  summary: verdict
+  formula: verdict
   image_types: [bias, dark, flat, spot]
   when: bad
   episode_gap_s: 1860
   expire_after_s: 1800
-  alert: serious
-  sentence: "The {subject} {seq_num} has failed. {detail}"
+  severity: serious
+  message: "The {subject} {seq_num} has failed. {detail}"
 
 - name: dead_amplifier
-  description: It fires when an amplifier that worked has died. The alert names it, and closes after 12 hours.
+  description: It fires when a previously working amplifier stops working. The alert names it, and closes after 12 hours.
   system: n_new_dead_amps
   when: {min: 1}
-  expire_after_s: 43200  # after that it is a known defect
-  alert: serious
-  sentence: "Dead amplifier since {seq_num}: {detail}."
-  text: Report it to camera support.
+  expire_after_s: 43200  # after 12 hours it counts as a known defect
+  severity: serious
+  message: "Dead amplifier since {seq_num}: {detail}."
+  action: Report it to camera support.
 
 - name: missing_exposure
   description: >-
@@ -66,8 +67,8 @@
   system: n_missing_exposures
   when: {min: 1}
   expire_after_s: 1800
-  sentence: "Announced, but no raw has arrived: {detail}."
-  text: Check the transfer of the raws, and repeat the lost exposures.
+  message: "Announced, but no raw has arrived: {detail}."
+  action: Check the transfer of the raws, and repeat the lost exposures.
 
 - name: no_image
   description: >-
@@ -76,9 +77,9 @@
   system: missed_cadences
   when: {min: 2}
   during: [observing]
-  alert: serious
-  sentence: "No image since {detail}."
-  text: Check the camera and the transfer of its raws. If observing has stopped, pause or end the night.
+  severity: serious
+  message: "No image since {detail}."
+  action: Check the camera and the transfer of its raws. If observing has stopped, pause or end the night.
 
 - name: failed_exposure
   description: It fires when no detector of an exposure could be processed.
@@ -87,8 +88,8 @@
   when: {min: 1}
   episode_gap_s: 1860
   expire_after_s: 3600
-  sentence: "Exposure {seq_num} could not be processed ({detail})."
-  text: 'List the reasons with: rapid jobs failed'
+  message: "Exposure {seq_num} could not be processed ({detail})."
+  action: 'List the reasons with: rapid jobs failed'
 
 - name: no_worker
   description: >-
@@ -96,63 +97,63 @@
   system: n_workers
   when: {max: 0}
   for_s: 60  # a worker is normally replaced sooner
-  alert: critical
-  sentence: No worker is running, so no image is processed.
-  text: Start workers, or call support.
+  severity: critical
+  message: No worker is running, so no image is processed.
+  action: Start workers, or call support.
 
 - name: no_gather
-  description: It fires when no gather has made a due summary for 90 s.
+  description: It fires when an exposure summary is 90 s overdue, because no gather process has made it.
   system: n_overdue_summaries
   when: {min: 1}
   for_s: 30  # the overdue summaries have already waited a minute
-  alert: critical
-  sentence: No gather is responding, so images get no final verdict.
-  text: Restart the gather, or call support.
+  severity: critical
+  message: No gather is responding, so images get no final verdict.
+  action: Restart the gather, or call support.
 
 - name: unreadable_raws
   description: It fires when five files in a row are damaged or cannot be read.
   system: n_unreadable
   when: {min: 5}
-  for_s: 10  # if only one raft is damaged, the others have results by then
+  for_s: 10  # if only one raft is affected, results from the other rafts reset the count within this time
   expire_after_s: 3600
-  alert: critical
-  sentence: "The last {value} files cannot be read ({detail})."
-  text: Check the camera's readout and the disk of its raws.
+  severity: critical
+  message: "The last {value} files cannot be read ({detail})."
+  action: Check the camera's readout and the disk of its raws.
 
 - name: full_disk
   description: It fires when a disk has only 2 % free.
   system: disk_free_percent
   when: {max: 2}
   until: {min: 2.5}
-  alert: critical
-  sentence: "The disk of {subject} has only {value} % free."
-  text: Delete old nights, or results will be lost.
+  severity: critical
+  message: "The disk of {subject} has only {value} % free."
+  action: Delete old nights, or results will be lost.
 
 - name: trend_alarms
   description: It fires while a calibration trend has an open alarm.
   system: n_trend_alarms
   when: {min: 1}
-  sentence: "Trends have changed (alarms: {value}). {detail}."
-  text: Acknowledge them on the Calibrations page.
+  message: "Trends have changed (alarms: {value}). {detail}."
+  action: Acknowledge them on the Calibrations page.
 
 - name: board_evicts_keys
   description: It fires when Redis has a `maxmemory-policy` that may evict keys.
   system: eviction_policy
   when: [{like: "allkeys*"}, {like: "volatile*"}]
-  sentence: "Redis may evict jobs and requests: its maxmemory-policy is {value}."
-  text: Set it to noeviction.
+  message: "Redis may evict jobs and requests: its maxmemory-policy is {value}."
+  action: Set it to noeviction.
 
 - name: rules_without_data
-  description: It fires when a rule has had no telemetry or no Kafka broker for two minutes.
+  description: It fires when a rule has been unable to get its data from telemetry or Kafka for two minutes.
   system: n_rules_without_data
   when: {min: 1}
   for_s: 120
-  sentence: "Some alert rules get no data. {detail}."
+  message: "Some alert rules get no data. {detail}."
 
 - name: mixed_sensors
   description: >-
-    It fires when a telemetry rule reads several sensors as one. The alert is only listed, and notifies nobody.
+    It fires when a telemetry rule combines samples from several sensors. The alert is listed, but nobody is notified.
   system: n_mixed_sensors
   when: {min: 2}
-  alert: none  # it is listed; a maximum over several sensors may be intended
-  sentence: "The rule {subject} {detail}"
+  severity: none  # no notification, because a maximum over several sensors may be intended
+  message: "The rule {subject} {detail}"

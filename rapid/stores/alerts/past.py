@@ -71,7 +71,7 @@ def try_rules(
             monitor.update_readings,
         ]
     for moment in _list_times(start, EVALUATION_INTERVAL_S) if updates_by_time else ():
-        updates_by_time[moment].append(partial(monitor.update_missed_cadences, moment))
+        updates_by_time[moment].append(partial(monitor.update_cadences_since_last_image, moment))
     for change in NightStateStore(results.engine).between(camera.name, start, start + timedelta(days=1)):
         updates_by_time[change.at or start].append(partial(monitor.set_night, change))
     for rule, series in ((rule, rule.telemetry) for rule in rules if rule.telemetry):
@@ -122,8 +122,8 @@ def _list_times(start: datetime, step_s: float) -> list[datetime]:
 
 
 def _explain_missing_values(rule: AlertRule) -> str:
-    if rule.summary is not None:
-        return f"no exposure of its image types has a value for {rule.summary}"
+    if rule.formula is not None:
+        return f"no exposure of its image types has a value for {rule.formula}"
     if rule.telemetry is not None:
         return f"{rule.telemetry.measurement} has no sample of {rule.telemetry.field}"
     return "its past values are not stored"

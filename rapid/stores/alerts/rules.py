@@ -14,7 +14,7 @@ from payloads.analyses import analysis_names
 from rapid.base.text.known_names import find_misspelled, resolve_name
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.metrics import check_metric, metric_catalogue, metric_name_in_summary, split_metric_name
-from rapid.definitions.pipeline.models import NAME, Condition, HeaderCondition, is_met
+from rapid.definitions.pipeline.models import NAME, Condition, ValueCondition, is_met
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
 from rapid.stores.alerts.cause_groups import group_names
@@ -23,7 +23,7 @@ from rapid.stores.alerts.formula import list_names_in_formula
 from rapid.stores.alerts.models import MAX_READINGS, Severity
 from rapid.stores.alerts.night_state import NightState
 
-VALUE_SOURCE_FIELDS = ("summary", "telemetry", "kafka", "system")
+VALUE_SOURCE_FIELDS = ("formula", "telemetry", "kafka", "system")
 PLACEHOLDER = re.compile(r"\{(\w+)\}")
 NON_METRIC_NAMES = frozenset({"verdict", *ExposureInfo.model_fields})
 DAY_S = 86_400.0
@@ -41,17 +41,17 @@ FOCUS_DEPENDENT_PREFIXES = ("verdict", "psf_", "n_stars", "hfr", "half_flux")
 class SystemValue(StrEnum):
     """The values that the head measures itself."""
 
-    MISSED_CADENCES = "missed_cadences"
+    CADENCES_SINCE_LAST_IMAGE = "missed_cadences"
     N_WORKERS = "n_workers"
     N_OVERDUE_SUMMARIES = "n_overdue_summaries"
-    N_UNREADABLE = "n_unreadable"
+    N_UNREADABLE_RAWS = "n_unreadable"
     N_FAILED_EXPOSURES = "n_failed_exposures"
     N_MISSING_EXPOSURES = "n_missing_exposures"
     N_NEW_DEAD_AMPS = "n_new_dead_amps"
     DISK_FREE_PERCENT = "disk_free_percent"
     N_TREND_ALARMS = "n_trend_alarms"
     EVICTION_POLICY = "eviction_policy"
-    N_MIXED_SENSORS = "n_mixed_sensors"
+    N_SENSORS_IN_ONE_SERIES = "n_mixed_sensors"
     N_RULES_WITHOUT_DATA = "n_rules_without_data"
 
 
@@ -59,8 +59,12 @@ class TopicField(FrozenModel):
     """A field of the messages of a Kafka topic."""
 
     topic: str = Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")
-    field: InfluxName | None = Field(default=None, description="Dots lead into nested fields.")
-    where: SampleFilter = Field(default_factory=dict, description="Only messages with these fields.")
+    field: InfluxName | None = Field(
+        default=None, description="Name of the field. Use dots to select a nested field, as in `mount.azimuth`."
+    )
+    where: SampleFilter = Field(
+        default_factory=dict, description="Use only the messages whose fields have these values."
+    )
 
 
 class AlertRule(FrozenModel):
@@ -68,14 +72,19 @@ class AlertRule(FrozenModel):
 
     name: str = Field(pattern=NAME, max_length=64, description="Lower-case letters, digits and underscores.")
     description: str = Field(default="", max_length=1000, description="When the rule fires, for people who read it.")
-    summary: str | None = Field(default=None, max_length=250, description="Formula of metrics and header values.")
+    formula: str | None = Field(
+        default=None,
+        max_length=250,
+        validation_alias=AliasChoices("formula", "summary"),
+        description="`verdict`, or a formula of the metrics and header values in an exposure's summary.",
+    )
     telemetry: SeriesStatistic | None = None
     kafka: TopicField | None = None
     system: SystemValue | None = None
     image_types: tuple[ImageType, ...] = Field(
-        default=(), description="Only these image types; by default all of the sky."
+        default=(), description="Only these image types; by default all on-sky image types."
     )
-    by_cause: bool = Field(default=False, description="With `summary: verdict`, one alert for each group of causes.")
+    by_cause: bool = Field(default=False, description="With `formula: verdict`, one alert for each group of causes.")
     causes: tuple[str, ...] = Field(default=(), description="With `by_cause`, only these groups.")
 
     when: Condition | None = Field(
@@ -88,7 +97,9 @@ class AlertRule(FrozenModel):
         default=1, ge=1, le=MAX_READINGS, description="Number of successive values that must meet `when`."
     )
     for_s: float = Field(default=0.0, ge=0, le=DAY_S, description="Minimum time for which `when` must be met [s].")
-    only_while: str | None = Field(default=None, description="Another rule that must be true too.")
+    only_while: str | None = Field(
+        default=None, description="Name of another rule whose condition must be met at the same time."
+    )
     cooldown_s: float = Field(
         default=0.0,
         ge=0,
@@ -116,7 +127,11 @@ class AlertRule(FrozenModel):
         description="The alert expires after this time without a new value [s].",
     )
 
-    alert: Severity = Field(default=Severity.WARNING, description="The severity of its alerts.")
+    severity: Severity = Field(
+        default=Severity.WARNING,
+        validation_alias=AliasChoices("severity", "alert"),
+        description="The severity of its alerts.",
+    )
     group: str | None = Field(
         default=None,
         pattern=NAME,
@@ -124,13 +139,23 @@ class AlertRule(FrozenModel):
         validation_alias=AliasChoices("group", "trouble"),
         description="Rules with the same group share one alert.",
     )
-    sentence: str = Field(default="", max_length=500, description="What is wrong; made from name and value if empty.")
-    text: str = Field(default="", max_length=500, description="What to do.")
+    message: str = Field(
+        default="",
+        max_length=500,
+        validation_alias=AliasChoices("message", "sentence"),
+        description="Text that says what is wrong. If empty, it is made from the name of the rule and the value.",
+    )
+    action: str = Field(
+        default="",
+        max_length=500,
+        validation_alias=AliasChoices("action", "text"),
+        description="Text that tells the observer what to do.",
+    )
     analysis: str | None = Field(default=None, description="Analysis to run at the start of each alert.")
     last_minutes: float = Field(default=30.0, ge=0.01, le=7 * 1440, description="Time span of the analysis.")
     settings: dict[str, Any] = Field(default_factory=dict, description="Settings of the analysis.")
 
-    @field_validator("summary")
+    @field_validator("formula")
     @classmethod
     def _check_formula(cls, formula: str | None) -> str | None:
         for name in set() if formula is None else set(list_names_in_formula(formula)) - NON_METRIC_NAMES:
@@ -150,12 +175,12 @@ class AlertRule(FrozenModel):
     def _check_analysis(cls, name: str | None) -> str | None:
         return None if name is None else resolve_name(name, analysis_names(), what="analysis")
 
-    @field_validator("sentence")
+    @field_validator("message")
     @classmethod
-    def _check_placeholders(cls, sentence: str) -> str:
+    def _check_placeholders(cls, message: str) -> str:
         placeholders = ("value", "n", "seq_num", "subject", "detail")
         return PLACEHOLDER.sub(
-            lambda match: "{" + resolve_name(match[1], placeholders, what="placeholder") + "}", sentence
+            lambda match: "{" + resolve_name(match[1], placeholders, what="placeholder") + "}", message
         )
 
     @field_validator("causes")
@@ -173,7 +198,7 @@ class AlertRule(FrozenModel):
         if info.field_name == "until" and (when := info.data.get("when")) is not None:
             values = [value for value in domain.list_test_values(when, condition) if value is not None]
             values += [None] * any(
-                isinstance(alternative, HeaderCondition) and alternative.present
+                isinstance(alternative, ValueCondition) and alternative.present
                 for alternative in list_alternatives(when)
             )
             if not any(is_met(condition, value) and not is_met(when, value) for value in values):
@@ -197,10 +222,10 @@ class AlertRule(FrozenModel):
             raise ValueError("needs `when`, for example {min: 12}")
         if self.when is not None and self.kafka is not None and self.kafka.field is None:
             raise ValueError("`when` needs the `field` of the topic")
-        if self.image_types and self.summary is None:
-            raise ValueError("`image_types` needs `summary`")
-        if (self.by_cause and self.summary != "verdict") or (self.causes and not self.by_cause):
-            raise ValueError("`causes` needs `by_cause: true`, which needs `summary: verdict`")
+        if self.image_types and self.formula is None:
+            raise ValueError("`image_types` needs `formula`")
+        if (self.by_cause and self.formula != "verdict") or (self.causes and not self.by_cause):
+            raise ValueError("`causes` needs `by_cause: true`, which needs `formula: verdict`")
         if self.analysis is None and self.model_fields_set & {"last_minutes", "settings"}:
             raise ValueError("`last_minutes` and `settings` need `analysis`")
         return self
@@ -214,14 +239,14 @@ class AlertRule(FrozenModel):
         return not self.is_met(value) and (self.until is None or is_met(self.until, value))
 
     def counts(self, value: Any) -> bool:
-        """Whether a value counts as a reading.
+        """Whether a value is recorded as a reading of this rule.
 
         A missing value neither fires nor resolves an alert, unless `when` tests for the presence of a value.
         """
         return (
             value is not None
             or self.when is None
-            or any(alternative.present is not None for alternative in self._header_conditions)
+            or any(alternative.present is not None for alternative in self._value_conditions)
         )
 
     def is_within_episode(self, last_seen_at: datetime, moment: datetime) -> bool:
@@ -233,8 +258,8 @@ class AlertRule(FrozenModel):
         return f"{self.group or self.name}: {subject[-130:]}".removesuffix(": ")
 
     @property
-    def _header_conditions(self) -> list[HeaderCondition]:
-        return [alternative for alternative in list_alternatives(self.when) if isinstance(alternative, HeaderCondition)]
+    def _value_conditions(self) -> list[ValueCondition]:
+        return [alternative for alternative in list_alternatives(self.when) if isinstance(alternative, ValueCondition)]
 
     @property
     def limits(self) -> tuple[float, ...]:
@@ -244,7 +269,7 @@ class AlertRule(FrozenModel):
     @property
     def depends_on_focus(self) -> bool:
         """Whether its values are meaningless in a focus sweep."""
-        return any(name.startswith(FOCUS_DEPENDENT_PREFIXES) for name in list_names_in_formula(self.summary or "0"))
+        return any(name.startswith(FOCUS_DEPENDENT_PREFIXES) for name in list_names_in_formula(self.formula or "0"))
 
     @property
     def unlisted_names(self) -> list[str]:
@@ -252,7 +277,7 @@ class AlertRule(FrozenModel):
         catalogued_names = {*NON_METRIC_NAMES, *metric_catalogue()}
         return [
             name
-            for name in (list_names_in_formula(self.summary) if self.summary else ())
+            for name in (list_names_in_formula(self.formula) if self.formula else ())
             if not any(
                 fnmatchcase(spelling, name_pattern)
                 for name_pattern in catalogued_names
@@ -264,10 +289,10 @@ class AlertRule(FrozenModel):
     def quantity(self) -> str:
         """The name of its values."""
         if self.telemetry is not None:
-            return f"{self.telemetry.take} {self.telemetry.field}"  # `take` is the statistic, such as mean
+            return f"{self.telemetry.statistic} {self.telemetry.field}"
         if self.kafka is not None:
             return self.kafka.field or self.kafka.topic
-        return str(self.summary or self.system)
+        return str(self.formula or self.system)
 
     @property
     def max_age_s(self) -> float:
@@ -285,7 +310,7 @@ class AlertRule(FrozenModel):
 
 def _list_limits(condition: Any) -> tuple[float, ...]:
     alternatives = (
-        alternative for alternative in list_alternatives(condition) if isinstance(alternative, HeaderCondition)
+        alternative for alternative in list_alternatives(condition) if isinstance(alternative, ValueCondition)
     )
     return tuple(
         limit
@@ -303,7 +328,7 @@ def _is_numeric(name: str) -> bool:
 
 def _find_domain(fields: dict[str, Any]) -> Domain:
     """Return the possible values of the quantity that a rule watches, given the fields that were validated so far."""
-    if formula := fields.get("summary"):
+    if formula := fields.get("formula"):
         name = formula.strip()
         if name == "verdict":
             return Domain((str,), choices=GRADES)
@@ -313,8 +338,8 @@ def _find_domain(fields: dict[str, Any]) -> Domain:
             return Domain((float,))
         # A site's own payloads may also report texts.
         return Domain((float, bool)) if all(map(_is_numeric, list_names_in_formula(name))) else Domain()
-    if (series := fields.get("telemetry")) and series.take != "last":
-        return Domain((float,), minimum=0.0 if series.take in {"spread", "stddev"} else -math.inf)
+    if (series := fields.get("telemetry")) and series.statistic != "last":
+        return Domain((float,), minimum=0.0 if series.statistic in {"spread", "stddev"} else -math.inf)
     if system := fields.get("system"):
         return Domain((str,)) if system is SystemValue.EVICTION_POLICY else Domain((float,), minimum=0.0)
     return Domain()
@@ -332,31 +357,31 @@ def sort_by_dependency(rules: Sequence[AlertRule]) -> list[AlertRule]:
     return list(ordered.values())
 
 
-def tolerance_rules(tile: str, *, low: float | None, high: float | None, why: str) -> list[AlertRule]:
+def tolerance_rules(tile: str, *, low: float | None, high: float | None, explanation: str) -> list[AlertRule]:
     """Return the alert rule for a metric that the display shows in a tile and that has limits ``low`` and ``high``.
 
-    ``why`` is the site's explanation of the limits. The list is empty for an unknown tile id, which the display reports.
+    ``explanation`` is the site's reason for the limits. The list is empty for an unknown tile id, which the display reports.
     """
     metrics = {
         name: (metric.tile.title or metric.title, metric.symbol, metric.tile.page)
         for name, metric in metric_catalogue().items()
-        if metric.tile is not None and metric.tile.id == tile and not metric.tile.is_note
+        if metric.tile is not None and metric.tile.id == tile and not metric.tile.is_secondary
     }
     if not metrics:
         return []
     title, unit, page = next(iter(metrics.values()))
     # A value exactly at a limit is still within the tolerance.
-    below = [] if low is None else [HeaderCondition(max=math.nextafter(low, -math.inf))]
-    above = [] if high is None else [HeaderCondition(min=math.nextafter(high, math.inf))]
+    below = [] if low is None else [ValueCondition(max=math.nextafter(low, -math.inf))]
+    above = [] if high is None else [ValueCondition(min=math.nextafter(high, math.inf))]
     rule = AlertRule(
         name=f"tolerance_{re.sub('[^a-z0-9]', '_', tile.lower())}",
-        summary=" or ".join(metrics),
+        formula=" or ".join(metrics),
         image_types=tuple(
             image_type for image_type in ImageType if image_type.is_calibration and page == "calibration"
         ),
         when=[*below, *above],
         episode_gap_s=1860.0,
-        sentence=f"{{seq_num}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",
-        text=why[:500],
+        message=f"{{seq_num}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",
+        action=explanation[:500],
     )
     return [rule]

@@ -55,6 +55,6 @@ class SilenceStore(SqlStore):
 
 def with_silence(alert: Alert, candidates: Iterable[Silence], *, now: datetime) -> Alert:
     """Return an alert with the silence that covers it now, or that covered it when it was resolved."""
-    moment = alert.over_at or now  # `over_at` is the time of its resolution
-    silence = next((silence for silence in candidates if silence.covers(alert.trouble, moment)), None)
+    moment = alert.resolved_at or now
+    silence = next((silence for silence in candidates if silence.covers(alert.problem, moment)), None)
     return alert.model_copy(update={"silence": silence})

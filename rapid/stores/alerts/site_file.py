@@ -43,7 +43,7 @@ class AlertFile(FrozenModel):
 
 def _with_packaged_fields(entry: Any, packaged: dict[str, AlertRule]) -> Any:
     """Complete an entry that does not say where its values come from with the fields of the packaged rule of that name."""
-    if not isinstance(entry, dict) or entry.keys() & set(VALUE_SOURCE_FIELDS):
+    if not isinstance(entry, dict) or entry.keys() & {*VALUE_SOURCE_FIELDS, "summary"}:  # former key of `formula`
         return entry
     name = str(entry.get("name"))
     if suggestion := find_misspelled(name, packaged):

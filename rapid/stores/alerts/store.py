@@ -62,12 +62,12 @@ class AlertStore(SqlStore):
         with self._begin("cannot write alerts") as connection:
             self._lock(connection, ALERT_LOCK)
             firing = [_row_to_alert(row) for row in connection.execute(_select(camera, _IS_OPEN, with_readings=True))]
-            problem_by_alert_id = {alert.id: problems_by_key.pop(alert.trouble.key, None) for alert in firing}
+            problem_by_alert_id = {alert.id: problems_by_key.pop(alert.problem.key, None) for alert in firing}
             for stored in firing:
-                if problem := problem_by_alert_id[stored.id] or pop_final_problem(stored.trouble, problems_by_key):
+                if problem := problem_by_alert_id[stored.id] or pop_final_problem(stored.problem, problems_by_key):
                     alert = stored.continued(problem, now=now)
                 else:
-                    resolution = (resolutions or {}).get(stored.trouble.key)
+                    resolution = (resolutions or {}).get(stored.problem.key)
                     alert = stored.model_copy(update={"over_at": now, "resolution": resolution})
                 if alert != stored:
                     changed.append(_replace(connection, alert))
@@ -109,14 +109,14 @@ class AlertStore(SqlStore):
     def list_firing(self, camera: str, *, now: datetime) -> list[Alert]:
         """Return the firing alerts for the alert bar of every page, except those with the severity ``none``."""
         firing = [
-            alert for alert in self._list(_select(camera, _IS_OPEN)) if alert.trouble.severity is not Severity.NONE
+            alert for alert in self._list(_select(camera, _IS_OPEN)) if alert.problem.severity is not Severity.NONE
         ]
         return self._add_silences(camera, firing, now)
 
     def _add_silences(self, camera: str, alert_list: list[Alert], now: datetime) -> list[Alert]:
         if not alert_list:
             return []
-        silences = SilenceStore(self.engine).list_since(camera, min(alert.over_at or now for alert in alert_list))
+        silences = SilenceStore(self.engine).list_since(camera, min(alert.resolved_at or now for alert in alert_list))
         return [with_silence(alert, silences, now=now) for alert in alert_list]
 
     def acknowledge(self, camera: str, alert_id: int, *, by: str, now: datetime) -> Alert:
@@ -215,10 +215,10 @@ def _alert_to_row(alert: Alert) -> dict[str, Any]:
     document = replace_non_finite(alert.model_dump(mode="json", exclude={"id", "silence"}))
     return {
         "camera": alert.camera,
-        "trouble": alert.trouble.key,
+        "trouble": alert.problem.key,
         "day_obs": alert.day_obs,
         "begun_at": to_naive_utc(alert.begun_at),
-        "over_at": to_naive_utc(alert.over_at),
+        "over_at": to_naive_utc(alert.resolved_at),
         "readings": document["trouble"].pop("readings"),
         "details": {name: document.pop(name) for name in ALERT_DETAIL_FIELDS}
         | {name: document["trouble"].pop(name) for name in PROBLEM_DETAIL_FIELDS},

@@ -27,7 +27,7 @@ _SERIES = trend_series.c
 _VALUES = trend_values.c
 
 
-class TrendFeed(SqlStore):
+class TrendUpdater(SqlStore):
     """Processes the queue; `rapid.stores.trends.store.TrendStore` reads the trends."""
 
     def has_pending(self) -> bool:

@@ -114,7 +114,7 @@ class TrendSearch:
             # Alarms are disabled for this metric, so resolve those that it raised earlier.
             self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
             return []
-        numbers = self.trends.numbers(
+        numbers = self.trends.series_values(
             series, key, first_day=days_before(from_day, self._window_days), n_channels=len(channels)
         )
         if not len(numbers.days):

@@ -27,13 +27,13 @@ from rapid.stores.results.sql import match_values
 from rapid.stores.results.trend_schema import trend_series, trend_values
 from rapid.stores.trends.arrays import ITEM_BYTES, unpack
 from rapid.stores.trends.channels import load_channels
-from rapid.stores.trends.feed import TrendFeed
+from rapid.stores.trends.feed import TrendUpdater
 
 _SERIES = trend_series.c
 _VALUES = trend_values.c
 
 
-class TrendStore(TrendFeed):
+class TrendStore(TrendUpdater):
     """Trends of all cameras.
 
     Notes
@@ -171,7 +171,7 @@ class TrendStore(TrendFeed):
                 histories.append(history)
         return histories
 
-    def numbers(
+    def series_values(
         self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
     ) -> SeriesNumbers:
         """Return the values of a series for the whole camera, in the order in which the exposures were taken."""
@@ -188,6 +188,12 @@ class TrendStore(TrendFeed):
             days=np.array([row.day_obs for row in rows], np.int64),
             values=unpack([row.packed for row in rows], n_channels),
         )
+
+    def numbers(
+        self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
+    ) -> SeriesNumbers:
+        """Call `series_values`, by its former name."""
+        return self.series_values(series, key, first_day=first_day, last_day=last_day, n_channels=n_channels)
 
     def drift_map(
         self,
@@ -219,7 +225,7 @@ class TrendStore(TrendFeed):
             raise NoTrendError("metric", metric, owner=camera)
         series = max(counts, key=lambda candidate: (counts[candidate], -candidate))
         channels = self.channels(camera)
-        series_numbers = self.numbers(
+        series_numbers = self.series_values(
             series, keys[series], first_day=first_day, last_day=last_day, n_channels=len(channels)
         )
         return map_drift(series_numbers, channels)

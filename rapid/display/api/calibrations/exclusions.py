@@ -22,7 +22,7 @@ from rapid.display.api.query_checks import check_day, check_exposures
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
-from rapid.stores.calibs.affected.models import Affected, AffectedError
+from rapid.stores.calibs.affected.models import AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.bad_exposures import MAX_EXPOSURES, BadExposureStore, ExcludedExposure
 from rapid.stores.exclusions.decide import parse_targets
@@ -35,7 +35,7 @@ Day = Annotated[int, Field(ge=19700101, le=99991231), AS_DAY]
 MAX_PREVIEW_MATCHES = 500
 
 
-class AffectedResultsView(Affected):
+class AffectedResultsView(AffectedCalibsAndResults):
     """The results that were computed from a bad calib or exposure, with their counts."""
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support decorators on properties

@@ -42,7 +42,7 @@ class Alertmanager(WebReceiver):
             return
         alerts = []
         if message.status is Status.RESOLVE or previous_severity not in {None, message.severity}:
-            if message.status is Status.RESOLVE and self.acknowledge and message.alert.seen_by:
+            if message.status is Status.RESOLVE and self.acknowledge and message.alert.acknowledged_by:
                 self._expire_silences(message)  # a silence would suppress the resolved notification
             alerts.append(self._make_alert(message, previous_severity or message.severity, ends_at=now))
         if message.status.is_firing:
@@ -51,7 +51,7 @@ class Alertmanager(WebReceiver):
 
     def _make_labels(self, message: Message, severity: Severity) -> dict[str, str]:
         alert = message.alert
-        identity = {"alertname": alert.trouble.group, "camera": alert.camera, "incident_id": message.incident_id}
+        identity = {"alertname": alert.problem.group, "camera": alert.camera, "incident_id": message.incident_id}
         return self.labels | identity | {"severity": severity.value}
 
     def _make_alert(self, message: Message, severity: Severity, *, ends_at: datetime) -> dict[str, Any]:
@@ -72,7 +72,7 @@ class Alertmanager(WebReceiver):
             ],
             "startsAt": now.isoformat(),
             "endsAt": (now + ACKNOWLEDGEMENT_SILENCE).isoformat(),
-            "createdBy": message.alert.seen_by,
+            "createdBy": message.alert.acknowledged_by,
             "comment": message.sentence,
         }
         self.post(f"{self._api_url}/silences", silence, message)

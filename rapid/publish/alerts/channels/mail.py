@@ -98,7 +98,7 @@ class Mail(Receiver):
         mail["Subject"], mail["Auto-Submitted"] = message.subject, "auto-generated"
         mail.set_content(f"{message.body}\n", cte="quoted-printable")
         if picture := message.read_picture():
-            name = f"{message.alert.trouble.exposure_id}.jpg"
+            name = f"{message.alert.problem.exposure_id}.jpg"
             mail.add_attachment(picture, maintype="image", subtype="jpeg", filename=name, disposition="inline")
         return mail
 

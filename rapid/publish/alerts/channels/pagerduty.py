@@ -42,7 +42,7 @@ class PagerDuty(WebReceiver):
                 "source": message.alert.camera,
                 "severity": SEVERITIES[message.severity],
                 "timestamp": message.alert.begun_at.isoformat(),
-                "class": message.alert.trouble.rule,
+                "class": message.alert.problem.rule,
                 "custom_details": {"Cause": message.cause, "Action": message.action, **message.numbers},
             }
             event["links"] = [{"href": message.url, "text": "Open the alert"}] if message.url else []

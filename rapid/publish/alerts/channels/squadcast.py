@@ -36,6 +36,6 @@ class Squadcast(WebReceiver):
             "message": message.subject,
             "description": message.body[:MAX_DESCRIPTION_LENGTH],
             "priority": PRIORITIES.get(message.severity, "P5"),
-            "tags": {"camera": message.alert.camera, "rule": message.alert.trouble.rule, "severity": message.severity},
+            "tags": {"camera": message.alert.camera, "rule": message.alert.problem.rule, "severity": message.severity},
         }
         self.post(self.squadcast, document, message)

@@ -20,7 +20,7 @@ class Watcher(WebReceiver):
         """Post the alarm's name, severity and reason."""
         alert = message.alert
         document = {
-            "name": f"Rapid.{alert.camera}.{alert.first_key or alert.trouble.key}",
+            "name": f"Rapid.{alert.camera}.{alert.first_key or alert.problem.key}",
             # The Watcher's AlarmSeverity counts from 1, which means no alarm.
             "severity": 1 if message.status is Status.RESOLVE else 1 + message.severity.rank,
             "reason": message.sentence,

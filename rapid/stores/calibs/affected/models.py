@@ -43,7 +43,7 @@ class AffectedBatch(FrozenModel):
         return is_calib_build_pipeline(self.pipeline)
 
 
-class Affected(FrozenModel):
+class AffectedCalibsAndResults(FrozenModel):
     """All affected calibs and results, direct and indirect ones."""
 
     camera: str
@@ -51,6 +51,11 @@ class Affected(FrozenModel):
     exposures: tuple[int, ...] = Field(default=(), description="The bad exposures.")
     built: tuple[AffectedCalib, ...] = Field(default=(), description="Affected calibs, in the order of their stages.")
     batches: tuple[AffectedBatch, ...] = Field(default=(), description="Affected results, builds first.")
+
+    @property
+    def derived_calibs(self) -> tuple[AffectedCalib, ...]:
+        """The calibs that were built from the bad ones, directly or indirectly. The JSON field is ``built``."""
+        return self.built
 
     @property
     def n_results(self) -> int:

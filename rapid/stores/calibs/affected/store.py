@@ -9,7 +9,7 @@ import sqlalchemy as sa
 
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.calibs.affected.decide import compute_stages
-from rapid.stores.calibs.affected.models import Affected, AffectedBatch, AffectedCalib, AffectedError
+from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalib, AffectedCalibsAndResults, AffectedError
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore
 
@@ -58,7 +58,7 @@ class ProvenanceStore(SqlStore):
         calib: str | None = None,
         exposure: int | None = None,
         detectors: Collection[int] | None = None,
-    ) -> Affected:
+    ) -> AffectedCalibsAndResults:
         """Return the results and calibs that used a calib or an exposure, directly or through other calibs.
 
         Parameters
@@ -132,7 +132,7 @@ class ProvenanceStore(SqlStore):
             for calib_number, stage in stages.items()
             if stage > 0
         ]
-        return Affected(
+        return AffectedCalibsAndResults(
             camera=camera,
             calibs=tuple(sorted(calib_ids_by_number[calib_number] for calib_number in root_calibs))
             if calib is not None

@@ -127,7 +127,7 @@ def test_the_same_contents_are_not_sent_twice(place):
             outbox.offer(make_message("k", "same", version=1))
             await outbox.drain(TIMEOUT_S)
             outbox.offer(make_message("k", "same", version=2))
-            outbox.know({"other": "2510c39011c5be704182423e3a695e91"})  # of b"h"
+            outbox.record_checksums({"other": "2510c39011c5be704182423e3a695e91"})  # of b"h"
             outbox.offer(make_message("other", "h"))
             await outbox.drain(TIMEOUT_S)
 

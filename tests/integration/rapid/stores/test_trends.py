@@ -11,7 +11,7 @@ from rapid.errors import NotFoundError
 from rapid.stores.results.models import Provenance
 from rapid.stores.results.trend_schema import trend_pending, trend_values
 from rapid.stores.trends.arrays import pack, patch_array, unpack
-from rapid.stores.trends.feed import TrendFeed
+from rapid.stores.trends.feed import TrendUpdater
 from rapid.stores.trends.store import TrendStore
 from tests.support.records import make_result, make_summary
 
@@ -211,7 +211,7 @@ def test_two_simultaneous_updates_write_everything_once(results, results_url):
         for detector in range(90, 96):
             results.put_result(bias(seq_num, detector))
     with ThreadPoolExecutor(4) as pool:
-        done = list(pool.map(lambda _: TrendFeed(results.engine).update(), range(4)))
+        done = list(pool.map(lambda _: TrendUpdater(results.engine).update(), range(4)))
     assert sum(done) == 48
     assert count(results, trend_pending) == 0
     assert len(values(TrendStore(results.engine), detector=95).exposures) == 8

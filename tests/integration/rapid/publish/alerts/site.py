@@ -48,7 +48,7 @@ class Site:
     def wait(self, minutes: float) -> None:
         for _ in range(round(minutes)):
             self.now += timedelta(minutes=1)
-            self.monitor.update_missed_cadences(self.now)
+            self.monitor.update_cadences_since_last_image(self.now)
             self.decide()
 
     def set_night(self, state: str) -> None:
@@ -72,7 +72,7 @@ class Site:
             self.monitor.set_night(self.nights.put(CAMERA.name, change))
         self.monitor.update_readings()
         self.decide()
-        self.monitor.update_missed_cadences(self.now)
+        self.monitor.update_cadences_since_last_image(self.now)
         self.decide()
 
     def observe(self, frames: str, **changes) -> None:

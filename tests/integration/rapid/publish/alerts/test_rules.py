@@ -98,7 +98,7 @@ def test_own_rules_use_metrics_and_headers_and_skip_missing_values(read):
 
 
 def test_the_tolerance_of_a_tile_is_a_rule_that_a_site_can_change(read):
-    band = tolerance_rules("seeing", low=0.5, high=1.2, why="Sources blend.")
+    band = tolerance_rules("seeing", low=0.5, high=1.2, explanation="Sources blend.")
     sky = [
         make_judged_summary(n, "g", metrics={"psf_fwhm_arcsec_median": fwhm})
         for n, fwhm in enumerate([1.2, 1.3, 0.5, 0.4], 1)
@@ -158,7 +158,7 @@ def test_an_image_is_late_after_two_cadences_and_three_minutes(hour, cadence_s, 
     recent, last = RecentExposures(CAMERA), START.replace(hour=hour)
     for n, at in enumerate((last - timedelta(seconds=cadence_s), last), 1):
         recent.add(AlertExposure.from_summary(make_judged_summary(n, "g", at=at, **facts)), now=at)
-    assert (recent.missed_cadences(last + timedelta(seconds=silent_s)).value >= 2) is is_late
+    assert (recent.cadences_since_last_image(last + timedelta(seconds=silent_s)).value >= 2) is is_late
 
 
 def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read, results, influx):

@@ -145,7 +145,7 @@ def test_a_real_server_accepts_all_points_but_the_invalid_one(influx, database):
 def test_a_missing_database_is_a_transient_error(influx):
     sent = InfluxSink(InfluxConfig(url=influx.url, database="not_there")).send([make_document()])
     assert sent.retry == (0,)
-    assert "404" in sent.why
+    assert "404" in sent.error_message
 
 
 @given(text=st.text(max_size=40), number=st.floats(allow_nan=False, allow_infinity=False))
@@ -177,11 +177,11 @@ def test_a_response_from_another_service_counts_as_an_outage(recorder, caller, t
     ):
         sent = sink.send(documents)
         assert (sent.retry, sent.rejected) == ((0, 1), {})
-        assert "Log in" in sent.why or "redirects to /login" in sent.why
+        assert "Log in" in sent.error_message or "redirects to /login" in sent.error_message
     assert len(recorder.calls) == 2
 
 
 def test_an_unreachable_server_is_retried(caller):
     sent = InfluxSink(InfluxConfig(url="http://127.0.0.1:1", database="x"), caller=caller).send([make_document()])
     assert sent.retry == (0,)
-    assert "refused" in sent.why
+    assert "refused" in sent.error_message

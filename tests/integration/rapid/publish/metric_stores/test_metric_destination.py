@@ -47,13 +47,13 @@ class ScriptedSink:
         if self.n_calls <= self.n_broken:
             raise ZeroDivisionError("a fault of the sink")
         if not self.is_up:
-            return SendResult(retry=tuple(range(len(documents))), why="away")
+            return SendResult(retry=tuple(range(len(documents))), error_message="away")
         rejected = {
             n: "refused" for n, document in enumerate(documents) if self.refuses and document.level == self.refuses
         }
         held = tuple(n for n, document in enumerate(documents) if self.holds and document.level == self.holds)
         self.taken += [document for n, document in enumerate(documents) if n not in rejected and n not in held]
-        return SendResult(rejected=rejected, held=held, why="no registry" if held else "")
+        return SendResult(rejected=rejected, deferred=held, error_message="no registry" if held else "")
 
     def exposures(self, level: str = "exposure") -> list[int]:
         return sorted(document.seq_num for document in self.taken if document.level == level)

@@ -98,7 +98,7 @@ def test_errors_of_single_records_in_a_successful_response_are_noticed(recorder,
     recorder.answer = lambda _call: (200, json.dumps(response).encode(), {})
     sent = sink.send([make_document(detector=n) for n in range(4)])
     assert sent.rejected == {1: "50002: no"}
-    assert (sent.retry, sent.held) == ((2,), (3,))
+    assert (sent.retry, sent.deferred) == ((2,), (3,))
 
 
 REGISTERING = "Error when registering schema. format = AVRO, subject = lsst.rapid.quicklook_exposure-value, schema = {}"
@@ -120,7 +120,7 @@ def test_a_refused_schema_is_the_fault_of_its_topic_alone(recorder, sink):
     sent = sink.send([make_document().model_copy(update={"level": level}) for level in LEVELS])
     assert sorted(sent.rejected) == [0, 2]
     assert sent.rejected[0] == f"42207: {INCOMPATIBLE}"
-    assert (sent.retry, sent.held) == ((), ())
+    assert (sent.retry, sent.deferred) == ((), ())
     assert len(recorder.calls) == 3
 
 
@@ -139,8 +139,8 @@ def test_a_refused_schema_is_the_fault_of_its_topic_alone(recorder, sink):
 def test_records_wait_during_a_registry_outage_and_other_topics_continue(recorder, sink, code, message):
     fail_schema_lookup(code, message, recorder)
     sent = sink.send([make_document().model_copy(update={"level": level}) for level in LEVELS])
-    assert (sent.rejected, sent.retry, sent.held) == ({}, (), (0, 2))
-    assert str(code) in sent.why
+    assert (sent.rejected, sent.retry, sent.deferred) == ({}, (), (0, 2))
+    assert str(code) in sent.error_message
 
 
 @pytest.mark.parametrize(
@@ -172,7 +172,7 @@ def test_a_record_that_cannot_be_serialised_is_refused_alone(recorder, sink):
 
     recorder.answer = answer
     sent = sink.send([make_document(detector=n) for n in range(3)])
-    assert (list(sent.rejected), sent.held) == ([1], ())
+    assert (list(sent.rejected), sent.deferred) == ([1], ())
 
 
 def test_the_invalid_record_of_a_refused_body_is_found(recorder, sink):

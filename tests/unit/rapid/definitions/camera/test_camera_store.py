@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from rapid.definitions.camera.definition import AmpElectronicsRow, DetectorRow
-from rapid.definitions.camera.models import Camera, Purpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import (
     PACKAGED,
     _read_packaged_rows,
@@ -34,10 +34,10 @@ def test_lsstcam_has_its_205_detectors_by_purpose_and_kind(lsstcam):
     for detector in lsstcam.detectors:
         kinds[detector.purpose, detector.physical_type] = kinds.get((detector.purpose, detector.physical_type), 0) + 1
     assert kinds == {
-        (Purpose.SCIENCE, "E2V"): 117,
-        (Purpose.SCIENCE, "ITL"): 72,
-        (Purpose.GUIDER, "ITL_G"): 8,
-        (Purpose.WAVEFRONT, "ITL_WF"): 8,
+        (DetectorPurpose.SCIENCE, "E2V"): 117,
+        (DetectorPurpose.SCIENCE, "ITL"): 72,
+        (DetectorPurpose.GUIDER, "ITL_G"): 8,
+        (DetectorPurpose.WAVEFRONT, "ITL_WF"): 8,
     }
     assert lsstcam.science_ids == frozenset(range(189))
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.definitions.camera.models import Purpose
+from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.pipeline.store import (
     PACKAGED,
     choose_pipeline,
@@ -171,7 +171,7 @@ rules:
     registry = load_pipeline_registry([tmp_path, PACKAGED])
 
     def names(image_type):
-        return [p.name for p in choose_pipelines(info_of(image_type), {}, registry, purpose=Purpose.SCIENCE)]
+        return [p.name for p in choose_pipelines(info_of(image_type), {}, registry, purpose=DetectorPurpose.SCIENCE)]
 
     assert names("science") == ["quicklook", "assemble"]
     assert names("bias") == ["bias"]
