@@ -110,7 +110,7 @@ def _read(path: Path, columns: Mapping[str, bool]) -> Table:
                 if row is not units and not all(_SEPARATOR_LINE_PATTERN.fullmatch(cell) for cell in row.values())
             ]
             if not rows:
-                raise ConfigurationError("table", f"{path} has no rows below the names of its columns")
+                raise ConfigurationError("table", f"{path} has no data rows below the header row")
             table = Table(
                 {
                     name: _parse_column(rows, name, path, allow_missing=is_optional)

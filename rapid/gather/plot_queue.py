@@ -52,7 +52,9 @@ class PlotQueueMetrics:
     def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
         self.drawn = Counter("rapid_plots_drawn", "Summaries whose plots were drawn", registry=registry)
         self.failed = Counter("rapid_plots_failed", "Plots and movies that failed", registry=registry)
-        self.dropped = Counter("rapid_plots_let_go", "Summaries without plots: the queue was full", registry=registry)
+        self.dropped = Counter(
+            "rapid_plots_let_go", "Summaries whose plots were skipped because the queue was full", registry=registry
+        )
 
 
 class PlotQueue:

@@ -104,19 +104,19 @@ class ReplacedRawReprocessor:
         await asyncio.sleep(RETRY_DELAY_S)
         for key in list(self._waiting_raws):
             raws = self._waiting_raws.pop(key)
-            queued: int | RedoSkipped = RedoSkipped.GATHERING
+            queued: int | RedoSkipped = RedoSkipped.SUMMARY_IN_PROGRESS
             try:
                 queued = await process_replaced(
                     self._job_queue.connection, self._camera.name, key, raws, info=self._metadata_by_batch[key]
                 )
             finally:
-                if queued is RedoSkipped.GATHERING:
+                if queued is RedoSkipped.SUMMARY_IN_PROGRESS:
                     self._waiting_raws[key] = raws | self._waiting_raws.get(key, {})
-            if queued is RedoSkipped.GATHERING:
+            if queued is RedoSkipped.SUMMARY_IN_PROGRESS:
                 continue
             if key not in self._waiting_raws:  # otherwise newer raws were added meanwhile and need the metadata
                 self._metadata_by_batch.pop(key, None)
-            if queued is RedoSkipped.UNKNOWN:
+            if queued is RedoSkipped.BATCH_NOT_FOUND:
                 self._callbacks_by_exposure.pop(key.exposure_id, None)
             elif not any(other.exposure_id == key.exposure_id for other in self._waiting_raws):
                 self._schedule_callbacks(self._callbacks_by_exposure.pop(key.exposure_id, []))

@@ -100,7 +100,7 @@ class Head:
             while not stop.is_set():
                 async with outage:
                     if not self.ready.is_set():
-                        await self._job_queue.load()
+                        await self._job_queue.load_lua_functions()
                         self.ready.set()
                     if not await self._leadership.take():
                         await run_unless_set(stop, work=self._leadership.wait_until_free())

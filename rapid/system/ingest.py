@@ -119,17 +119,17 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     writer = make_writer(settings, camera, rules)
     name = settings.process_name("ingest")
     async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load, stop)
+        await open_with_retries(job_queue.load_lua_functions, stop)
         ingested_files = IngestedFiles(
             settings.butler,
             camera,
             run=writer.run,
             read_announced=_make_announcement_reader(job_queue, settings.outage_s),
         )
-        n_days, own_folders = settings.ingest_days or None, settings.own_folders
+        n_days, output_folders = settings.ingest_days or None, settings.output_folders
         source = (
             open_source(
-                raws, camera=camera, n_days=n_days, is_done=ingested_files.contains, excluded_folders=own_folders
+                raws, camera=camera, n_days=n_days, is_done=ingested_files.contains, excluded_folders=output_folders
             )
             if raws
             else None

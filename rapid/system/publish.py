@@ -185,7 +185,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
     witness = _WitnessDetector(camera.witness_detector)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load, stop)
+        await open_with_retries(job_queue.load_lua_functions, stop)
         name = settings.process_name("publish")
         leadership = Leadership(job_queue, name, role="publish", ttl_s=LEASE_S)
         rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership)

@@ -68,10 +68,10 @@ async def open_async_job_queue(
         settings.redis_url,
         camera.name,
         lease_ms=settings.lease_ms,
-        grace_ms=settings.grace_ms,
+        grace_ms=settings.grace_ms,  # how long a job is reserved for the worker that has its calibs loaded
         backlog_age_ms=round(settings.backlog_age_s * 1000),
         batch_ttl_ms=round(settings.queue_retention_s * 1000),
-        outage_s=settings.outage_s,
+        outage_s=settings.outage_s,  # how long calls are retried while Redis is unavailable
     )
     job_queue.connection.closing = stop or asyncio.Event()  # a stopping role does not wait for Redis
     try:
@@ -131,7 +131,7 @@ def check_requirements(settings: RoleSettings) -> "Path | None":
 
 
 def _open_source(
-    settings: RoleSettings, camera: "Camera", is_done: "IsProcessedCheck", posted: "EnqueuedRawsReader"
+    settings: RoleSettings, camera: "Camera", is_done: "IsProcessedCheck", read_enqueued_raws: "EnqueuedRawsReader"
 ) -> "RawSource":
     """Return the source of raws: a directory, a bucket, or a Butler repository into which they are ingested."""
     from rapid.outside.arrival.recent_nights import skip_older
@@ -144,8 +144,8 @@ def _open_source(
             settings.raws,
             camera=camera,
             is_done=is_done,
-            excluded_folders=settings.own_folders,
-            read_enqueued_raws=posted,
+            excluded_folders=settings.output_folders,
+            read_enqueued_raws=read_enqueued_raws,
         )
     from rapid.ingest.butler_source import ButlerSource
 
@@ -166,7 +166,7 @@ def _open_gaia_cache(settings: RoleSettings) -> "GaiaCache | None":
     from rapid.definitions.sky_folder import GAIA_FOLDER
     from rapid.outside.gaia.cache import GaiaCache
 
-    return GaiaCache(settings.sky_folder / GAIA_FOLDER, settings.gaia_url)
+    return GaiaCache(settings.astrometry_folder / GAIA_FOLDER, settings.gaia_url)
 
 
 def make_access(settings: RoleSettings) -> "Access":
@@ -302,13 +302,15 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         products_url=settings.products,
         calibs_path=Path(settings.calibs),
         thresholds=check_thresholds(settings),
-        sky_folder=settings.sky_folder.absolute(),
+        astrometry_folder=settings.astrometry_folder.absolute(),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
-        warm=list(select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)),
+        pipelines_to_preload=list(
+            select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)
+        ),
     )
     async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load, stop)
+        await open_with_retries(job_queue.load_lua_functions, stop)
         probes = [make_results_probe(results), *make_file_probes(settings, in_buckets=False)]
         job_probes = [*probes, *make_file_probes(settings, in_buckets=True)]
         worker = Worker(spec, job_queue, results, child, drain_s=settings.drain_s, camera=camera, probes=job_probes)
@@ -322,10 +324,10 @@ def _preload_summary_libraries() -> None:
     import scipy.spatial
     import scipy.special  # noqa: F401 - to match stars with an earlier exposure
 
-    from payloads.focal_plane.kernels import prepare
+    from payloads.focal_plane.kernels import prepare as load_numba_kernels
 
     cv2.setNumThreads(1)  # idle OpenCV threads would spin on the workers' cores
-    prepare()
+    load_numba_kernels()
 
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
@@ -358,7 +360,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     monitor.start()
     probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)
     async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load, stop)
+        await open_with_retries(job_queue.load_lua_functions, stop)
         plot_queue = PlotQueue(
             job_queue,
             results_url=settings.results,

@@ -424,13 +424,20 @@ class RoleSettings(Settings, DisplayOptions):
         return self.butler_repo or str(self.data / "butler")
 
     @property
-    def own_folders(self) -> tuple[Path, ...]:
+    def output_folders(self) -> tuple[Path, ...]:
         """Output folders of Rapid Analysis. They contain FITS files that must not be mistaken for raws."""
-        locations = (self.products, self.calibs, self.templates, self.sky_folder, self.butler, self.publish_butler)
+        locations = (
+            self.products,
+            self.calibs,
+            self.templates,
+            self.astrometry_folder,
+            self.butler,
+            self.publish_butler,
+        )
         return tuple(Path(str(location).removeprefix("file://")) for location in locations if location)
 
     @property
-    def sky_folder(self) -> Path:
+    def astrometry_folder(self) -> Path:
         """Folder of Gaia stars and camera orientations."""
         return self.data / SKY_FOLDER
 

@@ -157,8 +157,8 @@ class ChildWorker:
     """Runs jobs, and keeps the stores open between them."""
 
     def __init__(self, settings: ChildSettings) -> None:
-        if settings.sky_folder is not None:
-            os.environ[SKY_FOLDER_VARIABLE] = str(settings.sky_folder)
+        if settings.astrometry_folder is not None:
+            os.environ[SKY_FOLDER_VARIABLE] = str(settings.astrometry_folder)
         if settings.templates is not None:
             # Payloads do not read our settings, so pass the folder of templates through the environment.
             os.environ["RAPID_TEMPLATES"] = str(settings.templates)
@@ -174,7 +174,7 @@ class ChildWorker:
         if settings.camera is not None:
             with contextlib.suppress(RapidError):  # if the definition is invalid, each job will fail with that error
                 load_camera(settings.camera)
-        for name in settings.warm:
+        for name in settings.pipelines_to_preload:
             try:
                 for payload in self.runner.get_payloads(load_pipeline(name)):
                     getattr(payload, "warm_up", lambda: None)()
@@ -337,7 +337,7 @@ class ChildWorker:
             raise PayloadError(message, pipeline=pipeline.name)
         info = run.info
         if info.begin is None:
-            message = "an exposure without a start time cannot date a calib"
+            message = "the calib's date cannot be set, because the exposure has no start time"
             raise PayloadError(message, exposure=info.exposure_id)
         try:
             calib = pack_calib(pipeline.builds, frame.image, frame.variance, frame.counts)

@@ -29,10 +29,12 @@ class ChildSettings(NoExtraFieldsModel):
     thresholds: Path | None = Field(
         default=None, description="File with an observatory's thresholds for verifying calibrations."
     )
-    sky_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
+    astrometry_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
     templates: Path | None = Field(default=None, description="Folder of templates for image subtraction.")
     camera: str | None = Field(default=None, description="Camera whose definition to load before the first job.")
-    warm: list[str] = Field(default_factory=list, description="Pipelines whose payloads to load before the first job.")
+    pipelines_to_preload: list[str] = Field(
+        default_factory=list, description="Pipelines whose payloads to load before the first job."
+    )
 
 
 class Preload(NoExtraFieldsModel):
@@ -47,7 +49,7 @@ class Preload(NoExtraFieldsModel):
     detector: int = 0
     filters: tuple[str, ...] = Field(default=(), description="Announced filters or bands; empty for any.")
     begin: datetime | None = Field(default=None, description="Announced start, TAI.")
-    sky: tuple[float, float] | None = Field(default=None, description="Announced pointing, ICRS [deg].")
+    pointing_deg: tuple[float, float] | None = Field(default=None, description="Announced pointing, ICRS [deg].")
     angle_deg: float | None = Field(default=None, description="Announced angle of the camera on the sky.")
     step: int = Field(default=0, description="Index of the calibration file to load; after the last, payloads preload.")
 

@@ -76,7 +76,7 @@ class _PreparedVisit:
 
     Attributes
     ----------
-    until_s
+    expires_at_s
         The time at which its announcement expires, on the monotonic clock.
     """
 
@@ -172,7 +172,7 @@ class Preloader:
         assigned = [
             detector_id for detector_id in await self._choose_detectors(visit) if detector_id not in prepared_detectors
         ]
-        expires_at_s = time.monotonic() + visit.life_s(now_s=datetime.now(UTC).timestamp())
+        expires_at_s = time.monotonic() + visit.remaining_validity_s(now_s=datetime.now(UTC).timestamp())
         self._prepared_visits[visit.group_id] = _PreparedVisit(
             visit, expires_at_s, prepared_detectors | frozenset(assigned)
         )
@@ -241,6 +241,6 @@ def _make_preload(visit: NextVisit, camera: str, detector: int) -> Preload:
         detector=detector,
         filters=visit.physical_filters,
         begin=visit.begin,
-        sky=visit.sky,
+        pointing_deg=visit.pointing_deg,
         angle_deg=visit.sky_angle_deg,
     )

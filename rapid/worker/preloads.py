@@ -76,11 +76,11 @@ class PreloadedVisits:
             loaded_calib_ids.append(record.calib_id)
 
     def _prepare_payloads(self, preload: Preload, filters: set[str]) -> None:
-        if preload.sky is None:
+        if preload.pointing_deg is None:
             return
         filter_names = {*filters, *preload.filters}
         bands = {band for name in filter_names if (band := name if len(name) == 1 else filter_to_band(name))}
-        sky_field = (preload.sky, frozenset(bands))
+        sky_field = (preload.pointing_deg, frozenset(bands))
         self._sky_field_by_visit[preload.group_id] = sky_field
         while len(self._sky_field_by_visit) > MAX_REMEMBERED_VISITS:
             self._sky_field_by_visit.pop(next(iter(self._sky_field_by_visit)))

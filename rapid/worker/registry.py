@@ -47,7 +47,9 @@ def load_payload(name: str) -> "type[Payload]":
             f"payload {name}", f"{list_entry_points(PAYLOADS)[name].value} lacks {', '.join(missing_attributes)}"
         )
     if payload.name != name:
-        raise ConfigurationError(f"payload {name}", f"calls itself {payload.name}: entry point and class must agree")
+        raise ConfigurationError(
+            f"payload {name}", f"calls itself {payload.name}: the names of the entry point and the class must match"
+        )
     return payload
 
 

@@ -181,7 +181,9 @@ class SystemTarget:
 
     def announce(self, event: VisitEvent) -> None:
         """Announce an upcoming visit, with the lifetime that the recorded announcement had."""
-        operation = visits.announce(self._board.prefix, event.visit, life_s=event.life_s, now_ms=self._board.now_ms())
+        operation = visits.announce(
+            self._board.prefix, event.visit, validity_s=event.life_s, now_ms=self._board.now_ms()
+        )
         self._board.connection.run(operation)
 
     def cancel_visit(self, event: VisitCanceledEvent) -> None:

@@ -34,7 +34,7 @@ class RecordedAnnouncement(NamedTuple):
     @property
     def until_s(self) -> float:
         """Time at which the announcement expires."""
-        return self.at_s + (self.visit.life_s(now_s=self.at_s) if self.visit is not None else 0.0)
+        return self.at_s + (self.visit.remaining_validity_s(now_s=self.at_s) if self.visit is not None else 0.0)
 
 
 def read_announcements(entries: Iterable[VisitUpdate]) -> Iterator[RecordedAnnouncement]:

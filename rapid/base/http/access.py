@@ -320,7 +320,7 @@ class Access:
             name = re.sub(r":\d+$", "", request.headers.get(header, "")).lower()
             if name and name not in self._allowed_hosts and not _is_local_host(name):
                 raise ForbiddenError(
-                    f"{_sanitize_name(name)} is not a name of this display; if it is one, add it to RAPID_HOSTS"
+                    f"{_sanitize_name(name)} is not a known host name of this display; if it is correct, add it to RAPID_HOSTS"
                 )
 
     def _find_token_owner(self, secret: str) -> str | None:

@@ -154,7 +154,7 @@ def parse_json(text: str) -> Any:
     try:
         return json.loads(text, object_pairs_hook=reject_repeated_keys)
     except RecursionError:
-        raise ValueError("it has too many levels") from None
+        raise ValueError("it is nested too deeply") from None
     except json.JSONDecodeError as error:
         text_before_error, text_after_error = text[: error.pos].rstrip(), text[error.pos :].lstrip()
         reason = error.msg
@@ -223,7 +223,7 @@ def read_table(
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
-    raise _make_file_error(path, field, f"has no row with the names of its columns: {', '.join(columns)}")
+    raise _make_file_error(path, field, f"has no header row with the column names: {', '.join(columns)}")
 
 
 def _parse_rows(
@@ -246,7 +246,7 @@ def _parse_rows(
     except csv.Error as error:
         raise _make_file_error(path, field, f"is not a table: {error}") from None
     if not rows:
-        raise _make_file_error(path, field, "has no rows below the names of its columns")
+        raise _make_file_error(path, field, "has no data rows below the header row")
     uses_decimal_comma = has_decimal_comma([cell for row in rows for cell in row.values()], separator=separator)
     for row in rows:
         for name, cell in row.items():

@@ -18,9 +18,9 @@ from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-NO_SUMMARY_REASON = "not processed, though its raw is there"
+NO_SUMMARY_REASON = "not processed, although its raw file exists"
 RAW_GONE_REASON = "its raw is gone"
-NOT_EXPECTED_REASON = "its raw is there, but no pipeline expected it"
+NOT_EXPECTED_REASON = "its raw file exists, but no pipeline expected it"
 
 
 class MissingResults(FrozenModel):

@@ -18,7 +18,7 @@ from rapid.definitions.patterns import PatternError, check_saved_name, parse_pat
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import ConfigurationError
 
-PAIR_FIELD = f"pipelines.{ImageType.CWFS.value}"
+CWFS_PIPELINES_FIELD = f"pipelines.{ImageType.CWFS.value}"
 """The field with the pipeline of whole-camera intra-/extra-focal pairs. Both exposures of a pair need the same one."""
 
 MAX_REASON = 1000
@@ -172,7 +172,7 @@ def as_patch(fields: Mapping[str, Any]) -> dict[str, Any]:
         for parent in parents:
             node = node.setdefault(parent, {})
             if not isinstance(node, dict):
-                raise ConfigurationError(path, f"{parent} cannot have a value and parts at the same time")
+                raise ConfigurationError(path, f"{parent} cannot be set both as a whole and field by field")
         if field_name in node:
             raise ConfigurationError(path, "is given twice")
         node[field_name] = value

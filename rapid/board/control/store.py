@@ -13,7 +13,14 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
-from rapid.board.control.rules import MAX_NAME, MAX_REASON, PAIR_FIELD, changed_fields, patch_state, validate_state
+from rapid.board.control.rules import (
+    CWFS_PIPELINES_FIELD,
+    MAX_NAME,
+    MAX_REASON,
+    changed_fields,
+    patch_state,
+    validate_state,
+)
 from rapid.board.dispatch import keys
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.library import function_name
@@ -139,12 +146,12 @@ class ControlCommands:
                 state.worker_mode.value,
                 to_json(entry),
                 to_json({"fields": sorted(changes), "by": by, "door": door, "mode": state.worker_mode.value}),
-                int(PAIR_FIELD in changes),
+                int(CWFS_PIPELINES_FIELD in changes),
             )
             if outcome == b"between_pair":
                 raise BetweenPairError(
-                    f"{PAIR_FIELD}: the second exposure of an intra-/extra-focal pair is due; try again after it",
-                    field=PAIR_FIELD,
+                    f"{CWFS_PIPELINES_FIELD}: the second exposure of an intra-/extra-focal pair is due; try again after it",
+                    field=CWFS_PIPELINES_FIELD,
                 )
             if outcome == b"changed":
                 return ControlDocument(version=version, state=state, changed_by=by, changed_ms=now_ms, reason=reason)

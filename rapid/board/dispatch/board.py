@@ -51,9 +51,11 @@ class JobQueue(JobQueueCommands, BlockingSession):
         JobQueueCommands.__init__(self, url, instrument, **settings)
         BlockingSession.__init__(self, BlockingConnection(url, outage_s=self._outage_s))
 
-    def load(self) -> None:
+    def load_lua_functions(self) -> None:
         """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         self._connection.load_library()
+
+    load = load_lua_functions  # the former name
 
     def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs
@@ -75,9 +77,11 @@ class AsyncJobQueue(JobQueueCommands, AsyncSession):
         AsyncSession.__init__(self, AsyncConnection(url, outage_s=self._outage_s))
         self.feed = EventFeed(self)
 
-    async def load(self) -> None:
+    async def load_lua_functions(self) -> None:
         """Load this release's Lua functions into the server. Other methods also do this when necessary."""
         await self._connection.load_library()
+
+    load = load_lua_functions  # the former name
 
     async def execute(
         self, operation: Callable[Concatenate[str, P], RedisOperation[T]], *args: P.args, **kwargs: P.kwargs

@@ -70,7 +70,7 @@ KEYS = (
     KeySpec("affinity:POOL", "hash", "worker", "head", "never; one entry a detector", "worker that processed the detector last"),
     KeySpec("parked:POOL", "zset", "worker", "head", "entries: until a job comes", "idle workers, by time"),
     KeySpec("stealable:POOL", "zset", "worker", "head", "entries: with the job", "workers whose backlog job can be preempted, by time"),
-    KeySpec("preempting:POOL", "zset", "head", "head", "entries: with the job", "workers told to give up their job"),
+    KeySpec("preempting:POOL", "zset", "head", "head", "entries: with the job", "workers that were told to abandon their job"),
     KeySpec("worker:WORKER", "hash", "worker", "all", "with the worker", "a worker and its jobs; removed after 3 leases without a heartbeat"),
     KeySpec("workers", "zset", "worker", "all", "entries: with the worker", "workers by last heartbeat"),
     KeySpec("starting", "zset", "worker", "display", "30 s after the last entry", "workers that are not ready yet, by time"),

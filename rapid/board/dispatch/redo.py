@@ -18,10 +18,10 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation, to_jso
 class RedoSkipped(Enum):
     """The reasons why nothing was queued."""
 
-    UNKNOWN = -1
+    BATCH_NOT_FOUND = -1
     """The batch has expired from Redis, or was never enqueued."""
 
-    GATHERING = -2
+    SUMMARY_IN_PROGRESS = -2
     """Its results are being combined into a summary. Try again when the summary is ready."""
 
 

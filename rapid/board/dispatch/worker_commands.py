@@ -138,7 +138,7 @@ class WorkerCommands(JobQueueSettings):
     @operation
     def preempted(self, job: Job) -> RedisOperation[Job | None]:
         """Return a backlog job to its queue without counting the attempt, and claim the current job that waits."""
-        reason = "a current job took its worker"
+        reason = "its worker was needed for a newer exposure"
         _, message = yield self._fcall("release", job.job_id, job.token, 0, reason, 1)
         return decode_jobs(message)[0] if message else None
 

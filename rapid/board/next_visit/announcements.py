@@ -37,8 +37,8 @@ class VisitAnnouncements:
             Raised if Redis is unavailable.
         """
         now_ms = await self._job_queue.now_ms()
-        life_s = visit.life_s(now_s=datetime.now(UTC).timestamp())
-        is_new = await self._job_queue.execute(store.announce, visit, life_s=life_s, now_ms=now_ms)
+        validity_s = visit.remaining_validity_s(now_s=datetime.now(UTC).timestamp())
+        is_new = await self._job_queue.execute(store.announce, visit, validity_s=validity_s, now_ms=now_ms)
         if is_new:
             log.info("visit announced", group_id=visit.group_id, filters=visit.filters, n_images=visit.n_images, by=by)
         return is_new

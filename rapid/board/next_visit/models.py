@@ -107,14 +107,14 @@ class NextVisit(BaseModel):
         return _TAI_EPOCH + timedelta(seconds=self.start_time) if self.start_time > 0 else None
 
     @property
-    def sky(self) -> tuple[float, float] | None:
+    def pointing_deg(self) -> tuple[float, float] | None:
         """Announced right ascension and declination [deg]; None without a pointing on the sky."""
         return self.position if self.coordinate_system is CoordinateSystem.ICRS else None
 
     @property
     def sky_angle_deg(self) -> float | None:
         """Announced position angle of the camera on the sky [deg]; None if unknown."""
-        return self.camera_angle if self.sky is not None and self.rotation_system == ROTATION_SKY else None
+        return self.camera_angle if self.pointing_deg is not None and self.rotation_system == ROTATION_SKY else None
 
     @property
     def physical_filters(self) -> tuple[str, ...]:
@@ -164,7 +164,7 @@ class NextVisit(BaseModel):
         """
         return 0 < (self.start_time or self.sent_time) < now_s + _get_tai_offset_s(now_s) - self.duration - LINGER_S
 
-    def life_s(self, *, now_s: float) -> float:
+    def remaining_validity_s(self, *, now_s: float) -> float:
         """Return how long the announcement stays valid [s], which is until `LINGER_S` after its announced end.
 
         Parameters

@@ -39,10 +39,10 @@ class VisitUpdate:
     """None if it was canceled."""
 
 
-def announce(prefix: str, visit: NextVisit, *, life_s: float, now_ms: int) -> RedisOperation[bool]:
+def announce(prefix: str, visit: NextVisit, *, validity_s: float, now_ms: int) -> RedisOperation[bool]:
     """Announce a visit; return False if the same announcement for these detectors was made before."""
     key, detectors_key = f"{prefix}{VISIT_PREFIX}{visit.group_id}", f"{prefix}{DETECTORS_PREFIX}{visit.group_id}"
-    ttl_s = max(round(life_s), 1)
+    ttl_s = max(round(validity_s), 1)
     digest = _make_digest(visit)
     members = (ALL_DETECTORS,) if visit.detectors is None else visit.detectors
     n_new = yield Command(("SADD", detectors_key, *(f"{digest} {detector}" for detector in members)))

@@ -79,7 +79,7 @@ class Post:
         try:
             return RequestFault.model_validate_json(self.fields["fault"]) if "fault" in self.fields else None
         except ValidationError:
-            return RequestFault(code="bad_request", message="refused, for a reason that cannot be read")
+            return RequestFault(code="bad_request", message="refused; the stored reason cannot be read")
 
     @property
     def outside(self) -> dict[str, str]:

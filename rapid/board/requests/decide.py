@@ -156,7 +156,7 @@ def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: 
     if day > latest_day + timedelta(days=1):
         return f"its night ({night}) has not begun"
     if night < newest_night:
-        return f"its night ({night}) is over, and there is no result of it"
+        return f"its night ({night}) is over, and it has no results"
     return None
 
 

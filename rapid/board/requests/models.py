@@ -161,7 +161,7 @@ class RequestSpec(RequestModel):
         if self.run == PROMPT:
             raise ValueError(f"run: {PROMPT} is the name of the normal processing")
         if self.combine is not None and self.combine.builds is not None and self.pipeline is not None:
-            raise ValueError(f"pipeline: cannot be set with {self.combine.value}, which has its own")
+            raise ValueError(f"pipeline: cannot be set with {self.combine.value}, which uses its own pipeline")
         if self.combine is not None and self.select.exposures is not None:
             n_exposures, min_exposures = len(self.select.listed()), self.combine.min_exposures
             if n_exposures < min_exposures or (self.combine is Combine.DONUT_PAIR and n_exposures != 2):

@@ -124,14 +124,14 @@ class RequestKind:
     ----------
     title
         Its name in messages.
-    fulfilment
+    handler
         Module and class that do the work, within ``rapid.head.requests``.
     allows, needs
         The optional and the required fields of this kind, among those that only some kinds have.
     """
 
     title: str
-    fulfilment: str
+    handler: str
     allows: tuple[str, ...] = ()
     needs: tuple[str, ...] = ()
 
@@ -139,7 +139,7 @@ class RequestKind:
 _PROCESSING_FIELDS = ("detectors", "pipeline", "config", "run", "requirements")
 _EXPOSURES_KIND = RequestKind(
     "exposures",
-    "fulfil:ExposureFulfilment",
+    "fulfil:ExposureRequestHandler",
     allows=(*_PROCESSING_FIELDS, "combine", "guaranteed", "when_whole", "arrival_s"),
 )
 
@@ -157,18 +157,21 @@ class Selection(RequestModel):
     next: Annotated[NextExposures | None, _EXPOSURES_KIND] = None
     sequence: Annotated[SequenceExposures | None, _EXPOSURES_KIND] = None
     affected: Annotated[
-        AffectedExposures | None, RequestKind("affected results, which are recomputed as before", "redo:RedoFulfilment")
+        AffectedExposures | None,
+        RequestKind("affected results, which are recomputed as before", "redo:RedoRequestHandler"),
     ] = None
-    calibs: Annotated[CalibSelection | None, RequestKind("an action on calibs", "decide_calibs:CalibFulfilment")] = None
+    calibs: Annotated[
+        CalibSelection | None, RequestKind("an action on calibs", "decide_calibs:CalibRequestHandler")
+    ] = None
     campaign: Annotated[
         CampaignSelection | None,
-        RequestKind("a campaign", "campaign:CampaignFulfilment", allows=_PROCESSING_FIELDS, needs=("run",)),
+        RequestKind("a campaign", "campaign:CampaignRequestHandler", allows=_PROCESSING_FIELDS, needs=("run",)),
     ] = Field(
         default=None, description="Exposures of whole nights, processed at low priority under a run name of their own."
     )
     time: Annotated[
         TimeSpan | None,
-        RequestKind("a time span", "analysis:AnalysisFulfilment", allows=("config",), needs=("analysis",)),
+        RequestKind("a time span", "analysis:AnalysisRequestHandler", allows=("config",), needs=("analysis",)),
     ] = added_field('Start and end for an analysis: "2026-11-21T03:00" (UTC), "30m" (ago) or "now".')
 
     @property

@@ -374,7 +374,7 @@ def _read_body(document: Any) -> JobRequest:
 
 def _make_overflow_record(job_id: str, camera: str) -> RequestRecord:
     """Return a job that was refused because the inbox is full."""
-    message = "the inbox is full and no head reads it: try again later"
+    message = "the request inbox is full because no head is reading it: try again later"
     at_ms = int(job_id.rpartition("-")[2])
     fault = RequestFault(code=QueueFullError.code, message=message)
     fields = {"state": RequestState.REFUSED, "created_ms": at_ms, "finished_ms": at_ms, "error": fault}

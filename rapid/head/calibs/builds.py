@@ -149,7 +149,7 @@ class CalibBuilder(LeaderService):
             find_build_inputs, self._results, self._camera, sequence.kind, sequence.exposure_ids
         )
         raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late_calibs_by_detector}
-        if await self._batches.redo(key, raws) is RedoSkipped.GATHERING:
+        if await self._batches.redo(key, raws) is RedoSkipped.SUMMARY_IN_PROGRESS:
             return True  # the gather's summary event will trigger this check again
         self._rebuilt.add((*sequence.key, late_ids))
         log.info(

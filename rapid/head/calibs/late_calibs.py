@@ -112,9 +112,9 @@ class LateCalibReprocessor:
             return True
         raws = {detector: stored_batch.results[detector].provenance.raw for detector in late_calibs_by_detector}
         queued = await self._batches.redo(key, raws)
-        if queued is RedoSkipped.GATHERING or queued == 0:
+        if queued is RedoSkipped.SUMMARY_IN_PROGRESS or queued == 0:
             return queued == 0  # already queued: their summary triggers another check
-        if queued is RedoSkipped.UNKNOWN:
+        if queued is RedoSkipped.BATCH_NOT_FOUND:
             pipeline = next(
                 (candidate for candidate in self._pipelines.pipelines if candidate.name == key.pipeline), None
             )

@@ -13,13 +13,13 @@ from rapid.stores.results.store import ResultsStore
 
 ADVICE_BY_FAILED_TEST = {
     "READ_NOISE": "correct `read_noise` in the camera's definition, or look for interference",
-    "NOISE": "take them all alike, correct `gain` and `read_noise` in the camera's definition, or look for interference",
+    "NOISE": "take all frames with the same exposure time and readout settings, correct `gain` and `read_noise` in the camera's definition, or look for interference",
     "GAIN": "correct `gain` in the camera's definition",
-    "LEVEL": "take them with another exposure time, and without light if they are biases",
-    "SATURATED": "take them with a shorter exposure time, or correct `saturation_e` in the camera's definition",
+    "LEVEL": "retake the frames with a different exposure time; biases must be taken without light",
+    "SATURATED": "retake the frames with a shorter exposure time, or correct `saturation_e` in the camera's definition",
     "LEVELS": "take three flats of about the same level; take biases and darks without light",
     "SCATTER": "correct the gains in the camera's definition",
-    "DARK_CURRENT": "cover the telescope, cool the camera, and take biases before",
+    "DARK_CURRENT": "cover the telescope, cool the camera, and take biases before the darks",
     "CLIPPED": "leave out the exposure that differs: rapid exclude exposure ID --reason WHY",
 }
 """Advice for the observer, by the name of the verification test that a calib failed."""
@@ -85,6 +85,6 @@ def _explain_kind(
             return f"it could not be built: {reasons[0]}"
         if reason := find_blocking_reason(results, camera, sequences[-1]):
             return reason
-        return f"{n_exposures} exposures are there; it is built when no more follow"
+        return f"{n_exposures} exposures have arrived; the calib will be built when the sequence ends"
     n_taken = sum(entry.image_type == kind and entry.pipeline == kind for entry in summaries)
     return f"take {MIN_UNGROUPED_EXPOSURES} or more one after the other" + (f"; there are {n_taken}" if n_taken else "")

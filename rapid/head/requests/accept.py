@@ -26,9 +26,9 @@ from rapid.board.requests.pushed import PushedList, answer_key, list_spellings, 
 from rapid.board.requests.reading import MAX_BYTES, read_request
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
-from rapid.head.requests.fulfilment import Fulfilment
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import RequestHandler
 
 log = structlog.get_logger()
 
@@ -45,7 +45,9 @@ N_RESTORED_REQUESTS = 200
 """Number of ended requests that are restored after Redis has lost its data."""
 
 
-def make_fulfilment(record: RequestRecord, detectors: frozenset[int] | None, context: RequestContext) -> Fulfilment:
+def make_request_handler(
+    record: RequestRecord, detectors: frozenset[int] | None, context: RequestContext
+) -> RequestHandler:
     """Return the object that fulfils a request.
 
     Raises
@@ -57,12 +59,8 @@ def make_fulfilment(record: RequestRecord, detectors: frozenset[int] | None, con
         raise BadRequestError("request", "cannot be read")
     kind = record.spec.select.kind
     # The class is imported on first use, because it loads numpy and science code that a head otherwise does not need.
-    fulfilment_class: Callable[..., Fulfilment] = resolve_name(f"{__package__}.{kind.fulfilment}")
-    return (
-        fulfilment_class(record, detectors, context)
-        if "detectors" in kind.allows
-        else fulfilment_class(record, context)
-    )
+    handler_class: Callable[..., RequestHandler] = resolve_name(f"{__package__}.{kind.handler}")
+    return handler_class(record, detectors, context) if "detectors" in kind.allows else handler_class(record, context)
 
 
 class RequestIntake:
@@ -125,7 +123,7 @@ class RequestIntake:
     async def _resume(self, record: RequestRecord) -> None:
         try:
             detectors = await self._validate_spec(record.spec) if record.spec else None
-            self._open_requests.add(make_fulfilment(record, detectors, self._context))
+            self._open_requests.add(make_request_handler(record, detectors, self._context))
         except BadRequestError as error:
             # It was valid when accepted, so a pipeline or a named CCD selection was removed since.
             failed = record.model_copy(
@@ -252,10 +250,10 @@ class RequestIntake:
             raise BadRequestError(
                 "client_key", f"was used for another request ({original.request_id})", request_id=original.request_id
             )
-        fulfilment = self._open_requests.get(original.request_id)
-        current = fulfilment.record if fulfilment else original
-        if fulfilment is not None and len(current.tickets) < MAX_DUPLICATE_IDS:
-            fulfilment.record = current = current.model_copy(update={"tickets": (*current.tickets, entry.entry_id)})
+        handler = self._open_requests.get(original.request_id)
+        current = handler.record if handler else original
+        if handler is not None and len(current.tickets) < MAX_DUPLICATE_IDS:
+            handler.record = current = current.model_copy(update={"tickets": (*current.tickets, entry.entry_id)})
         await self._request_queue.repeat(entry.entry_id, current, lead_token=token)
         log.info("request repeated", request_id=original.request_id, ticket=entry.entry_id)
         return True
@@ -283,10 +281,10 @@ class RequestIntake:
                 "after": self._context.finder.newest_exposure_key or 0,
             }
         )
-        fulfilment = make_fulfilment(record, detectors, self._context)
-        await fulfilment.find_exposures(now_ms)
+        handler = make_request_handler(record, detectors, self._context)
+        await handler.find_exposures(now_ms)
         await asyncio.to_thread(self._archive.put, record)
-        self._open_requests.add(fulfilment)
+        self._open_requests.add(handler)
         await self._request_queue.put(
             record, lead_token=self._context.fencing_token, counter="requests_accepted", dealt_with=(entry.entry_id,)
         )
@@ -295,18 +293,16 @@ class RequestIntake:
 
     async def _cancel(self, entry: Post) -> None:
         request_id = entry.text("cancel")
-        fulfilment = self._open_requests.get(request_id)
-        if fulfilment is None:
+        handler = self._open_requests.get(request_id)
+        if handler is None:
             record = await self._read_or_none(request_id)  # a duplicate's id resolves to the original request
-            fulfilment = self._open_requests.get(record.request_id) if record else None
-        if fulfilment is not None:
+            handler = self._open_requests.get(record.request_id) if record else None
+        if handler is not None:
             author = entry.text("by")
             message = f"cancelled by {author}" if author else "cancelled"
             fault = RequestFault(code="cancelled", message=message)
-            await fulfilment.end(
-                RequestState.CANCELLED, fault, reason=f"request {fulfilment.record.request_id} {message}"
-            )
-            await self._open_requests.publish_progress(fulfilment, await self._job_queue.now_ms())
+            await handler.end(RequestState.CANCELLED, fault, reason=f"request {handler.record.request_id} {message}")
+            await self._open_requests.publish_progress(handler, await self._job_queue.now_ms())
         else:
             log.warning("no such request to cancel", request_id=request_id[:60])
         await self._request_queue.dealt_with([entry.entry_id])

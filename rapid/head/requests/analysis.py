@@ -8,11 +8,11 @@ from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.models import RequestFault, RequestState
 from rapid.errors import BadRequestError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, OUTCOME_ADAPTER, AnalysisTask
-from rapid.head.requests.fulfilment import Fulfilment
+from rapid.head.requests.request_handler import RequestHandler
 
 
-class AnalysisFulfilment(Fulfilment):
-    """The fulfilment of one analysis request. A new leader restarts it from the beginning."""
+class AnalysisRequestHandler(RequestHandler):
+    """The handler of one analysis request. A new leader restarts it from the beginning."""
 
     state = RequestState.WAITING
 

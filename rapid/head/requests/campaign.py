@@ -20,10 +20,10 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import BadRequestError
 from rapid.head.requests.batches import RequestBatch
-from rapid.head.requests.fulfilment import Fulfilment, NothingFinishedError
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import NothingFinishedError, RequestHandler
 from rapid.stores.results.models import DetectorState
 
 log = structlog.get_logger()
@@ -77,8 +77,8 @@ class _Tally:
             self.failure_reasons[f"{exposure_id} {pipeline}".strip()] = reason[:500]
 
 
-class CampaignFulfilment(Fulfilment):
-    """The fulfilment of one campaign.
+class CampaignRequestHandler(RequestHandler):
+    """The handler of one campaign.
 
     Parameters
     ----------
@@ -170,7 +170,7 @@ class CampaignFulfilment(Fulfilment):
         requested_detectors = self._select_detectors(candidate, exposure)
         if not requested_detectors:
             if not self._selection.holes and not candidate.detectors_without_raw:
-                self._tally.add_failure(candidate.exposure_id, "", "the wanted detectors have no raw", 1)
+                self._tally.add_failure(candidate.exposure_id, "", "the selected detectors have no raw files", 1)
             return
         processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context)
         plans = await asyncio.to_thread(processor.plan, exposure)
@@ -255,7 +255,7 @@ class CampaignFulfilment(Fulfilment):
             return False
         key, summary = batch.request_batch.key, batch.request_batch.summary
         queued = await self._context.batches.redo(key, raws)
-        if queued is RedoSkipped.GATHERING:
+        if queued is RedoSkipped.SUMMARY_IN_PROGRESS:
             # A summary is being made, and its event repeats this check. It may be the summary that was just read.
             batch.request_batch.has_ended = False
             return True
@@ -264,7 +264,7 @@ class CampaignFulfilment(Fulfilment):
         if not queued:
             return False
         await self._context.batches.forget_failures(key, raws)
-        if queued is RedoSkipped.UNKNOWN:
+        if queued is RedoSkipped.BATCH_NOT_FOUND:
             batch.request_batch = await batch.processor.enqueue_dedicated(
                 batch.exposure, batch.pipeline, batch.requested_detectors, now_ms, even_if_ended=True
             )

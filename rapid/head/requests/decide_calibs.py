@@ -10,14 +10,14 @@ from rapid.board.requests.calib_actions import CalibStatus
 from rapid.board.requests.calibs import act_on_calibs
 from rapid.board.requests.models import Progress, RequestRecord, RequestState
 from rapid.errors import BadRequestError, StoreError
-from rapid.head.requests.fulfilment import Fulfilment
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import RequestHandler
 
 log = structlog.get_logger()
 
 
-class CalibFulfilment(Fulfilment):
-    """The fulfilment of one request about existing calibs.
+class CalibRequestHandler(RequestHandler):
+    """The handler of one request about existing calibs.
 
     Parameters
     ----------

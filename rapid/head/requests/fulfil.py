@@ -19,16 +19,16 @@ from rapid.head.requests.answers import make_exposure_answers
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.build_calib import begin_build
 from rapid.head.requests.find_exposures import MemberTracker
-from rapid.head.requests.fulfilment import (
-    CombineFailedError,
-    Fulfilment,
-    NothingFinishedError,
-    RequestFailedError,
-    is_transient,
-)
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import RAWS_TIMEOUT_MS, ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import (
+    CombineFailedError,
+    NothingFinishedError,
+    RequestFailedError,
+    RequestHandler,
+    is_transient,
+)
 from rapid.head.requests.wait_for_exposures import ExposureWait
 from rapid.stores.results.models import DetectorResult, DetectorState, Scalar
 
@@ -38,8 +38,8 @@ MAX_EXPOSURES_PER_STEP = 20
 """Number of exposures started per call of `advance`, so that a request for a whole night does not delay others."""
 
 
-class ExposureFulfilment(Fulfilment):
-    """The fulfilment of one request about exposures.
+class ExposureRequestHandler(RequestHandler):
+    """The handler of one request about exposures.
 
     Parameters
     ----------

@@ -11,7 +11,7 @@ from rapid.board.requests.decide import ExposureMetadata, may_belong
 from rapid.board.requests.models import RequestRecord
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.head.requests.fulfilment import Fulfilment
+from rapid.head.requests.request_handler import RequestHandler
 
 log = structlog.get_logger()
 
@@ -39,7 +39,7 @@ class OpenRequests:
         self._request_queue = requests
         self._archive = archive
         self._fencing_token = fencing_token
-        self._by_id: dict[str, Fulfilment] = {}
+        self._by_id: dict[str, RequestHandler] = {}
         self._ids_to_advance: set[str] = set()
         self.new_exposures: set[int] = set()
         self.lock = asyncio.Lock()
@@ -48,20 +48,20 @@ class OpenRequests:
     def __len__(self) -> int:
         return len(self._by_id)
 
-    def __iter__(self) -> Iterator[Fulfilment]:
+    def __iter__(self) -> Iterator[RequestHandler]:
         return iter(self._by_id.values())
 
     def __contains__(self, request_id: object) -> bool:
         return request_id in self._by_id
 
-    def get(self, request_id: str) -> Fulfilment | None:
+    def get(self, request_id: str) -> RequestHandler | None:
         """Return a request, None if it is not open."""
         return self._by_id.get(request_id)
 
-    def add(self, fulfilment: Fulfilment) -> None:
+    def add(self, handler: RequestHandler) -> None:
         """Add an open request."""
-        self._by_id[fulfilment.record.request_id] = fulfilment
-        fulfilment.schedule_advance = lambda: self.schedule_advance(fulfilment.record.request_id)
+        self._by_id[handler.record.request_id] = handler
+        handler.schedule_advance = lambda: self.schedule_advance(handler.record.request_id)
 
     def notify_exposure_enqueued(self, exposure_id: int) -> None:
         """Note that an exposure, or further raws of it, arrived and was enqueued. Never waits."""
@@ -75,15 +75,13 @@ class OpenRequests:
             info.exposure_id, info.image_type.value, info.group_id, info.group_index, info.group_size
         )
         return any(
-            fulfilment.spec.guaranteed
-            and may_belong(
-                fulfilment.spec.select, metadata, after=fulfilment.record.after, chosen=fulfilment.record.members
-            )
-            for fulfilment in self._by_id.values()
+            handler.spec.guaranteed
+            and may_belong(handler.spec.select, metadata, after=handler.record.after, chosen=handler.record.members)
+            for handler in self._by_id.values()
         )
 
     def schedule_advance(self, *request_ids: str) -> None:
-        """Mark requests so that the request server calls their `Fulfilment.advance`."""
+        """Mark requests so that the request server calls their `RequestHandler.advance`."""
         self._ids_to_advance.update(request_ids)
         self.wake.set()
 
@@ -92,17 +90,17 @@ class OpenRequests:
         request_ids, self._ids_to_advance = self._ids_to_advance, set()
         return request_ids
 
-    async def publish_progress(self, fulfilment: Fulfilment, now_ms: int) -> None:
+    async def publish_progress(self, handler: RequestHandler, now_ms: int) -> None:
         """Publish a request's record if it changed; remove the request if it has ended."""
-        old_record = fulfilment.record
-        new_record = fulfilment.as_record(now_ms)
+        old_record = handler.record
+        new_record = handler.as_record(now_ms)
         if new_record == old_record:
             return
-        fulfilment.record = new_record.model_copy(update={"version": old_record.version + 1})
-        await self.publish(fulfilment.record)
-        if fulfilment.record.state.is_final:
+        handler.record = new_record.model_copy(update={"version": old_record.version + 1})
+        await self.publish(handler.record)
+        if handler.record.state.is_final:
             self._by_id.pop(old_record.request_id, None)
-            log.info("request ended", request_id=old_record.request_id, state=fulfilment.record.state.value)
+            log.info("request ended", request_id=old_record.request_id, state=handler.record.state.value)
 
     async def publish(self, record: RequestRecord) -> None:
         """Write a request's record to Redis as it is, and also to the results store if the request has ended."""

@@ -16,7 +16,6 @@ from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, Progress, RequestFault, RequestRecord, RequestState
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRequestError
-from rapid.head.requests.fulfilment import Fulfilment
 from rapid.head.requests.redo_plan import (
     RedoBatch,
     RedoPlan,
@@ -25,6 +24,7 @@ from rapid.head.requests.redo_plan import (
     prepare_redo,
 )
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import RequestHandler
 from rapid.stores.results.models import UNSETTLED
 
 log = structlog.get_logger()
@@ -39,8 +39,8 @@ MAX_REPORTED_ENTRIES = 300
 """Maximum number of entries in each list of the answer."""
 
 
-class RedoFulfilment(Fulfilment):
-    """The fulfilment of one request to recompute the affected results.
+class RedoRequestHandler(RequestHandler):
+    """The handler of one request to recompute the affected results.
 
     Parameters
     ----------
@@ -51,7 +51,7 @@ class RedoFulfilment(Fulfilment):
     def __init__(self, record: RequestRecord, context: RequestContext) -> None:
         super().__init__(record, context)
         if self.spec.select.affected is None:
-            raise BadRequestError("select.affected", "names no bad calib or exposure")
+            raise BadRequestError("select.affected", "does not specify a bad calib or exposure")
         self.tracked_batches: dict[str, RedoBatch] = {}
         self._selection = self.spec.select.affected
         self._plan: RedoPlan | None = None
@@ -94,7 +94,7 @@ class RedoFulfilment(Fulfilment):
         bad_calib_ids = frozenset((*plan.affected.calibs, *(built.calib_id for built in plan.affected.derived_calibs)))
         skip_reasons = await asyncio.to_thread(find_unreplaceable, results, camera, batch, stored_batch, bad_calib_ids)
         skip_reasons |= dict.fromkeys(
-            batch.requested_detectors - stored_batch.results.keys(), "its result was deleted since"
+            batch.requested_detectors - stored_batch.results.keys(), "its result has since been deleted"
         )
         for detector, reason in skip_reasons.items():
             plan.not_redone[batch.key.job_id(detector)] = reason
@@ -108,11 +108,11 @@ class RedoFulfilment(Fulfilment):
             state.version if state else stored_batch.summary.version if stored_batch.summary else 0
         )
         queued = await self._context.batches.redo(batch.key, raws)
-        if queued is RedoSkipped.GATHERING:
+        if queued is RedoSkipped.SUMMARY_IN_PROGRESS:
             batch.n_attempts, batch.is_summary_stale = 1, False  # the pending summary's event triggers a retry
             batch.done_detectors.clear()
             return
-        if queued is RedoSkipped.UNKNOWN:
+        if queued is RedoSkipped.BATCH_NOT_FOUND:
             await self._context.batches.enqueue_again(
                 batch.key,
                 load_pipeline(batch.key.pipeline, self._context.registry),
@@ -142,7 +142,7 @@ class RedoFulfilment(Fulfilment):
             if batch.n_attempts < MAX_ATTEMPTS:
                 await self._requeue_batch(batch)
             else:
-                self._mark_ended(batch, dict.fromkeys(batch.requested_detectors, "the job queue has lost it"))
+                self._mark_ended(batch, dict.fromkeys(batch.requested_detectors, "it is no longer in the job queue"))
             return
         if any(
             detector in state.detectors and state.detectors[detector].state in UNSETTLED

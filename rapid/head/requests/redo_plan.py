@@ -112,7 +112,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
         if batch.run.endswith(VERIFY_SUFFIX):
             # This batch verified the bad calib itself. The replacement is verified separately.
             for detector in batch.detectors:
-                plan.not_redone[key.job_id(detector)] = "it was the check of a calib that is withdrawn"
+                plan.not_redone[key.job_id(detector)] = "it only verified a calib that has since been withdrawn"
             continue
         plan.batches.append(RedoBatch(batch, key=key, requested_detectors=frozenset(batch.detectors)))
     return plan

@@ -25,9 +25,9 @@ from rapid.board.requests.pushed import PUSHED_LISTS
 from rapid.board.requests.store import AsyncRequestBoard
 from rapid.errors import RapidError, StoreError
 from rapid.head.requests.accept import RequestIntake
-from rapid.head.requests.fulfilment import Fulfilment, is_transient
 from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.head.requests.request_context import RequestContext
+from rapid.head.requests.request_handler import RequestHandler, is_transient
 from rapid.head.services.protocol import LeaderContext, LeaderService
 
 log = structlog.get_logger()
@@ -100,7 +100,7 @@ class RequestServer(LeaderService):
         async with self._job_queue.feed.follow(
             lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_missed_events
         ) as follower:
-            self.open_requests.schedule_advance(*(fulfilment.record.request_id for fulfilment in self.open_requests))
+            self.open_requests.schedule_advance(*(handler.record.request_id for handler in self.open_requests))
             try:
                 await run_until_first_ends(
                     self._repeat(self._intake.watch_inbox),
@@ -109,7 +109,7 @@ class RequestServer(LeaderService):
                     *(self._repeat(partial(self._intake.watch_pushed, pushed_list)) for pushed_list in PUSHED_LISTS),
                 )
             finally:
-                await cancel(*(fulfilment.task for fulfilment in self.open_requests))
+                await cancel(*(handler.task for handler in self.open_requests))
 
     @staticmethod
     async def _repeat(step: Callable[[], Awaitable[None]]) -> None:
@@ -128,21 +128,21 @@ class RequestServer(LeaderService):
 
     def _handle_missed_events(self) -> None:
         """Recheck all requests after events were missed. The outcomes that those reported are in the results store."""
-        for fulfilment in self.open_requests:
-            for batch in fulfilment.tracked_batches.values():
+        for handler in self.open_requests:
+            for batch in handler.tracked_batches.values():
                 batch.is_summary_stale = True
-            self.open_requests.schedule_advance(fulfilment.record.request_id)
+            self.open_requests.schedule_advance(handler.record.request_id)
 
     def _handle_event(self, event: Event) -> None:
-        for fulfilment in self.open_requests:
-            if batch := fulfilment.tracked_batches.get(event.batch_id or ""):
+        for handler in self.open_requests:
+            if batch := handler.tracked_batches.get(event.batch_id or ""):
                 batch.handle_event(event)
-                self.open_requests.schedule_advance(fulfilment.record.request_id)
+                self.open_requests.schedule_advance(handler.record.request_id)
 
     async def _advance_due(self) -> None:
         """Advance the requests with new events and those that are due."""
         earliest_recheck_ms = min(
-            (recheck_ms for fulfilment in self.open_requests if (recheck_ms := fulfilment.next_recheck_ms) is not None),
+            (recheck_ms for handler in self.open_requests if (recheck_ms := handler.next_recheck_ms) is not None),
             default=None,
         )
         if not self.open_requests.wake.is_set():
@@ -156,9 +156,9 @@ class RequestServer(LeaderService):
         self.open_requests.wake.clear()
         now_ms = await self._job_queue.now_ms()
         due_ids = self.open_requests.pop_scheduled() | {
-            fulfilment.record.request_id
-            for fulfilment in self.open_requests
-            if (fulfilment.next_recheck_ms or now_ms + 1) <= now_ms or self._has_new_exposures(fulfilment)
+            handler.record.request_id
+            for handler in self.open_requests
+            if (handler.next_recheck_ms or now_ms + 1) <= now_ms or self._has_new_exposures(handler)
         }
         self.open_requests.new_exposures = set()
         try:
@@ -168,33 +168,33 @@ class RequestServer(LeaderService):
             self.open_requests.schedule_advance(*due_ids)  # so that they are checked again
             raise
 
-    def _has_new_exposures(self, fulfilment: Fulfilment) -> bool:
-        return bool(self.open_requests.new_exposures) and fulfilment.may_concern(self.open_requests.new_exposures)
+    def _has_new_exposures(self, handler: RequestHandler) -> bool:
+        return bool(self.open_requests.new_exposures) and handler.may_concern(self.open_requests.new_exposures)
 
     async def _advance(self, request_id: str, due_ids: set[str]) -> None:
         async with self.open_requests.lock:
-            fulfilment = self.open_requests.get(request_id)
-            if fulfilment is not None:
+            handler = self.open_requests.get(request_id)
+            if handler is not None:
                 now_ms = await self._job_queue.now_ms()
                 try:
-                    deadline_ms = fulfilment.record.deadline_ms
+                    deadline_ms = handler.record.deadline_ms
                     if deadline_ms is not None and now_ms >= deadline_ms:
-                        message = f"not done within {fulfilment.spec.deadline_s:g} s"
-                        if missing := fulfilment.record.progress.lacks:
+                        message = f"not done within {handler.spec.deadline_s:g} s"
+                        if missing := handler.record.progress.lacks:
                             message += f"; not arrived: {missing}"
                         fault = RequestFault(code="deadline_passed", message=message)
-                        await fulfilment.end(RequestState.EXPIRED, fault, reason=message)
+                        await handler.end(RequestState.EXPIRED, fault, reason=message)
                     else:
-                        await fulfilment.advance(now_ms)
+                        await handler.advance(now_ms)
                 except RapidError as error:
                     if is_transient(error):
                         raise
-                    await fulfilment.end(RequestState.FAILED, to_request_fault(error), reason=error.message)
+                    await handler.end(RequestState.FAILED, to_request_fault(error), reason=error.message)
                 except Exception as error:  # this request fails; the others continue
                     log.exception("request failed", request_id=request_id)
                     message = f"{type(error).__name__}: {error}"[:1000]
-                    await fulfilment.end(RequestState.FAILED, RequestFault(code="internal_error", message=message))
-                await self.open_requests.publish_progress(fulfilment, now_ms)
-                if fulfilment.has_more_work:
+                    await handler.end(RequestState.FAILED, RequestFault(code="internal_error", message=message))
+                await self.open_requests.publish_progress(handler, now_ms)
+                if handler.has_more_work:
                     self.open_requests.schedule_advance(request_id)
             due_ids.discard(request_id)

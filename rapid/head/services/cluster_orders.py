@@ -46,7 +46,7 @@ class ClusterOrderRunner(LeaderService):
 
     async def run(self) -> None:
         """Execute orders until cancelled."""
-        outage = Outage("orders cannot be carried out")
+        outage = Outage("cluster commands cannot be executed")
         async with self._job_queue.feed.follow(_announces_order) as follower:
             while True:
                 async with outage:

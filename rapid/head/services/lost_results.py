@@ -49,7 +49,7 @@ class LostResultRestorer(LeaderService):
             batches_to_restore = [
                 key
                 for key in batches_to_restore
-                if await self._restore(key, batches_missing_raws) is RedoSkipped.GATHERING
+                if await self._restore(key, batches_missing_raws) is RedoSkipped.SUMMARY_IN_PROGRESS
             ]
             await asyncio.sleep(RETRY_DELAY_S)
         await asyncio.Event().wait()

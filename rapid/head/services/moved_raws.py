@@ -76,7 +76,7 @@ class MovedRawLocator(LeaderService):
             try:
                 located_raws = await asyncio.to_thread(self._listing.exposure, batch.exposure_id)
             except (StoreError, NotFoundError) as error:
-                log.warning("missing raws cannot be searched", exposure_id=batch.exposure_id, error=error.message)
+                log.warning("cannot search for missing raws", exposure_id=batch.exposure_id, error=error.message)
                 continue
             raws = located_raws.guiders if batch.pipeline == "guider" else located_raws.raws
             if raws:

@@ -137,7 +137,7 @@ class ScalingDecider:
         policy = self.policy
         if load.job_s is None:
             if load.backlog + load.current and load.workers == 0:
-                return max(current_size, 1), f"{load.backlog + load.current} jobs wait, and there is no worker"
+                return max(current_size, 1), f"{load.backlog + load.current} jobs are waiting, and there is no worker"
             return current_size, "the run time of a job is not known yet"
         n_for_backlog = math.ceil(load.backlog * load.job_s / policy.drain_s)
         reason = f"{load.backlog} jobs of backlog at {load.job_s:.2f} s need {n_for_backlog} workers for {policy.drain_s:.0f} s"

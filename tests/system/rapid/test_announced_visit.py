@@ -43,7 +43,7 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
     roles.wait_for(lambda event: event.kind.value == "worker_joined", timeout_s=180.0)
     assert not find_mapped()
     for visit in visits:
-        roles.board.execute(store.announce, visit, life_s=600, now_ms=1)
+        roles.board.execute(store.announce, visit, validity_s=600, now_ms=1)
     deadline = time.monotonic() + 180
     while find_mapped() != paths and time.monotonic() < deadline:
         roles.board.events("$", timeout_s=0.1)  # a wait that nothing ends

@@ -43,7 +43,7 @@ class RealExposure:
                 results_url=self.settings.results_url,
                 products_url=self.settings.products_url,
                 calibs_path=folder / "calibs",
-                warm=[],
+                pipelines_to_preload=[],
             )
         )
 

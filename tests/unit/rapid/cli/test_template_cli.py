@@ -137,7 +137,7 @@ def test_a_night_becomes_templates_and_the_next_exposure_shows_a_transient(night
     payload = night.worker.runner.get_payloads(load_pipeline("difference"))[-1]
     reads = record_reads(monkeypatch)
     sky = (night.exposures[3].ra_deg, night.exposures[3].dec_deg)
-    announced = Preload(group_id="g", camera="TruthCam", detector=DETECTOR, filters=(FILTER,), sky=sky)
+    announced = Preload(group_id="g", camera="TruthCam", detector=DETECTOR, filters=(FILTER,), pointing_deg=sky)
     assert not night.worker.preloads.run_step(announced)
     n_read = len(reads)
     assert n_read >= 1

@@ -57,7 +57,7 @@ async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: Job
     board.tick()
     uris = {board.claim(worker(name)).raw_uri for name in ("w0", "w1")}
     assert uris == {"/archive/0", "/archive/1"}
-    assert await call_as_head(move_raws, 9, {0: "/x"}) is RedoSkipped.UNKNOWN
+    assert await call_as_head(move_raws, 9, {0: "/x"}) is RedoSkipped.BATCH_NOT_FOUND
 
 
 async def test_the_results_of_a_replaced_raw_are_recomputed(board: JobQueue, call_as_head) -> None:

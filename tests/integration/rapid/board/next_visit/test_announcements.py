@@ -169,7 +169,7 @@ async def test_visits_are_read_from_the_stream_of_the_fan_out_service(board, val
         stop.set()
         await reading
     (state,) = await desk.states()
-    assert (state.visit.group_id, state.visit.detectors, state.visit.sky) == (GROUP, (3, 5), (134.5, -65.25))
+    assert (state.visit.group_id, state.visit.detectors, state.visit.pointing_deg) == (GROUP, (3, 5), (134.5, -65.25))
     with pytest.raises(ConfigurationError, match="must name a stream"):
         VisitStream(valkey.url, desk)
 
@@ -281,7 +281,7 @@ async def test_a_canceled_visit_is_removed_and_announced_once(board) -> None:
 
 async def test_a_visit_that_never_comes_leaves_nothing_behind(board, valkey) -> None:
     visit = NextVisit.model_validate(SUMMIT_MESSAGE | {"startTime": 0.0})
-    await board.execute(store.announce, visit, life_s=0.4, now_ms=1)
+    await board.execute(store.announce, visit, validity_s=0.4, now_ms=1)
     with redis.Redis.from_url(valkey.url) as client:
         assert 0 < client.pttl(f"{board.prefix}visit:{GROUP}") <= 1000
         client.delete(f"{board.prefix}visit:{GROUP}")  # as its expiry does
@@ -321,9 +321,9 @@ def test_the_command_line_accepts_the_camera_name_in_any_case(valkey, tmp_path) 
 def test_an_announcement_is_valid_until_some_time_after_its_end() -> None:
     begin_s = 1_800_000_000.0  # in 2027, when TAI is 37 s ahead
     visit = NextVisit.model_validate(SUMMIT_MESSAGE | {"startTime": begin_s + 37.0})
-    assert visit.life_s(now_s=begin_s - 100.0) == 100.0 + 35.0 + LINGER_S
-    assert visit.life_s(now_s=begin_s + 1000.0) == 35.0 + LINGER_S
-    assert NextVisit(groupId="g", instrument="x", startTime=4e9).life_s(now_s=0.0) == 6 * 3600.0
+    assert visit.remaining_validity_s(now_s=begin_s - 100.0) == 100.0 + 35.0 + LINGER_S
+    assert visit.remaining_validity_s(now_s=begin_s + 1000.0) == 35.0 + LINGER_S
+    assert NextVisit(groupId="g", instrument="x", startTime=4e9).remaining_validity_s(now_s=0.0) == 6 * 3600.0
 
 
 def test_filters_match_by_name_or_band_and_none_matches_any() -> None:
@@ -334,8 +334,8 @@ def test_filters_match_by_name_or_band_and_none_matches_any() -> None:
 
 def test_an_invalid_pointing_becomes_none() -> None:
     sky = NextVisit.model_validate(SUMMIT_MESSAGE)
-    assert sky.sky == (134.5, -65.25)
+    assert sky.pointing_deg == (134.5, -65.25)
     assert sky.begin.isoformat() == "2026-11-20T03:04:42"
-    assert NextVisit.model_validate(SUMMIT_MESSAGE | {"coordinateSystem": 4}).sky is None
+    assert NextVisit.model_validate(SUMMIT_MESSAGE | {"coordinateSystem": 4}).pointing_deg is None
     assert NextVisit.model_validate(SUMMIT_MESSAGE | {"position": [float("nan"), 0.0]}).position is None
     assert extract_messages({"records": [{"value": {"message": {"a": 1}}}]}) == [{"a": 1}]

@@ -138,7 +138,7 @@ def test_payloads_receive_the_announced_pointing(calibs) -> None:
 
     calibs.certify("flat", "i_39")
     calibs.payloads = [Catalogue(OSError("away")), object(), Catalogue()]
-    calibs.take_all(filters=("r", "i_39"), sky=(10.0, -20.0))
+    calibs.take_all(filters=("r", "i_39"), pointing_deg=(10.0, -20.0))
     assert calibs.payloads[2].told == [((10.0, -20.0), frozenset({"r", "i"}))]
     calibs.take_all(filters=("r",))
     assert len(calibs.payloads[0].told) == 1
@@ -160,7 +160,7 @@ def test_payloads_release_a_field_with_the_last_of_its_visits(calibs, method) ->
 
     setattr(Templates, method, Templates.forget)
     calibs.payloads = [Templates(OSError("away")), object(), Templates()]
-    here, there = {"sky": (10.0, -20.0)}, {"sky": (11.0, -20.0)}
+    here, there = {"pointing_deg": (10.0, -20.0)}, {"pointing_deg": (11.0, -20.0)}
     for group_id, sky in (("one", here), ("again", here), ("other", there)):
         calibs.take_all(group_id=group_id, filters=("r",), **sky)
     for group_id, n_left in (("one", 3), ("again", 2), ("again", 2), ("nobody", 2), ("other", 1)):

@@ -59,7 +59,9 @@ def test_a_payload_that_takes_them_receives_detector_and_angle(preloads) -> None
 
 def test_an_unknown_camera_does_not_stop_the_preload(preloads) -> None:
     takes, (asks, does_not) = preloads
-    assert not takes.run_step(Preload(group_id="g", camera="NoCam", detector=1, sky=(1.0, 2.0), filters=("r",)))
+    assert not takes.run_step(
+        Preload(group_id="g", camera="NoCam", detector=1, pointing_deg=(1.0, 2.0), filters=("r",))
+    )
     assert asks.told == []
     assert len(does_not.told) == 1
 

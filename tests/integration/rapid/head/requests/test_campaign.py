@@ -176,7 +176,7 @@ async def test_a_campaign_is_resumed_while_the_gather_of_its_last_summary_is_end
         if key.id in refused:
             return await redo(self, key, *arguments, **options)
         refused.add(key.id)
-        return RedoSkipped.GATHERING
+        return RedoSkipped.SUMMARY_IN_PROGRESS
 
     monkeypatch.setattr(BatchTracker, "redo", refuse_once)
     again = await start(stage, resume=True)

@@ -338,7 +338,7 @@ async def test_a_refused_job_gives_its_reason_without_a_head_and_with_a_full_inb
     job = await ocps.execute("r4", PIPELINE_URL="quicklook", DATA_QUERY=f"exposure={exposure(1)}")
     for reply in (job, await ocps.get(job["jobId"])):
         assert reply["phase"] == "error"
-        assert "no head reads it" in reply["errorSummary"]["message"]
+        assert "no head is reading it" in reply["errorSummary"]["message"]
 
 
 async def test_a_url_that_ends_in_a_slash_leads_to_the_same_job(stage, web):

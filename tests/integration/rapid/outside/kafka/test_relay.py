@@ -243,7 +243,7 @@ async def test_visits_are_announced_from_avro_and_json_and_canceled(broker, boar
     assert outcomes == ["taken", bad, bad, "taken", "ignored", "ignored", bad, "taken"]
     visits = {state.visit.group_id: state.visit for state in await desk.states()}
     assert visits.keys() == {"avro", "wrapped", "plain"}
-    assert visits["avro"].sky == (1.5, -2.5)
+    assert visits["avro"].pointing_deg == (1.5, -2.5)
     broker.put("canceled", {"groupId": "avro", "scriptSalIndex": 1}, {"groupId": "nobody"}, {})
     taker = CountingHandler(topics.take, 3)
     async with relaying(broker, ["canceled"], taker.take, group="v"):

@@ -1,6 +1,6 @@
 """The base class through which the request server (`rapid.head.requests.request_server`) runs each kind of request.
 
-A fulfilment can be recreated from its record at any time, because enqueueing is idempotent and finished results are
+A handler can be recreated from its record at any time, because enqueueing is idempotent and finished results are
 stored. It acts only in `advance`, which the request server calls after events.
 """
 
@@ -39,7 +39,7 @@ def is_transient(error: RapidError) -> bool:
     return error.code in {StoreError.code, RefusedError.code}
 
 
-class Fulfilment(ABC):
+class RequestHandler(ABC):
     """The state and logic that take one accepted request to its answer.
 
     Parameters
