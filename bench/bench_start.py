@@ -66,7 +66,7 @@ class HeadLogReader:
             with self._changed:
                 if entry.get("event") == "head leads":
                     self.leader_times_s.append(time.monotonic())
-                elif entry.get("event") == "exposure enqueued":
+                elif entry.get("event") == "exposure posted":
                     self.enqueue_times_s.setdefault(entry["exposure_id"] % 100_000, time.monotonic())
                 self._changed.notify_all()
 

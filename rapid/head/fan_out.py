@@ -246,7 +246,7 @@ class FanOut:
                 uris_to_reprocess |= set(replacements.values())
             if receipt.queued or receipt.created:
                 log.info(
-                    "exposure enqueued",
+                    "exposure posted",
                     exposure_id=exposure.exposure_id,
                     pipeline=plan.pipeline,
                     image_type=info.image_type.value,

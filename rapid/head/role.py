@@ -134,7 +134,7 @@ class Head:
                 if error is not None:
                     # An unavailable store and a lost election are expected, and need no traceback.
                     exc_info = None if isinstance(error, StoreError | RefusedError) else error
-                    log.error("a task of the head failed", part=name, error=str(error), exc_info=exc_info)
+                    log.error("part of the head ended", part=name, error=str(error), exc_info=exc_info)
             if failed := [name for name, error in errors.items() if error is not None]:
                 raise StoreError(f"ended with an error: {', '.join(failed)}")
         finally:

@@ -116,8 +116,8 @@ def test_small_files_that_expand_to_much_are_quarantined_and_do_not_kill_the_hea
 
 
 def test_a_small_cameras_backlog_is_queued_newest_first(head):
-    head.wait(lambda: head.count_in_log('"exposure enqueued"') >= N_BACKLOG_RAWS)
-    posts = [line for line in head.log.read_text().splitlines() if '"exposure enqueued"' in line]
+    head.wait(lambda: head.count_in_log('"exposure posted"') >= N_BACKLOG_RAWS)
+    posts = [line for line in head.log.read_text().splitlines() if '"exposure posted"' in line]
     assert any(f"20261120{N_BACKLOG_RAWS:05d}" in line for line in posts[: N_BACKLOG_RAWS // 2]), (
         "the newest came before most others"
     )
