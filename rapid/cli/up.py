@@ -73,7 +73,7 @@ def up(
     from rapid.system.preparation import report_worker_startup
     from rapid.system.run import make_access
     from rapid.system.running_system import write_running_settings
-    from rapid.system.scaling import Scaler, get_max_workers
+    from rapid.system.scaling import WorkerScaler, get_max_workers
     from rapid.system.settings import make_settings, needs_ingest
     from rapid.system.supervisor import LOOPBACK, Supervisor
     from rapid.worker.registry import check_pipelines
@@ -143,7 +143,7 @@ def up(
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signal_number, lambda *_: stop.set())
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
-    scaler = Scaler(supervisor, camera_name, max_workers=max(max_workers or get_max_workers(workers), workers))
+    scaler = WorkerScaler(supervisor, camera_name, max_workers=max(max_workers or get_max_workers(workers), workers))
     ingest_note = ", ingest" if needs_ingest(settings) else ""
     print(
         f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {camera_name}; data in {settings.data}",

@@ -27,7 +27,7 @@ from rapid.board.requests.commands import RequestCommands
 from rapid.board.requests.models import RequestChange, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_spec
 from rapid.board.requests.selection import KINDS
-from rapid.board.requests.store import AsyncRequestBoard, RequestBoard
+from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import NotFoundError, RapidError
 
@@ -239,7 +239,7 @@ class Request(_RequestOperations, BlockingClient):
         ``client_key``), `record` returns that earlier request, which has another id.
     """
 
-    def __init__(self, board: RequestBoard, ticket: str, *, by: str) -> None:
+    def __init__(self, board: RequestQueue, ticket: str, *, by: str) -> None:
         _RequestOperations.__init__(self, board, ticket, by=by)
         BlockingClient.__init__(self, board.connection)
 
@@ -257,7 +257,7 @@ class Request(_RequestOperations, BlockingClient):
 class AsyncRequest(_RequestOperations, AsyncClient):
     """A handle on a submitted request; the asyncio version of `Request`."""
 
-    def __init__(self, board: AsyncRequestBoard, ticket: str, *, by: str) -> None:
+    def __init__(self, board: AsyncRequestQueue, ticket: str, *, by: str) -> None:
         _RequestOperations.__init__(self, board, ticket, by=by)
         AsyncClient.__init__(self, board.connection)
 
@@ -356,7 +356,7 @@ class RapidClient(_Client, BlockingSession):
 
     def __init__(self, redis_url: str, camera: str, *, by: str | None = None, outage_s: float = OUTAGE_S) -> None:
         BlockingSession.__init__(self, BlockingConnection(redis_url, outage_s=outage_s))
-        self._requests = RequestBoard(self._connection, camera)
+        self._requests = RequestQueue(self._connection, camera)
         _Client.__init__(self, self._requests, by)
 
     def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> Request:
@@ -398,7 +398,7 @@ class AsyncRapidClient(_Client, AsyncSession):
 
     def __init__(self, redis_url: str, camera: str, *, by: str | None = None, outage_s: float = OUTAGE_S) -> None:
         AsyncSession.__init__(self, AsyncConnection(redis_url, outage_s=outage_s))
-        self._requests = AsyncRequestBoard(self._connection, camera)
+        self._requests = AsyncRequestQueue(self._connection, camera)
         _Client.__init__(self, self._requests, by)
 
     async def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> AsyncRequest:

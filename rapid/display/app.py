@@ -41,9 +41,9 @@ from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.http import request_routes
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.board.requests.uws import uws_routes
-from rapid.board.requests.waiters import Waiters
+from rapid.board.requests.waiters import WaitingClients
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import using_camera
@@ -283,7 +283,7 @@ def create_app(
     app.include_router(access.routes())
     control_store = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
     app.include_router(control_routes(control_store, access))
-    request_queue, waiters = AsyncRequestBoard(job_queue.connection, camera.name), Waiters()
+    request_queue, waiters = AsyncRequestQueue(job_queue.connection, camera.name), WaitingClients()
     reader.on_request = waiters.wake
 
     async def read_saved_ccd_selections() -> Mapping[str, str]:

@@ -13,7 +13,7 @@ import structlog
 
 from rapid.board.control.models import ControlDocument, ControlState
 from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import Load
+from rapid.board.dispatch.models import PoolLoad
 from rapid.board.dispatch.worker_stats import has_outdated_workers
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
@@ -37,7 +37,7 @@ from rapid.head.decide import (
 
 log = structlog.get_logger()
 
-NO_LOAD = Load(workers=0, running_current=0, running_backlog=0, queued_current=0)
+NO_LOAD = PoolLoad(workers=0, running_current=0, running_backlog=0, queued_current=0)
 
 
 class ControlSource(Protocol):

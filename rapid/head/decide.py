@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
-from rapid.board.dispatch.models import Load
+from rapid.board.dispatch.models import PoolLoad
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, parse_pattern
@@ -70,7 +70,7 @@ def relative_job_time(row_fraction: float) -> float:
     return FIXED_COST_FRACTION + (1.0 - FIXED_COST_FRACTION) * row_fraction
 
 
-def predict_finish_s(load: Load, n_detectors: int, cost: float = 1.0) -> float | None:
+def predict_finish_s(load: PoolLoad, n_detectors: int, cost: float = 1.0) -> float | None:
     """Return the expected time to finish an exposure with a given number of detectors [s].
 
     Its jobs wait for the queued jobs of earlier exposures and for the running jobs, but not for the queued backlog.
@@ -124,7 +124,7 @@ class LoadShedder:
         self,
         policy: SheddingPolicy,
         n_detectors_by_level: Sequence[int],
-        load: Load,
+        load: PoolLoad,
         cadence_s: float | None,
         *,
         costs: Sequence[float] = (),

@@ -17,7 +17,7 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.system.cluster.api import Cluster
-from rapid.system.cluster.elastic import Controller, ScalingDecider, ScalingPolicy
+from rapid.system.cluster.elastic import ScalingController, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import remove_lost_pods, watch_lost_nodes
 from rapid.system.cluster.queue_load import read_queue_load
 
@@ -81,7 +81,7 @@ def run_elastic(
     RapidError
         Raised only with ``once``, if Redis or the Kubernetes API does not respond.
     """
-    controller = Controller(
+    controller = ScalingController(
         [ScalingDecider(policy) for policy in policies],
         read_load=lambda policy: read_queue_load(job_queue, policy),
         read_size=cluster.size,
@@ -105,7 +105,12 @@ def run_elastic(
 
 
 def _run_control_loop(
-    controller: Controller, *, interval_s: float, once: bool, stop: threading.Event, report: Callable[[str], None]
+    controller: ScalingController,
+    *,
+    interval_s: float,
+    once: bool,
+    stop: threading.Event,
+    report: Callable[[str], None],
 ) -> None:
     while True:
         decisions, errors = controller.step()

@@ -60,7 +60,7 @@ def make_visit_relay(settings: RoleSettings, announcements: "VisitAnnouncements"
     )
 
 
-class Reader(Protocol):
+class MessageConsumer(Protocol):
     """A consumer of messages that runs until it is stopped."""
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -68,7 +68,9 @@ class Reader(Protocol):
         ...
 
 
-async def run_with_readers(readers: Sequence[Reader], run: Callable[[], Awaitable[None]], stop: asyncio.Event) -> None:
+async def run_with_readers(
+    readers: Sequence[MessageConsumer], run: Callable[[], Awaitable[None]], stop: asyncio.Event
+) -> None:
     """Run a role together with its message readers. An error in any of them stops all.
 
     Parameters

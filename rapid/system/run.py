@@ -201,7 +201,7 @@ async def run_head(
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
-    from rapid.system.kafka import Reader, make_visit_relay, run_with_readers
+    from rapid.system.kafka import MessageConsumer, make_visit_relay, run_with_readers
 
     stop = stop or stop_on_signals()
     if not settings.raws and source is None:
@@ -259,7 +259,7 @@ async def run_head(
             ),
         )
         kafka_relay = make_visit_relay(settings, announcements)
-        readers: list[Reader] = [kafka_relay] if kafka_relay else []
+        readers: list[MessageConsumer] = [kafka_relay] if kafka_relay else []
         readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
 
         async def run() -> None:

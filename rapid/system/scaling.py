@@ -33,7 +33,7 @@ def get_max_workers(n_workers: int) -> int:
     return max(n_workers, WORKERS_PER_CORE * (os.cpu_count() or 1))
 
 
-class Scaler:
+class WorkerScaler:
     """A thread that receives scaling orders and applies them to a supervisor.
 
     Parameters

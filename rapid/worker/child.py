@@ -68,7 +68,7 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
 from rapid.worker.preloads import PreloadedVisits
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
-from rapid.worker.verify import Verifier
+from rapid.worker.verify import CalibVerifier
 
 log = structlog.get_logger()
 
@@ -170,7 +170,7 @@ class ChildWorker:
         self.runner = PipelineRunner(calibs_for=self._make_frame_calibs)
         self.preloads = PreloadedVisits(self.results, self._calib_cache, self.runner.list_payloads)
         self._exclusions = ExclusionStore(self.results.engine)
-        self.verifier = Verifier(self.runner, self._make_frame_calibs, settings.thresholds)
+        self.verifier = CalibVerifier(self.runner, self._make_frame_calibs, settings.thresholds)
         if settings.camera is not None:
             with contextlib.suppress(RapidError):  # if the definition is invalid, each job will fail with that error
                 load_camera(settings.camera)

@@ -43,7 +43,7 @@ class _CalibsWithCandidate:
         return self._candidate if kind == self._kind else self._certified_calibs.get(kind)
 
 
-class Verifier:
+class CalibVerifier:
     """Verifies the results of one worker's jobs.
 
     Parameters

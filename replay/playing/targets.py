@@ -16,7 +16,7 @@ from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.next_visit import store as visits
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.store import RequestBoard
+from rapid.board.requests.store import RequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.exclusions.models import ExcludedAlreadyError, Target
@@ -150,7 +150,7 @@ class SystemTarget:
         self._camera = camera
         self._board = board
         self._control = control
-        self._requests = RequestBoard(board.connection, camera.name)
+        self._requests = RequestQueue(board.connection, camera.name)
         self._exclusions = ExclusionStore(results.engine) if results is not None else None
         self.tickets: dict[str, str] = {}
         """Ids of the replayed requests, keyed by the ids of the recorded ones."""

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AwareDatetime, Field, TypeAdapter, model_validator
 
-from rapid.board.next_visit.models import LINGER_S, MAX_VALIDITY_S, NextVisit
+from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, MAX_VALIDITY_S, NextVisit
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
@@ -79,7 +79,9 @@ class VisitEvent(_Event):
 
     kind: Literal["visit"] = "visit"
     visit: NextVisit = Field(description="The announcement; its start_time is that of the recorded night.")
-    life_s: float = Field(default=LINGER_S, gt=0, le=MAX_VALIDITY_S, description="How long it is valid [s].")
+    life_s: float = Field(
+        default=LATE_ARRIVAL_MARGIN_S, gt=0, le=MAX_VALIDITY_S, description="How long it is valid [s]."
+    )
 
 
 class VisitCanceledEvent(_Event):

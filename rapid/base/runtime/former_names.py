@@ -372,7 +372,10 @@ FORMER_NAMES = {
     "rapid.board.requests.message": {"Message": "RequestModel"},
     "rapid.board.requests.pushed": {"PUSHED": "PUSHED_LISTS"},
     "rapid.board.requests.selection": {"Kind": "RequestKind"},
+    "rapid.board.requests.store": {"RequestBoard": "RequestQueue", "AsyncRequestBoard": "AsyncRequestQueue"},
     "rapid.client": {
+        "AsyncRequestBoard": "AsyncRequestQueue",
+        "RequestBoard": "RequestQueue",
         "Awaited": "AsyncClient",
         "AwaitedSession": "AsyncSession",
         "Blocking": "BlockingClient",

@@ -17,7 +17,7 @@ from rapid.base.http.access import (
     document_error_response,
 )
 from rapid.board.control.models import ControlChange, ControlDocument
-from rapid.board.control.rules import MAX_REASON
+from rapid.board.control.rules import MAX_REASON_LENGTH
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
 from rapid.definitions.patterns import PatternError, describe_patterns, parse_pattern
 from rapid.documents import NoExtraFieldsModel
@@ -26,7 +26,7 @@ from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
 DEFAULT_SOURCE = "http"
 
 PatternName = Annotated[str, Path(max_length=64, description="Name: lower-case letters, digits and underscores.")]
-Reason = Annotated[str, Query(max_length=MAX_REASON, description="Reason, for the audit log.")]
+Reason = Annotated[str, Query(max_length=MAX_REASON_LENGTH, description="Reason, for the audit log.")]
 SourceHeader = Annotated[
     Literal["display"] | None,
     Header(alias="X-Rapid-Door", description="`display` for changes from its pages; for the audit log."),

@@ -21,7 +21,7 @@ from rapid.errors import ConfigurationError
 CWFS_PIPELINES_FIELD = f"pipelines.{ImageType.CWFS.value}"
 """The field with the pipeline of whole-camera intra-/extra-focal pairs. Both exposures of a pair need the same one."""
 
-MAX_REASON = 1000
+MAX_REASON_LENGTH = 1000
 """Maximum length of the reason for a change."""
 MAX_NAME = 200
 """Maximum length of the author of a change."""

@@ -16,7 +16,7 @@ from rapid.board.control.models import ControlChange, ControlDocument, ControlSt
 from rapid.board.control.rules import (
     CWFS_PIPELINES_FIELD,
     MAX_NAME,
-    MAX_REASON,
+    MAX_REASON_LENGTH,
     changed_fields,
     patch_state,
     validate_state,
@@ -110,8 +110,8 @@ class ControlCommands:
         BetweenPairError
             Raised if the pipeline of intra-/extra-focal pairs is changed between the two exposures of a pair.
         """
-        if len(reason) > MAX_REASON:
-            raise ConfigurationError("reason", f"is longer than {MAX_REASON} characters")
+        if len(reason) > MAX_REASON_LENGTH:
+            raise ConfigurationError("reason", f"is longer than {MAX_REASON_LENGTH} characters")
         by, reason = _sanitize(by)[:MAX_NAME], _sanitize(reason)
         state: ControlState | None = None
         for _ in range(MAX_ATTEMPTS):

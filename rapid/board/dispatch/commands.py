@@ -25,7 +25,7 @@ from rapid.board.dispatch.models import (
     GatherJob,
     JobQueueStatus,
     JobQueueTime,
-    Load,
+    PoolLoad,
     PostReceipt,
     Priority,
     WorkerMode,
@@ -271,10 +271,10 @@ class JobQueueCommands(WorkerCommands):
     # Control, events and queries ------------------------------------------
 
     @operation
-    def get_load(self, pool: str, pipeline: str) -> RedisOperation[Load]:
+    def get_load(self, pool: str, pipeline: str) -> RedisOperation[PoolLoad]:
         """Return the work ahead of a new exposure in a pool, for load shedding."""
         workers, current, backlog, waiting, mean_job_ms = yield self._fcall("load", pool, pipeline)
-        return Load(
+        return PoolLoad(
             workers=workers,
             running_current=current,
             running_backlog=backlog,

@@ -216,7 +216,7 @@ class EventKind(StrEnum):
     WORKER_LEFT = "worker_left"
 
 
-class Load(FrozenModel):
+class PoolLoad(FrozenModel):
     """The work ahead of a new exposure in a pool."""
 
     workers: int = Field(description="Workers of the pool that send heartbeats.")

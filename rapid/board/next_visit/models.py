@@ -19,7 +19,7 @@ from rapid.definitions.exposure.translate import filter_to_band
 
 _TAI_EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a TAI moment has no zone of its own
 
-LINGER_S = 300.0
+LATE_ARRIVAL_MARGIN_S = 300.0
 """Time after its announced end during which a visit may still arrive [s]. Telescope and dome can delay a script."""
 MAX_VALIDITY_S = 6 * 3600.0
 """Maximum time for which an announcement stays valid."""
@@ -162,10 +162,14 @@ class NextVisit(BaseModel):
         now_s
             UTC, s since 1970.
         """
-        return 0 < (self.start_time or self.sent_time) < now_s + _get_tai_offset_s(now_s) - self.duration - LINGER_S
+        return (
+            0
+            < (self.start_time or self.sent_time)
+            < now_s + _get_tai_offset_s(now_s) - self.duration - LATE_ARRIVAL_MARGIN_S
+        )
 
     def remaining_validity_s(self, *, now_s: float) -> float:
-        """Return how long the announcement stays valid [s], which is until `LINGER_S` after its announced end.
+        """Return how long the announcement stays valid [s], which is until `LATE_ARRIVAL_MARGIN_S` after its announced end.
 
         Parameters
         ----------
@@ -173,7 +177,7 @@ class NextVisit(BaseModel):
             UTC, s since 1970.
         """
         wait_s = max(self.start_time - _get_tai_offset_s(now_s) - now_s, 0.0) if self.start_time > 0 else 0.0
-        return min(wait_s + self.duration + LINGER_S, MAX_VALIDITY_S)
+        return min(wait_s + self.duration + LATE_ARRIVAL_MARGIN_S, MAX_VALIDITY_S)
 
 
 class NextVisitCanceled(BaseModel):

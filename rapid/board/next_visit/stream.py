@@ -16,7 +16,7 @@ from rapid.base.text.validation_errors import format_first_error
 from rapid.board.dispatch.connection import AsyncConnection
 from rapid.board.dispatch.redis_operation import StreamEntries, follow_stream
 from rapid.board.next_visit.announcements import VisitAnnouncements
-from rapid.board.next_visit.models import LINGER_S, NextVisit, is_for_camera
+from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, NextVisit, is_for_camera
 from rapid.board.next_visit.store import MAX_BYTES
 from rapid.errors import ConfigurationError
 
@@ -55,7 +55,7 @@ class VisitStream:
         connection = AsyncConnection(self._url, outage_s=0.0)
         connection.closing = stop
         outage = Outage("announced visits cannot be read", stop=stop)
-        last_entry_id = f"{round((datetime.now(UTC).timestamp() - LINGER_S) * 1000)}-0"
+        last_entry_id = f"{round((datetime.now(UTC).timestamp() - LATE_ARRIVAL_MARGIN_S) * 1000)}-0"
         try:
             while not stop.is_set():
                 async with outage:

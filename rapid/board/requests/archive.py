@@ -5,11 +5,11 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.base.text.json_text import replace_non_finite
-from rapid.board.requests.models import PACKED, RequestRecord
+from rapid.board.requests.models import PACKED_JSON_KEY, RequestRecord
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore, cast_to_text, record_to_row
 
-KEEP_MS = 400 * 86_400_000
+ARCHIVE_RETENTION_MS = 400 * 86_400_000
 """Retention of ended requests: a little over a year, so that those of the last season can be looked up."""
 
 
@@ -78,7 +78,9 @@ class RequestArchive(SqlStore):
         """Remove ended requests that were submitted before a time, except reports of analyses; return their number."""
         table = schema.request
         # Only the records of analyses have a packed part; see `RequestRecord.to_stored`.
-        is_old = sa.and_(table.c.created_ms < created_ms, table.c.document[("outside", PACKED)].as_string().is_(None))
+        is_old = sa.and_(
+            table.c.created_ms < created_ms, table.c.document[("outside", PACKED_JSON_KEY)].as_string().is_(None)
+        )
         with self._begin() as connection:
             result = connection.execute(table.delete().where(table.c.camera == camera, ~table.c.is_open, is_old))
             return int(result.rowcount)

@@ -11,7 +11,7 @@ from pydantic import ValidationError
 
 from payloads.analyses import analysis_names
 from rapid.base.text.known_names import suggest_names
-from rapid.board.requests.models import SERIES, RequestRecord, RequestSpec
+from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestRecord, RequestSpec
 from rapid.config import read_table
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detectors
@@ -140,11 +140,13 @@ def _check_analysis(analysis: str, config: Mapping[str, Mapping[str, Any]]) -> N
         raise BadRequestError(
             "analysis", f"there is no analysis {analysis!r}{suggest_names(analysis, analysis_names())}"
         )
-    if unknown_sections := sorted(config.keys() - {analysis, SERIES}):
-        raise BadRequestError(f"config.{unknown_sections[0][:60]}", f"only {analysis} and {SERIES} have settings here")
+    if unknown_sections := sorted(config.keys() - {analysis, SERIES_CONFIG_KEY}):
+        raise BadRequestError(
+            f"config.{unknown_sections[0][:60]}", f"only {analysis} and {SERIES_CONFIG_KEY} have settings here"
+        )
     try:
-        if SERIES in config:
-            read_table(SeriesName, config[SERIES], field=f"config.{SERIES}")
+        if SERIES_CONFIG_KEY in config:
+            read_table(SeriesName, config[SERIES_CONFIG_KEY], field=f"config.{SERIES_CONFIG_KEY}")
     except ConfigurationError as error:
         raise BadRequestError(error.field, error.reason) from None
 

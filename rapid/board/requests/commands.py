@@ -1,6 +1,6 @@
 """Operations on requests in Redis, independent of the connection.
 
-As in `rapid.board.dispatch.commands`, `RequestBoard` has each operation as a blocking method, and `AsyncRequestBoard` as a
+As in `rapid.board.dispatch.commands`, `RequestQueue` has each operation as a blocking method, and `AsyncRequestQueue` as a
 coroutine. Clients add to a stream, the *inbox*, and block on the stream of changes of their request. The active head (the
 scheduling process) reads the inbox as a consumer group, so that a newly elected head gets the entries that a dead one had
 read but not acknowledged. Nothing polls.
@@ -24,7 +24,7 @@ from rapid.board.dispatch.operation import operation
 from rapid.board.dispatch.redis_operation import MAX_BLOCK_S, Command, RedisOperation, follow_stream, to_json
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import (
-    PACKED,
+    PACKED_JSON_KEY,
     REQUEST_ID_PATTERN,
     RequestChange,
     RequestFault,
@@ -45,7 +45,7 @@ MAX_POST_BYTES = 2 * MAX_BYTES
 PUSHED_ANSWER_TTL_MS = 86_400_000
 """Expiry of the answer to a value that a script pushed to a list (see `collect_pushed`). The script has ended by then."""
 
-KEEP_MS = 7 * 86_400_000
+REDIS_RETENTION_MS = 7 * 86_400_000
 """Time for which Redis keeps an ended request. The results store keeps it longer."""
 
 REFUSED_TTL_MS = 3_600_000
@@ -61,7 +61,7 @@ CONSUMER_NAME = "leader"
 
 
 @dataclass(frozen=True, slots=True)
-class Post:
+class InboxEntry:
     """One entry of the inbox, as received."""
 
     entry_id: str
@@ -94,7 +94,9 @@ class Post:
         document = read_json(text, what="outside") if text else None
         if not isinstance(document, dict):
             return {}
-        return {str(name)[:60]: str(value)[:4000] for name, value in list(document.items())[:30] if name != PACKED}
+        return {
+            str(name)[:60]: str(value)[:4000] for name, value in list(document.items())[:30] if name != PACKED_JSON_KEY
+        }
 
 
 class RequestCommands:
@@ -184,7 +186,7 @@ class RequestCommands:
             request_id = json.loads(text)["repeats"]
         return None
 
-    def _make_record_from_inbox(self, post: Post) -> RequestRecord:
+    def _make_record_from_inbox(self, post: InboxEntry) -> RequestRecord:
         """Return the record of an inbox entry that no head has read."""
         created_ms = int(post.entry_id.partition("-")[0])
         try:
@@ -278,7 +280,7 @@ class RequestCommands:
     @operation
     def next_posts(
         self, *, timeout_s: float = 60.0, again: bool = False, limit: int = 50
-    ) -> RedisOperation[list[Post]]:
+    ) -> RedisOperation[list[InboxEntry]]:
         """Read entries from the inbox. Wait for new ones or, with ``again``, re-read those that are unacknowledged."""
         deadline = time.monotonic() + timeout_s
         command_start = ("XREADGROUP", "GROUP", CONSUMER_GROUP, CONSUMER_NAME, "COUNT", limit)
@@ -327,7 +329,7 @@ class RequestCommands:
             record.request_id,
             _encode_record(record),
             RequestChange.of(record).model_dump_json(),
-            REFUSED_TTL_MS if end_state == "refused" else KEEP_MS if end_state else 2 * KEEP_MS,
+            REFUSED_TTL_MS if end_state == "refused" else REDIS_RETENTION_MS if end_state else 2 * REDIS_RETENTION_MS,
             end_state,
             counter,
             " ".join(record.tickets),
@@ -342,7 +344,9 @@ class RequestCommands:
         answer = _encode_answer(record) if record.state.is_final else ""
         change = RequestChange.of(record).model_dump_json()
         pointer = to_json({"repeats": record.request_id})
-        yield self._fcall("request_repeat", lead_token, ticket, record.request_id, pointer, change, 2 * KEEP_MS, answer)
+        yield self._fcall(
+            "request_repeat", lead_token, ticket, record.request_id, pointer, change, 2 * REDIS_RETENTION_MS, answer
+        )
 
     @operation
     def dealt_with(self, entry_ids: Iterable[str]) -> RedisOperation[None]:
@@ -384,12 +388,12 @@ class RequestCommands:
     take_pushed = collect_pushed
 
 
-def _decode_post(entry_id: bytes, keys_and_values: list[bytes]) -> Post:
+def _decode_post(entry_id: bytes, keys_and_values: list[bytes]) -> InboxEntry:
     fields = {
         name.decode(errors="replace"): value
         for name, value in zip(keys_and_values[::2], keys_and_values[1::2], strict=False)
     }
-    return Post(entry_id.decode(), fields, is_too_large=sum(map(len, keys_and_values)) > MAX_POST_BYTES)
+    return InboxEntry(entry_id.decode(), fields, is_too_large=sum(map(len, keys_and_values)) > MAX_POST_BYTES)
 
 
 def _encode_record(record: RequestRecord) -> str:

@@ -29,7 +29,7 @@ class ExposureMetadata:
 
 
 @dataclass(frozen=True)
-class Membership:
+class RequestExposures:
     """The known exposures of a request.
 
     Attributes
@@ -61,7 +61,7 @@ def _is_of_type(metadata: ExposureMetadata, image_type: ImageType | None) -> boo
 
 def find_members(
     select: Selection, known_exposures: Mapping[int, ExposureMetadata], *, after: int = 0, chosen: tuple[int, ...] = ()
-) -> Membership:
+) -> RequestExposures:
     """Return the exposures of a selection.
 
     Parameters
@@ -76,7 +76,7 @@ def find_members(
     """
     if select.exposures is not None:
         listed_ids = select.listed()
-        return Membership(
+        return RequestExposures(
             tuple(exposure_id for exposure_id in listed_ids if exposure_id in known_exposures),
             tuple(exposure_id for exposure_id in listed_ids if exposure_id not in known_exposures),
             len(listed_ids),
@@ -95,10 +95,10 @@ def find_members(
         and _is_of_type(exposure, next_selection.image_type)
         and exposure.exposure_id not in chosen
     )
-    return Membership((*chosen, *candidates)[: next_selection.n], (), next_selection.n)
+    return RequestExposures((*chosen, *candidates)[: next_selection.n], (), next_selection.n)
 
 
-def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, ExposureMetadata]) -> Membership:
+def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, ExposureMetadata]) -> RequestExposures:
     in_group = sorted(
         (exposure for exposure in known_exposures.values() if exposure.group_id == group.group_id),
         key=lambda exposure: exposure.exposure_id,
@@ -106,29 +106,29 @@ def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, Exp
     matching = [exposure for exposure in in_group if _is_of_type(exposure, group.image_type)]
     members = tuple(exposure.exposure_id for exposure in matching)
     if group.n is not None:
-        return Membership(members[: group.n], (), group.n)
+        return RequestExposures(members[: group.n], (), group.n)
     announced_size = max((exposure.group_size or 0 for exposure in matching), default=0)
     if not announced_size:
-        return Membership(members, (), None)
+        return RequestExposures(members, (), None)
     present_indices = [
         exposure.group_index for exposure in in_group if exposure.group_size == announced_size and exposure.group_index
     ]
     if not present_indices:
-        return Membership(members[:announced_size], (), announced_size)
+        return RequestExposures(members[:announced_size], (), announced_size)
     # A repeated exposure must not count for a missing index.
     missing_in_group = missing_indices(present_indices, announced_size)
-    return Membership(members, (), len(members) + len(missing_in_group), missing_in_group)
+    return RequestExposures(members, (), len(members) + len(missing_in_group), missing_in_group)
 
 
-def _find_sequence_members(member_id: int, known_exposures: Mapping[int, ExposureMetadata]) -> Membership:
+def _find_sequence_members(member_id: int, known_exposures: Mapping[int, ExposureMetadata]) -> RequestExposures:
     metadata = known_exposures.get(member_id)
     if metadata is None:
-        return Membership((), (member_id,), None)
+        return RequestExposures((), (member_id,), None)
     index, size = metadata.group_index, metadata.group_size
     if not index or not size or index > size:
-        return Membership((member_id,), (), 1)  # without a valid index and size, it is a sequence of one
+        return RequestExposures((member_id,), (), 1)  # without a valid index and size, it is a sequence of one
     sequence_ids = range(member_id - index + 1, member_id - index + 1 + size)
-    return Membership(
+    return RequestExposures(
         tuple(exposure_id for exposure_id in sequence_ids if exposure_id in known_exposures),
         tuple(exposure_id for exposure_id in sequence_ids if exposure_id not in known_exposures),
         size,
@@ -160,7 +160,7 @@ def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: 
     return None
 
 
-def is_overtaken(exposure_id: int, *, newest: int | None) -> bool:
+def has_newer_exposure_arrived(exposure_id: int, *, newest: int | None) -> bool:
     """Whether newer exposures have already arrived."""
     return newest is not None and chronological_key(exposure_id) < newest
 

@@ -30,8 +30,8 @@ from rapid.board.requests.models import (
     request_schema,
 )
 from rapid.board.requests.reading import read_request
-from rapid.board.requests.store import AsyncRequestBoard
-from rapid.board.requests.waiters import MAX_WAITERS, TooManyWaitersError, Waiters
+from rapid.board.requests.store import AsyncRequestQueue
+from rapid.board.requests.waiters import MAX_WAITERS, TooManyWaitersError, WaitingClients
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import BadRequestError, NotFoundError, RapidError
@@ -87,7 +87,7 @@ def make_too_many_waiters_response() -> Response:
 
 
 async def post_and_wait(
-    request_queue: AsyncRequestBoard, spec: RequestSpec, *, by: str, source: str, outside: dict[str, str] | None = None
+    request_queue: AsyncRequestQueue, spec: RequestSpec, *, by: str, source: str, outside: dict[str, str] | None = None
 ) -> RequestRecord:
     """Submit a request and return its record after a short wait for its acceptance."""
     ticket = await request_queue.post(spec, by=by, door=source, outside=outside)
@@ -95,7 +95,7 @@ async def post_and_wait(
     return record or await request_queue.read(ticket)
 
 
-async def cancel_and_wait(request_queue: AsyncRequestBoard, record: RequestRecord, *, by: str) -> RequestRecord:
+async def cancel_and_wait(request_queue: AsyncRequestQueue, record: RequestRecord, *, by: str) -> RequestRecord:
     """Cancel a request that has not ended, and return its record after a short wait for its end."""
     if record.state.is_final:
         return record
@@ -106,13 +106,13 @@ async def cancel_and_wait(request_queue: AsyncRequestBoard, record: RequestRecor
 
 
 def request_routes(
-    request_queue: AsyncRequestBoard,
+    request_queue: AsyncRequestQueue,
     camera: Camera,
     registry: PipelineRegistry,
     access: Access,
     *,
     get_saved_patterns: SavedPatternsGetter | None = None,
-    waiters: Waiters | None = None,
+    waiters: WaitingClients | None = None,
     archive: RequestArchive | None = None,
 ) -> APIRouter:
     """Return the routes below ``/api/requests``.
@@ -125,7 +125,7 @@ def request_routes(
         Holds the requests that have expired from Redis.
     """
     router = APIRouter(tags=["requests"], responses=COMMON_ERROR_RESPONSES)
-    waiter_registry = waiters or Waiters()
+    waiter_registry = waiters or WaitingClients()
 
     def make_url(request: Request, request_id: str) -> str:
         return str(request.url_for("show_request", request_id=request_id).path)
@@ -272,8 +272,8 @@ def request_routes(
 
 
 async def _stream_changes(
-    request_queue: AsyncRequestBoard,
-    waiters: Waiters,
+    request_queue: AsyncRequestQueue,
+    waiters: WaitingClients,
     request_id: str,
     changed: asyncio.Event,
     subscription: contextlib.ExitStack,

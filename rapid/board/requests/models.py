@@ -32,10 +32,10 @@ REQUEST_ID_PATTERN = r"^[0-9]{1,20}-[0-9]{1,20}$"
 PROMPT = "prompt"
 """The name of the run in which the night's exposures are regularly processed."""
 
-SERIES = "series"
+SERIES_CONFIG_KEY = "series"
 """Key in an analysis's ``config`` for the telemetry series of the alert rule that started it."""
 
-PACKED = "packed"
+PACKED_JSON_KEY = "packed"
 """Key in a stored record's ``outside`` that holds the request and answer as JSON if earlier releases cannot read them."""
 
 
@@ -258,7 +258,7 @@ class RequestRecord(RequestModel):
         for index, exposure in enumerate(self.answer.exposures if self.answer else ()):
             document["answer"]["exposures"][index]["verdict"] = exposure.verdict and exposure.verdict.to_stored()
         if self.has_added_fields:
-            document["outside"][PACKED] = json.dumps({name: document.pop(name) for name in ("spec", "answer")})
+            document["outside"][PACKED_JSON_KEY] = json.dumps({name: document.pop(name) for name in ("spec", "answer")})
         return document
 
     @model_validator(mode="before")
@@ -267,7 +267,7 @@ class RequestRecord(RequestModel):
         if not isinstance(document, dict) or not isinstance(document.get("outside"), dict):
             return document
         outside = dict(document["outside"])
-        return {**document, **json.loads(outside.pop(PACKED, "{}")), "outside": outside}
+        return {**document, **json.loads(outside.pop(PACKED_JSON_KEY, "{}")), "outside": outside}
 
 
 class RequestChange(RequestModel):

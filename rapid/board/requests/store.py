@@ -1,4 +1,4 @@
-"""The Redis clients for processing requests: `RequestBoard` is blocking, and `AsyncRequestBoard` is for asyncio."""
+"""The Redis clients for processing requests: `RequestQueue` is blocking, and `AsyncRequestQueue` is for asyncio."""
 
 from typing import Any
 
@@ -7,10 +7,10 @@ from rapid.board.dispatch.operation import AsyncClient, BlockingClient
 from rapid.board.requests.commands import MAX_REFUSED_BYTES, RequestCommands
 from rapid.board.requests.models import RequestRecord
 
-__all__ = ["MAX_REFUSED_BYTES", "AsyncRequestBoard", "RequestBoard", "record_to_json"]
+__all__ = ["MAX_REFUSED_BYTES", "AsyncRequestQueue", "RequestQueue", "record_to_json"]
 
 
-class RequestBoard(RequestCommands, BlockingClient):
+class RequestQueue(RequestCommands, BlockingClient):
     """The requests of one camera over a blocking connection, for scripts.
 
     Parameters
@@ -24,8 +24,8 @@ class RequestBoard(RequestCommands, BlockingClient):
         BlockingClient.__init__(self, connection)
 
 
-class AsyncRequestBoard(RequestCommands, AsyncClient):
-    """The requests of one camera over an asyncio connection: the same methods as `RequestBoard`, awaited."""
+class AsyncRequestQueue(RequestCommands, AsyncClient):
+    """The requests of one camera over an asyncio connection: the same methods as `RequestQueue`, awaited."""
 
     def __init__(self, connection: AsyncConnection, camera: str) -> None:
         RequestCommands.__init__(self, camera)

@@ -34,8 +34,8 @@ from rapid.board.requests.http import (
 from rapid.board.requests.models import REQUEST_ID_PATTERN, RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.query import read_data_query
 from rapid.board.requests.reading import read_json, read_spec
-from rapid.board.requests.store import AsyncRequestBoard
-from rapid.board.requests.waiters import TooManyWaitersError, Waiters
+from rapid.board.requests.store import AsyncRequestQueue
+from rapid.board.requests.waiters import TooManyWaitersError, WaitingClients
 from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.documents import NoExtraFieldsModel
@@ -284,16 +284,16 @@ def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
 
 
 def uws_routes(
-    request_queue: AsyncRequestBoard,
+    request_queue: AsyncRequestQueue,
     instrument: str,
     access: Access,
     *,
-    waiters: Waiters | None = None,
+    waiters: WaitingClients | None = None,
     registry: PipelineRegistry | None = None,
 ) -> APIRouter:
     """Return ``PUT /job``, ``GET /job/{id}`` and ``DELETE /job/{id}``."""
     router = APIRouter(tags=["OCPS"], responses=COMMON_ERROR_RESPONSES)
-    waiter_registry = waiters or Waiters()
+    waiter_registry = waiters or WaitingClients()
     # The id has no pattern, so that the id of a job on another UWS server gives 404 (not found) and not 422.
     job_id = Annotated[str, PathParameter(max_length=1000, description="Id from the response to PUT.")]
 
@@ -381,7 +381,7 @@ def _make_overflow_record(job_id: str, camera: str) -> RequestRecord:
     return RequestRecord(request_id=job_id, camera=camera, **fields)
 
 
-async def _read_record(request_queue: AsyncRequestBoard, request_id: str) -> RequestRecord:
+async def _read_record(request_queue: AsyncRequestQueue, request_id: str) -> RequestRecord:
     if OVERFLOW_ID.fullmatch(request_id):
         return _make_overflow_record(request_id, request_queue.camera)
     if not re.fullmatch(REQUEST_ID_PATTERN, request_id):

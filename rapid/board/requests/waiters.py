@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from rapid.base.http.fair_queue import is_anonymous_request, release_slot
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.board.requests.models import RequestChange, RequestRecord
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.errors import NotFoundError, StoreError
 
 MAX_WAITERS = 1000
@@ -29,7 +29,7 @@ class TooManyWaitersError(Exception):
     """Too many clients are waiting."""
 
 
-class Waiters:
+class WaitingClients:
     """The waiting clients, by request."""
 
     def __init__(self, limit: int = MAX_WAITERS) -> None:
@@ -63,7 +63,7 @@ class Waiters:
 
     async def wait(
         self,
-        request_queue: AsyncRequestBoard,
+        request_queue: AsyncRequestQueue,
         record: RequestRecord,
         *,
         timeout_s: float,
@@ -84,7 +84,7 @@ class Waiters:
         return record
 
     async def changes(
-        self, request_queue: AsyncRequestBoard, request_id: str, after: str
+        self, request_queue: AsyncRequestQueue, request_id: str, after: str
     ) -> list[tuple[str, RequestChange]]:
         """Return a request's changes after an entry; none while Redis is unavailable. Raises `NotFoundError`."""
         async with self._read_slots:

@@ -16,8 +16,8 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.next_visit.store import get_announced
 from rapid.board.requests.errors import QueueFullError
-from rapid.board.requests.models import PROMPT, SERIES, RequestSpec
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
@@ -332,7 +332,11 @@ class AlertService(LeaderService):
         rule = next((rule for rule in self._settings.rules if rule.name == alert.problem.rule), None)
         if rule is None or rule.analysis is None or alert.request_id is not None or not alert.is_open:
             return
-        series = {SERIES: rule.telemetry.model_dump(include=set(SeriesName.model_fields))} if rule.telemetry else {}
+        series = (
+            {SERIES_CONFIG_KEY: rule.telemetry.model_dump(include=set(SeriesName.model_fields))}
+            if rule.telemetry
+            else {}
+        )
         spec = RequestSpec.model_validate(
             {
                 "select": {"time": (alert.begun_at - timedelta(minutes=rule.last_minutes), alert.begun_at)},
@@ -343,7 +347,7 @@ class AlertService(LeaderService):
             }
         )
         with contextlib.suppress(QueueFullError):  # tried again at the alert's next change
-            request_id = await AsyncRequestBoard(self._job_queue.connection, self._camera.name).post(
+            request_id = await AsyncRequestQueue(self._job_queue.connection, self._camera.name).post(
                 spec, by=rule.name, door="rule"
             )
             await asyncio.to_thread(self._alert_store.link_analysis, self._camera.name, alert.id, request_id)

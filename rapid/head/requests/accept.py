@@ -19,12 +19,12 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.redis_operation import is_on_cluster
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_run, check_spec
-from rapid.board.requests.commands import KEEP_MS, Post
+from rapid.board.requests.commands import REDIS_RETENTION_MS, InboxEntry
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.pushed import PushedList, answer_key, list_spellings, read_pushed
 from rapid.board.requests.reading import MAX_BYTES, read_request
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext
@@ -75,7 +75,7 @@ class RequestIntake:
     def __init__(
         self,
         context: RequestContext,
-        requests: AsyncRequestBoard,
+        requests: AsyncRequestQueue,
         archive: RequestArchive,
         open_requests: OpenRequests,
         *,
@@ -167,7 +167,7 @@ class RequestIntake:
         if n_collected:
             log.info("requests pushed by a script", kind=pushed_list.kind, n=n_collected)
 
-    async def _handle_entries(self, entries: list[Post]) -> None:
+    async def _handle_entries(self, entries: list[InboxEntry]) -> None:
         for entry in entries:
             async with self._open_requests.lock:
                 if "cancel" in entry.fields and not entry.is_too_large:
@@ -175,7 +175,7 @@ class RequestIntake:
                 else:
                     await self._accept_or_refuse(entry)
 
-    async def _accept_or_refuse(self, entry: Post) -> None:
+    async def _accept_or_refuse(self, entry: InboxEntry) -> None:
         """Accept or refuse the request in one inbox entry."""
         now_ms = await self._job_queue.now_ms()
         # "ocs" is the observatory control system, whose entries have a "value". The field "door" names the client's API.
@@ -227,7 +227,7 @@ class RequestIntake:
             dealt_with=(draft_record.request_id,),
         )
 
-    async def _is_duplicate(self, entry: Post, spec: RequestSpec, now_ms: int) -> bool:
+    async def _is_duplicate(self, entry: InboxEntry, spec: RequestSpec, now_ms: int) -> bool:
         """Return whether a submission was accepted before, under its own id or its client key; if so, answer it."""
         name, token = self._context.camera.name, self._context.fencing_token
         archived_record = await asyncio.to_thread(self._archive.get, name, entry.entry_id)
@@ -242,7 +242,7 @@ class RequestIntake:
         if spec.client_key is None:
             return False
         original = await asyncio.to_thread(
-            lambda: self._archive.by_client_key(name, spec.client_key or "", since_ms=now_ms - KEEP_MS)
+            lambda: self._archive.by_client_key(name, spec.client_key or "", since_ms=now_ms - REDIS_RETENTION_MS)
         )
         if original is None:
             return False
@@ -258,7 +258,7 @@ class RequestIntake:
         log.info("request repeated", request_id=original.request_id, ticket=entry.entry_id)
         return True
 
-    async def _accept(self, draft_record: RequestRecord, spec: RequestSpec, entry: Post, now_ms: int) -> None:
+    async def _accept(self, draft_record: RequestRecord, spec: RequestSpec, entry: InboxEntry, now_ms: int) -> None:
         if len(self._open_requests) >= self._max_open:
             raise QueueFullError(
                 f"{len(self._open_requests)} requests are open, and the limit is {self._max_open}; try later"
@@ -291,7 +291,7 @@ class RequestIntake:
         log.info("request accepted", request_id=record.request_id, source=record.source, label=spec.label)
         self._open_requests.schedule_advance(record.request_id)
 
-    async def _cancel(self, entry: Post) -> None:
+    async def _cancel(self, entry: InboxEntry) -> None:
         request_id = entry.text("cancel")
         handler = self._open_requests.get(request_id)
         if handler is None:

@@ -26,7 +26,7 @@ from rapid.base.text.plain_text import format_error_message, spreadsheet_safe_ce
 from rapid.base.text.validation_errors import describe_error
 from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.errors import to_request_fault
-from rapid.board.requests.models import SERIES, RequestFault
+from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestFault
 from rapid.definitions.exposure.times import day_obs_at, tai_to_utc
 from rapid.definitions.telemetry import SeriesName, describe_mixed_sensors
 from rapid.errors import BadRequestError, PayloadError, RapidError
@@ -53,7 +53,9 @@ class StoredTimeSpan:
     def __init__(self, task: AnalysisTask) -> None:
         self._task = task
         self.begin, self.end = task.time
-        self.series = SeriesName.model_validate(task.config[SERIES]) if SERIES in task.config else None
+        self.series = (
+            SeriesName.model_validate(task.config[SERIES_CONFIG_KEY]) if SERIES_CONFIG_KEY in task.config else None
+        )
         self.warnings: dict[str, str] = {}
         """A warning for each telemetry measurement (table) whose returned samples mix several sensors."""
 

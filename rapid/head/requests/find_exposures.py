@@ -5,10 +5,10 @@ from collections.abc import Collection, Iterable
 from rapid.board.requests.decide import (
     LATE_EXPOSURE_WAIT_MS,
     ExposureMetadata,
-    Membership,
+    RequestExposures,
     explain_permanently_missing,
     find_members,
-    is_overtaken,
+    has_newer_exposure_arrived,
     locate_first_missing,
 )
 from rapid.board.requests.errors import UnknownExposureError
@@ -41,7 +41,7 @@ class MemberTracker:
     def __init__(self, record: RequestRecord, finder: ExposureFinder, *, leader_since_ms: int) -> None:
         if record.spec is None:
             raise BadRequestError("request", "cannot be read")
-        self.membership = Membership(())
+        self.membership = RequestExposures(())
         self.exposures: dict[int, LocatedExposure] = {}
         self.recheck_times_ms: list[int] = []
         self._selection = record.spec.select
@@ -107,7 +107,7 @@ class MemberTracker:
         if membership.n_wanted is None and membership.members and select.group is not None:
             idle_timeout_ms = round(select.group.quiet_s * 1000)
             if now_ms - self._last_new_member_ms >= idle_timeout_ms:
-                membership = Membership(membership.members, membership.missing, len(membership.members))
+                membership = RequestExposures(membership.members, membership.missing, len(membership.members))
             else:
                 self.recheck_times_ms.append(self._last_new_member_ms + idle_timeout_ms)
         self.membership = membership
@@ -119,10 +119,10 @@ class MemberTracker:
             self._raise_if_exposure_cannot_arrive(now_ms, may_be_late=True)
 
     @staticmethod
-    def _freeze_membership(membership: Membership, chosen: tuple[int, ...]) -> Membership:
+    def _freeze_membership(membership: RequestExposures, chosen: tuple[int, ...]) -> RequestExposures:
         """Return the members that existed at the end of the wait; later ones are not added."""
         late_ids = tuple(exposure_id for exposure_id in membership.members if exposure_id not in chosen)
-        return Membership(chosen, (*membership.missing, *late_ids), len(chosen), membership.indices)
+        return RequestExposures(chosen, (*membership.missing, *late_ids), len(chosen), membership.indices)
 
     def stop_waiting(self, record: RequestRecord) -> None:
         """Stop waiting for missing exposures, by taking over the record in which ``closed_ms`` is set."""
@@ -155,7 +155,7 @@ class MemberTracker:
             return
         for exposure_id in missing:
             reason = explain_permanently_missing(exposure_id, newest=newest, today=self._finder.day_obs_at(now_ms))
-            if reason is None and not may_be_late and is_overtaken(exposure_id, newest=newest):
+            if reason is None and not may_be_late and has_newer_exposure_arrived(exposure_id, newest=newest):
                 # Newer exposures have arrived, but this one's raws may only be delayed by retried transfers.
                 arrival_deadline_ms = (
                     max(self._record.accepted_ms or now_ms, self._leader_since_ms) + LATE_EXPOSURE_WAIT_MS

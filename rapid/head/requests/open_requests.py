@@ -9,7 +9,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.decide import ExposureMetadata, may_belong
 from rapid.board.requests.models import RequestRecord
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.requests.request_handler import RequestHandler
 
@@ -33,7 +33,7 @@ class OpenRequests:
     """
 
     def __init__(
-        self, job_queue: AsyncJobQueue, requests: AsyncRequestBoard, archive: RequestArchive, *, fencing_token: int
+        self, job_queue: AsyncJobQueue, requests: AsyncRequestQueue, archive: RequestArchive, *, fencing_token: int
     ) -> None:
         self._job_queue = job_queue
         self._request_queue = requests

@@ -17,12 +17,12 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import Event, EventKind
-from rapid.board.requests.archive import KEEP_MS as ARCHIVE_KEEP_MS
+from rapid.board.requests.archive import ARCHIVE_RETENTION_MS as ARCHIVE_KEEP_MS
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.errors import to_request_fault
 from rapid.board.requests.models import RequestFault, RequestState
 from rapid.board.requests.pushed import PUSHED_LISTS
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.errors import RapidError, StoreError
 from rapid.head.requests.accept import RequestIntake
 from rapid.head.requests.known_exposures import ExposureFinder
@@ -58,7 +58,7 @@ class RequestServer(LeaderService):
     def __init__(self, context: LeaderContext, *, max_open: int = MAX_OPEN) -> None:
         self._camera = context.camera
         self._job_queue = context.job_queue
-        self._requests = AsyncRequestBoard(context.job_queue.connection, context.camera.name)
+        self._requests = AsyncRequestQueue(context.job_queue.connection, context.camera.name)
         self._archive = RequestArchive(context.results.engine)
         self._context = RequestContext(
             context.camera,

@@ -15,7 +15,7 @@ from rapid.board.control.backup import ControlBackup
 from rapid.board.control.rubintv_commands import RubinTVCommands
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -96,7 +96,7 @@ class LeaderContext:
     @cached_property
     def open_requests(self) -> OpenRequests:
         """The requests in progress. The request server adds them, and the fan-out notifies them of new exposures."""
-        requests = AsyncRequestBoard(self.job_queue.connection, self.camera.name)
+        requests = AsyncRequestQueue(self.job_queue.connection, self.camera.name)
         return OpenRequests(
             self.job_queue, requests, RequestArchive(self.results.engine), fencing_token=self.fencing_token
         )

@@ -82,7 +82,7 @@ class QueueLoad:
 
 
 @dataclass(frozen=True)
-class Decision:
+class ScalingDecision:
     """A scaling decision: the current size of a group, its new size, and the reason."""
 
     group: str
@@ -103,7 +103,7 @@ class ScalingDecider:
         self.policy = policy
         self._n_surplus_decisions = 0
 
-    def decide(self, current_size: int, load: QueueLoad) -> Decision:
+    def decide(self, current_size: int, load: QueueLoad) -> ScalingDecision:
         """Return the decision for a group of the given size under the given load."""
         policy = self.policy
         needed_size, reason = self._estimate_needed_size(current_size, load)
@@ -115,13 +115,13 @@ class ScalingDecider:
             size = min(bounded_size, current_size + policy.max_step)
             if size < bounded_size:
                 reason += f"; at most {policy.max_step} at once"
-            return Decision(policy.group, current_size, size, reason)
+            return ScalingDecision(policy.group, current_size, size, reason)
         if bounded_size == current_size:
             self._n_surplus_decisions = 0
-            return Decision(policy.group, current_size, current_size, reason)
+            return ScalingDecision(policy.group, current_size, current_size, reason)
         self._n_surplus_decisions += 1
         if self._n_surplus_decisions < policy.scale_down_after and current_size <= policy.max_workers:
-            return Decision(
+            return ScalingDecision(
                 policy.group,
                 current_size,
                 current_size,
@@ -131,7 +131,7 @@ class ScalingDecider:
         size = min(
             current_size - max(math.ceil((current_size - bounded_size) * SCALE_DOWN_FRACTION), 1), policy.max_workers
         )
-        return Decision(policy.group, current_size, size, reason)
+        return ScalingDecision(policy.group, current_size, size, reason)
 
     def _estimate_needed_size(self, current_size: int, load: QueueLoad) -> tuple[int, str]:
         policy = self.policy
@@ -155,7 +155,7 @@ class ScalingDecider:
 
 
 @dataclass
-class Controller:
+class ScalingController:
     """Makes and applies the scaling decisions for several groups.
 
     Attributes
@@ -176,7 +176,7 @@ class Controller:
     set_size: Callable[[str, int], None]
     dry_run: bool = False
 
-    def step(self) -> tuple[list[Decision], list[RapidError]]:
+    def step(self) -> tuple[list[ScalingDecision], list[RapidError]]:
         """Decide once for every group, and set the sizes.
 
         Returns

@@ -12,7 +12,7 @@ from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.canary_comparison import DetectorSample, compare_versions
-from rapid.system.cluster.elastic import Controller, QueueLoad, ScalingDecider, ScalingPolicy
+from rapid.system.cluster.elastic import QueueLoad, ScalingController, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import find_lost_pods
 from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 from rapid.system.cluster.rollout import choose_canary
@@ -102,7 +102,7 @@ def test_a_size_never_leaves_its_bounds_and_never_jumps(steps, now):
 
 def test_a_controller_changes_nothing_in_a_dry_run_or_without_redis():
     changes: list[tuple[str, int]] = []
-    dry = Controller(
+    dry = ScalingController(
         [ScalingDecider(POLICY)],
         lambda _: make_load(backlog=5000),
         lambda _: 2,
@@ -115,7 +115,9 @@ def test_a_controller_changes_nothing_in_a_dry_run_or_without_redis():
     def fail(_policy):
         raise StoreError("Redis is down")
 
-    decisions, errors = Controller([ScalingDecider(POLICY)], fail, lambda _: 2, lambda *a: changes.append(a)).step()
+    decisions, errors = ScalingController(
+        [ScalingDecider(POLICY)], fail, lambda _: 2, lambda *a: changes.append(a)
+    ).step()
     assert (decisions, [error.message for error in errors]) == ([], ["Redis is down"])
     assert not changes
 
@@ -129,7 +131,7 @@ def test_a_missing_group_does_not_prevent_scaling_the_others():
         return 2
 
     policies = [POLICY.model_copy(update={"group": name}) for name in ("gone", "there")]
-    controller = Controller(
+    controller = ScalingController(
         [ScalingDecider(item) for item in policies],
         lambda _: make_load(backlog=5000),
         read_size,

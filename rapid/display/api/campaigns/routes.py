@@ -29,7 +29,7 @@ from rapid.board.requests.http import (
 )
 from rapid.board.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_json, read_spec
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.models import (
@@ -72,7 +72,7 @@ class CampaignService:
         self,
         reader: EventReader,
         results: ResultsStore,
-        requests: AsyncRequestBoard,
+        requests: AsyncRequestQueue,
         pipelines: PipelineRegistry,
         control: AsyncControlStore,
         *,

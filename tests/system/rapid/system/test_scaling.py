@@ -9,7 +9,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.orders.models import ClusterOrder, OrderSpec, OrderState
 from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import open_results
-from rapid.system.scaling import Scaler
+from rapid.system.scaling import WorkerScaler
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 
@@ -22,7 +22,7 @@ def running(tmp_path):
     (tmp_path / "raws").mkdir()
     settings = make_settings(camera=CAMERA, raws=str(tmp_path / "raws"), data=tmp_path / "data", drain_s=5)
     supervisor = Supervisor(settings, n_workers=1, pool_workers={}, with_display=False)
-    scaler = Scaler(supervisor, CAMERA, max_workers=2, heartbeat_s=1.0)
+    scaler = WorkerScaler(supervisor, CAMERA, max_workers=2, heartbeat_s=1.0)
     supervisor.start()
     try:
         scaler.start()

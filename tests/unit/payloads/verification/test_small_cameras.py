@@ -10,7 +10,7 @@ from rapid.cli.camera_new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
-from rapid.worker.verify import Verifier
+from rapid.worker.verify import CalibVerifier
 
 GAIN, NOISE_E, OFFSET_ADU, SCAN = 0.35, 8.0, 500, 32
 NY, NX = 200, 260
@@ -93,7 +93,7 @@ def test_darks_of_ten_seconds_are_not_scaled_to_ten_minutes(tmp_path, monkeypatc
 def run_verification_test(test: str, raw: RawInput, kind: str, camera, calibs: CertifiedCalibs) -> str:
     runner = PipelineRunner()
     run = runner.run(raw, pipeline=load_pipeline(kind), camera=camera, calibs=calibs)
-    verification = Verifier(runner, lambda _: calibs).verify_exposure(run, load_pipeline(kind))
+    verification = CalibVerifier(runner, lambda _: calibs).verify_exposure(run, load_pipeline(kind))
     return next(test_result.outcome.value for test_result in verification.results() if test_result.test == test)
 
 
@@ -119,7 +119,7 @@ def test_a_later_bias_without_overscan_has_the_noise_of_the_first_ones(tmp_path,
 def calibrated_sky(tmp_path, raws: dict[str, list[RawInput]]) -> float:
     """Build and verify bias, dark and flat, and return the sky of an image with them."""
     calibs, runner = CertifiedCalibs(), PipelineRunner()
-    verifier = Verifier(runner, lambda _: calibs)
+    verifier = CalibVerifier(runner, lambda _: calibs)
     path, _ = write_new_camera([tmp_path / "bias0.fits", tmp_path / "light0.fits"])
     camera = load_camera(str(path.resolve()))
     for kind in ("bias", "dark", "flat"):

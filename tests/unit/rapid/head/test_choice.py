@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
-from rapid.board.dispatch.models import BatchKey, JobQueueTime, Load
+from rapid.board.dispatch.models import BatchKey, JobQueueTime, PoolLoad
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.patterns import VisitMode
@@ -32,7 +32,7 @@ def info(seq_num: int = 12, image_type: ImageType = ImageType.SCIENCE) -> Exposu
 class FakeJobQueue:
     """Reports a given load and the earlier posts."""
 
-    def __init__(self, load: Load, control: dict[str, object] | None = None):
+    def __init__(self, load: PoolLoad, control: dict[str, object] | None = None):
         self.load = load
         self.control = control
         self.has_outdated_workers = False
@@ -42,7 +42,7 @@ class FakeJobQueue:
     async def time(self) -> JobQueueTime:
         return JobQueueTime(now_ms=round(self.now_s * 1000), rate=self.rate)
 
-    async def get_load(self, pool: str, pipeline: str) -> Load:
+    async def get_load(self, pool: str, pipeline: str) -> PoolLoad:
         self.asked.append((pool, pipeline))
         return self.load
 
@@ -69,11 +69,11 @@ class Control:
         return self.document
 
 
-IDLE = Load(workers=189, running_current=0, running_backlog=0, queued_current=0, job_s=1.0)
-OVERLOADED = Load(workers=4, running_current=4, running_backlog=0, queued_current=900, job_s=1.0)
+IDLE = PoolLoad(workers=189, running_current=0, running_backlog=0, queued_current=0, job_s=1.0)
+OVERLOADED = PoolLoad(workers=4, running_current=4, running_backlog=0, queued_current=900, job_s=1.0)
 
 
-def make_chooser(control: Control, load: Load = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
+def make_chooser(control: Control, load: PoolLoad = IDLE, camera=LSSTCAM, before=None) -> ProcessingChooser:
     return ProcessingChooser(camera, FakeJobQueue(load, before), default_pipeline_registry(), control, GatherTimeouts())
 
 
@@ -143,8 +143,8 @@ async def test_an_overloaded_system_sheds_load_and_records_it():
     assert choices[-1].selected | choices[-1].backlog_reasons.keys() == LSSTCAM.science_ids, "nothing is lost"
 
 
-def make_two_worker_load(job_s: float) -> Load:
-    return Load(workers=2, running_current=0, running_backlog=0, queued_current=0, job_s=job_s)
+def make_two_worker_load(job_s: float) -> PoolLoad:
+    return PoolLoad(workers=2, running_current=0, running_backlog=0, queued_current=0, job_s=job_s)
 
 
 async def test_rows_are_shed_before_detectors_and_restored_when_they_fit():

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rapid.board.control.models import SheddingPolicy
-from rapid.board.dispatch.models import Load
+from rapid.board.dispatch.models import PoolLoad
 from rapid.head.decide import CadenceEstimator, LoadShedder, predict_finish_s
 
 DETECTORS_PER_LEVEL = (189, 95, 45, 9)
@@ -14,8 +14,10 @@ POLICY = SheddingPolicy(ladder=("ccd_checkerboard", "raft_checkerboard", "minima
 
 def make_load(
     workers: int = 10, queued: int = 0, running: int = 0, backlog: int = 0, job_s: float | None = 1.0
-) -> Load:
-    return Load(workers=workers, queued_current=queued, running_current=running, running_backlog=backlog, job_s=job_s)
+) -> PoolLoad:
+    return PoolLoad(
+        workers=workers, queued_current=queued, running_current=running, running_backlog=backlog, job_s=job_s
+    )
 
 
 @pytest.mark.parametrize(
@@ -30,7 +32,7 @@ def make_load(
         pytest.param(make_load(), 0, 0.0, id="nothing to do takes no time"),
     ],
 )
-def test_the_finish_is_predicted(state: Load, n_detectors: int, expected: float | None):
+def test_the_finish_is_predicted(state: PoolLoad, n_detectors: int, expected: float | None):
     assert predict_finish_s(state, n_detectors) == expected
 
 

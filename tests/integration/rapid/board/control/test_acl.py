@@ -15,7 +15,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Order, W
 from rapid.board.dispatch.restart import order_restart
 from rapid.board.dispatch.users import ROLES, read_acl_rules, render_users, user_name
 from rapid.board.dispatch.valkey import EmbeddedValkey, free_port, server_binary
-from rapid.board.requests.store import RequestBoard
+from rapid.board.requests.store import RequestQueue
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.results.models import DetectorState
 from tests.support.paths import ROOT
@@ -192,11 +192,11 @@ def test_a_script_can_post_a_request_and_wait_for_the_answer(make_role_board, ma
 
 def test_what_a_script_posts_reaches_the_head(make_role_board):
     script, head, display = make_role_board("script"), make_role_board("head"), make_role_board("display")
-    inbox = RequestBoard(head.connection, "LSSTCam")
+    inbox = RequestQueue(head.connection, "LSSTCam")
     inbox.open_inbox()
     posts = []
     for board in (script, display):
-        requests = RequestBoard(board.connection, "LSSTCam")
+        requests = RequestQueue(board.connection, "LSSTCam")
         requests.report_refused(b"{}", by="ocs", door="redis")
         posts += inbox.next_posts(timeout_s=5)
         assert requests.recent(10) == []

@@ -10,12 +10,12 @@ import redis
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.board.requests.models import RequestRecord, RequestState
-from rapid.board.requests.store import RequestBoard
+from rapid.board.requests.store import RequestQueue
 from rapid.client import RapidClient
 
 
 def test_only_the_last_thousand_refused_requests_stay(board, valkey):
-    requests = RequestBoard(board.connection, board.instrument)
+    requests = RequestQueue(board.connection, board.instrument)
     for number in range(1, 1051):
         record = RequestRecord(request_id=f"{number}-0", camera="LSSTCam", state=RequestState.REFUSED, created_ms=1)
         requests.put(record, lead_token=1)

@@ -18,7 +18,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.http import visit_router
-from rapid.board.next_visit.models import LINGER_S, NextVisit, NextVisitCanceled, extract_messages
+from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, NextVisit, NextVisitCanceled, extract_messages
 from rapid.board.next_visit.stream import VisitStream
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
@@ -321,8 +321,8 @@ def test_the_command_line_accepts_the_camera_name_in_any_case(valkey, tmp_path) 
 def test_an_announcement_is_valid_until_some_time_after_its_end() -> None:
     begin_s = 1_800_000_000.0  # in 2027, when TAI is 37 s ahead
     visit = NextVisit.model_validate(SUMMIT_MESSAGE | {"startTime": begin_s + 37.0})
-    assert visit.remaining_validity_s(now_s=begin_s - 100.0) == 100.0 + 35.0 + LINGER_S
-    assert visit.remaining_validity_s(now_s=begin_s + 1000.0) == 35.0 + LINGER_S
+    assert visit.remaining_validity_s(now_s=begin_s - 100.0) == 100.0 + 35.0 + LATE_ARRIVAL_MARGIN_S
+    assert visit.remaining_validity_s(now_s=begin_s + 1000.0) == 35.0 + LATE_ARRIVAL_MARGIN_S
     assert NextVisit(groupId="g", instrument="x", startTime=4e9).remaining_validity_s(now_s=0.0) == 6 * 3600.0
 
 

@@ -10,7 +10,7 @@ import pytest
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.store import follow, get_announced
-from rapid.board.requests.store import RequestBoard
+from rapid.board.requests.store import RequestQueue
 from rapid.errors import StoreError
 from tests.integration.rapid.head.requests.conftest import WAIT_S
 from tests.integration.rapid.head.requests.test_pushed import next_record
@@ -73,7 +73,7 @@ async def test_a_script_reads_an_oversized_entry_that_no_head_has_taken(stage, c
         f"return redis.call('XADD', KEYS[1], '*', 'by', 'ann', 'request', {OVERSIZED_LUA_STRING})", 1, INBOX
     )
     with JobQueue(stage.url, "SmallCam9") as board, in_little_memory():
-        record = RequestBoard(board.connection, "SmallCam9").read(ticket)
+        record = RequestQueue(board.connection, "SmallCam9").read(ticket)
     assert (record.state.value, record.asked_by) == ("posted", "ann")
 
 

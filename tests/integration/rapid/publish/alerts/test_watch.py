@@ -12,7 +12,7 @@ from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
-from rapid.board.requests.store import AsyncRequestBoard
+from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.alerts.arrivals import MissingExposureFinder
 from rapid.head.alerts.settings import AlertSettings
@@ -178,7 +178,7 @@ async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_en
     async with night.head(rules, telemetry={"url": influx.url}):
         write_series(influx, WIND, datetime.now(UTC), [0], speed=1.0)
         assert (await night.wait_for_alert("wind", "resolve")).id == alert.id
-    inbox = AsyncRequestBoard(night.board.connection, CAMERA.name)
+    inbox = AsyncRequestQueue(night.board.connection, CAMERA.name)
     await inbox.open_inbox()
     (post,) = await inbox.next_posts()
     spec = read_request(post.fields["request"])

@@ -13,7 +13,7 @@ from rapid.base.http.access import read_request_body
 from rapid.base.http.fair_queue import FairQueue
 from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
-from rapid.board.requests.waiters import TooManyWaitersError, Waiters
+from rapid.board.requests.waiters import TooManyWaitersError, WaitingClients
 from rapid.display.live.single_flight import SingleFlightCache
 
 LOGIN_HEADERS = {"Authorization": "yes"}
@@ -30,7 +30,7 @@ class SlowApplication:
         self.may_end = asyncio.Event()
         self.app = app = FastAPI()
         app.add_middleware(FairQueue, is_authenticated=lambda request: "authorization" in request.headers)
-        waiters = Waiters(limit=1)
+        waiters = WaitingClients(limit=1)
 
         @app.get("/slow/{number}")
         async def slow(number: int) -> None:

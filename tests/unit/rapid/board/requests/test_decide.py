@@ -7,7 +7,7 @@ from rapid.board.requests.decide import (
     decide_state,
     explain_permanently_missing,
     find_members,
-    is_overtaken,
+    has_newer_exposure_arrived,
     may_belong,
 )
 from rapid.board.requests.models import RequestState
@@ -89,9 +89,9 @@ def test_exposures_that_cannot_arrive_are_recognised(exposure_id, newest, reason
 
 
 def test_an_exposure_older_than_the_newest_is_overtaken():
-    assert is_overtaken(EXPOSURE_ID_BASE + 3, newest=(EXPOSURE_ID_BASE + 5) % 10**12)
-    assert not is_overtaken(EXPOSURE_ID_BASE + 6, newest=(EXPOSURE_ID_BASE + 5) % 10**12)
-    assert not is_overtaken(EXPOSURE_ID_BASE + 3, newest=None)
+    assert has_newer_exposure_arrived(EXPOSURE_ID_BASE + 3, newest=(EXPOSURE_ID_BASE + 5) % 10**12)
+    assert not has_newer_exposure_arrived(EXPOSURE_ID_BASE + 6, newest=(EXPOSURE_ID_BASE + 5) % 10**12)
+    assert not has_newer_exposure_arrived(EXPOSURE_ID_BASE + 3, newest=None)
 
 
 @pytest.mark.parametrize(
