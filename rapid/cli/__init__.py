@@ -12,8 +12,8 @@ from rapid.cli.commands import RapidGroup
 from rapid.errors import RapidError
 
 REDIS_ADVICE = {
-    "ConnectionError": "Redis is not reachable there. If the system is not running, start `rapid up`. It prints the URL for --redis or RAPID_REDIS_URL",
-    "TimeoutError": "Redis does not respond: check that the server is running, and that --redis or RAPID_REDIS_URL names it",
+    "ConnectionError": "Redis is not reachable at that address. If the system is not running, start `rapid up`. It prints the URL for --redis or RAPID_REDIS_URL",
+    "TimeoutError": "Redis does not respond: check that the server is running, and that --redis or RAPID_REDIS_URL points to it",
 }
 """Advice for a failed connection to Redis, by the class name of the error."""
 

@@ -212,7 +212,10 @@ def check(rules: RulesFile = None) -> None:
             name for name in ("telemetry", "kafka") if getattr(rule, name) and not getattr(settings, name)
         ]
         notes = [f"needs RAPID_{name.upper()}" for name in missing_settings]
-        notes += [f"{name} is not a listed metric: try the rule on a night" for name in rule.unlisted_names]
+        notes += [
+            f"{name} is not a listed metric: test the rule on a past night with `rapid alerts try`"
+            for name in rule.unlisted_names
+        ]
         now = datetime.now(UTC)
         notes += filter(None, [one_line(_make_mixed_sensors_warning(rule, settings, now - timedelta(hours=1), now))])
         print(f"{rule.name:24} {rule.severity:8}  {one_line(rule.quantity)}", *(f" ({note})" for note in notes))
@@ -302,7 +305,7 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
     receivers = read_alerts(settings).receivers
     if not receivers:
         raise ConfigurationError(
-            "alerts", "there is no receiver: write `receivers:` into a file, and name it with --rules"
+            "alerts", "there is no receiver: add `receivers:` to a file, and pass that file with --rules"
         )
     condition = AlertCondition(
         key="test", rule="test", severity=Severity.WARNING, text=f"This is a test by {whoami()}. Nothing is wrong."

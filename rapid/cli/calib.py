@@ -57,7 +57,9 @@ def verify(
     pipeline: Annotated[
         str, typer.Option(help="Pipeline, if an exposure was processed by several, such as bias or build_bias.")
     ] = "",
-    run: Annotated[str, typer.Option(help="For exposures: the run whose results are used.")] = "prompt",
+    run: Annotated[
+        str, typer.Option(help="With exposure ids: the processing run to take the results from.")
+    ] = "prompt",
     as_yaml: Annotated[
         bool, typer.Option("--yaml", help="Print as YAML, in the format of the LSST package cp_verify.")
     ] = False,

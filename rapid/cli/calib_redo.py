@@ -31,7 +31,7 @@ BadExposureOption = Annotated[
 
 def _check_calib_or_exposure(calib_id: str, exposure: int | None) -> None:
     if bool(calib_id) == (exposure is not None):
-        raise ConfigurationError("calib", "give the id of a calib, or --exposure")
+        raise ConfigurationError("calib", "give the id of a calib, or use --exposure")
 
 
 def _format_affected(affected: "AffectedCalibsAndResults") -> str:

@@ -113,9 +113,7 @@ def trend(
     ] = False,
     acknowledge: Annotated[int | None, typer.Option(help="Acknowledge the alarm with this number.")] = None,
     reason: Annotated[str, typer.Option(help="With --acknowledge: the cause of the alarm.")] = "",
-    rebuild: Annotated[
-        bool, typer.Option("--rebuild", help="Compute the trends again from the stored results.")
-    ] = False,
+    rebuild: Annotated[bool, typer.Option("--rebuild", help="Recompute the trends from the stored results.")] = False,
     camera: CameraName = None,
     data: DataFolderOption = None,
     as_json: AsJson = False,
@@ -213,7 +211,7 @@ def trend(
             raise ConfigurationError(
                 "metric", f"{camera_definition.name} has no trend of {metric!r}; `rapid calib trend` lists them"
             )
-        raise ConfigurationError("--detector", "name the detector, or use --map")
+        raise ConfigurationError("--detector", "specify a detector, or use --map")
     histories = trend_search.trends.history(
         camera_definition.name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
         first_day=first_day, last_day=last_day,
@@ -290,7 +288,7 @@ def _print_history(
     from rapid.stores.trends.events import EventStore
 
     if not histories:
-        raise ConfigurationError("--since", "nothing was measured in these days")
+        raise ConfigurationError("--since", "nothing was measured in this date range")
     events = EventStore(trend_search.trends.engine).events(camera.name, histories)
     if plot is not None:
         from payloads.trend.plot import plot_history

@@ -63,7 +63,7 @@ def _define_new_camera(name: str, raws: list[Path], new_name: str) -> None:
     path, guessed_lines = write_new_camera(raws, name=new_name)
     print(f"wrote {path}")
     if guessed_lines:
-        print("The headers do not have these values. Check and correct them:")
+        print("These values are not in the headers and were guessed. Check and correct them:")
         print("\n".join(f"  {guessed_line}" for guessed_line in guessed_lines))
     if read_error := explain_read_failure(path, raws):
         print(f"The raws cannot be read until you have corrected {path.name}: {read_error}")

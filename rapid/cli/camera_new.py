@@ -266,7 +266,7 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
         with path.open("x", encoding="utf-8") as file:
             file.write(text)
     except FileExistsError as error:
-        raise RefusedError(f"{path} already exists; move it away to write it again") from error
+        raise RefusedError(f"{path} already exists; move or delete it to generate a new one") from error
     load_camera(str(path.resolve()))
     return path, _list_guessed_lines(text)
 

@@ -169,7 +169,7 @@ def cancel(
         client.find(record.request_id).cancel()
         final_record = wait_for_record(client, record.request_id, timeout_s=timeout)
     if final_record is None:
-        print(f"campaign {run} has not ended yet: no head has read the cancellation")
+        print(f"campaign {run} has not ended yet: no head process has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)
     print(_format_details(final_record))
 
@@ -214,7 +214,7 @@ def _format_details(record: "RequestRecord") -> str:
     result = record.answer.campaign if record.answer is not None else None
     if result is not None:
         lines.append(
-            f"  {result.n_done} of {result.n_exposures} exposures done, {result.n_results} results, {result.n_failed} detectors without one"
+            f"  {result.n_done} of {result.n_exposures} exposures done, {result.n_results} results, {result.n_failed} detectors without a result"
         )
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")

@@ -65,7 +65,7 @@ def make(
 
 @app.command("learn")
 def learn(
-    files: Annotated[list[Path], typer.Argument(help="Raws of a good night, of one filter each.")],
+    files: Annotated[list[Path], typer.Argument(help="Raws from a good night; each must have a single filter.")],
     into: Annotated[Path, typer.Option(help="New directory of the catalogue.")],
     calibs: Annotated[Path | None, typer.Option(help="Data folder of `rapid up` with certified calibs.")] = None,
     name: Annotated[str, typer.Option(help="Name of the catalogue.")] = "own",

@@ -51,7 +51,7 @@ def cleanup(
     min_age_hours: Annotated[
         int,
         typer.Option(
-            min=0, max=876_000, help="Leave files that are younger. Lower it only while nothing is processed."
+            min=0, max=876_000, help="Keep files younger than this. Lower it only while nothing is being processed."
         ),
     ] = 24,
     list_files: Annotated[

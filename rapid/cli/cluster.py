@@ -183,7 +183,7 @@ def drain(
     from rapid.system.cluster.rollout import drain as drain_pods
 
     if bool(pods) == bool(node):
-        raise ConfigurationError("pods", "name pods, or one node with --node")
+        raise ConfigurationError("pods", "specify pods, or one node with --node")
     cluster = _connect_cluster(namespace, context)
     all_pods = cluster.pods()
     selected = (
@@ -239,7 +239,7 @@ def rollout(
     earlier_exposures = recent_exposures(stores.results, camera_name, max(2 * exposures, 6)) if is_compared else []
     if is_compared and len(earlier_exposures) < 2:
         raise ConfigurationError(
-            "exposures", f"{camera_name} needs two earlier ones for a comparison; or give --exposures 0"
+            "exposures", f"{camera_name} needs two earlier exposures for a comparison; to skip it, give --exposures 0"
         )
 
     def observe_canary(detectors: frozenset[int]) -> Any:
@@ -366,7 +366,7 @@ def plan(
     other_pods = ", ".join(f"{n} {role}" for role, n in cluster_plan.pods.items() if role != "worker")
     job_s = costs.core_s + costs.fixed_s
     print(
-        f"{camera_definition.name}: {n_detectors} detectors every {cadence:g} s, {job_s:.2f} s of a worker each ({costs.source})"
+        f"{camera_definition.name}: {n_detectors} detectors every {cadence:g} s, {job_s:.2f} s of worker time each ({costs.source})"
     )
     print(f"pods        {cluster_plan.workers} workers, {normal_latency.busy:.0%} of their time used; {other_pods}")
     print(f"cores       {cluster_plan.cores:.0f}")

@@ -34,7 +34,7 @@ def show_compilation_progress(*, n_expected: int = 0) -> Iterator[None]:
         has_printed_notice = True
         if not is_terminal:
             description = (
-                "kernels, once on this machine: a minute or so"
+                "kernels, needed only once on this machine; this takes about a minute"
                 if is_cache_empty
                 else "new kernels, once on this machine"
             )

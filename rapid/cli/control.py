@@ -134,7 +134,7 @@ def _parse_exposure_ids(path: str, text: str) -> list[int]:
     from rapid.definitions.exposure.identifier_parsing import parse_exposures
 
     if path != "guaranteed":
-        raise ConfigurationError(path, "only guaranteed takes += and -=")
+        raise ConfigurationError(path, "+= and -= can only be used with the field `guaranteed`")
     exposure_ids: list[int] = []
     for item in filter(None, map(str.strip, text.split(","))):
         try:
@@ -152,7 +152,7 @@ def _read_file(path: Path) -> dict[str, Any]:
 
     document = read_yaml(path, max_bytes=MAX_FILE_BYTES)
     if not isinstance(document, dict):
-        raise ConfigurationError(str(path), "must hold fields and values")
+        raise ConfigurationError(str(path), "must contain a mapping of fields to values")
     # Also accept the output of `rapid control get --json`, in which the fields are under "state".
     state = document.get("state")
     return dict(state) if isinstance(state, dict) and "version" in document else document
@@ -196,7 +196,7 @@ def set_(
         Path | None, typer.Option("--file", "-f", help="YAML or JSON file with the fields to change.")
     ] = None,
     if_version: Annotated[
-        int | None, typer.Option(min=0, help="Refuse the change if the state has another version.")
+        int | None, typer.Option(min=0, help="Apply the change only if the control state still has this version.")
     ] = None,
     camera: CameraName = None,
     redis: RedisUrlOption = None,

@@ -29,7 +29,9 @@ LastDay = Annotated[
     int | None, typer.Option("--to", parser=read_day, metavar="DAY", help="Last observing day; no end by default.")
 ]
 
-rule_app = typer.Typer(help="Exclude exposures from builds by rules on metrics.", no_args_is_help=True)
+rule_app = typer.Typer(
+    help="Exclude exposures from calib builds automatically, using rules on their metrics.", no_args_is_help=True
+)
 
 
 def _format_table(exclusions: "list[ExcludedExposure]") -> str:

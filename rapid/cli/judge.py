@@ -35,7 +35,7 @@ def judge(
         bool, typer.Option("--keep", help="Print only the files worth keeping: the Good and the Usable ones.")
     ] = False,
     null: Annotated[
-        bool, typer.Option("--null", "-0", help="As --keep, but end each file name with NUL, for xargs -0.")
+        bool, typer.Option("--null", "-0", help="Like --keep, but end each file name with NUL, for xargs -0.")
     ] = False,
     sky_only: Annotated[
         bool, typer.Option("--sky-only", help="Use biases, darks and flats, but do not list them.")
@@ -115,7 +115,7 @@ def _judge_cameras(
             if camera_files.is_scale_guessed:
                 print_note(
                     f"The headers of {camera_files.name} do not give the pixel scale, so sizes in arcsec may be wrong. To set "
-                    "it, run `rapid camera new` on the files, edit the definition, and name it with --camera."
+                    "it, run `rapid camera new` on the files, edit the definition, and pass it with --camera."
                 )
             data_folder = Path(tempfile.mkdtemp(dir=folder))
             asyncio.run(

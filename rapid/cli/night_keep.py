@@ -94,7 +94,7 @@ def link_files(files: Sequence[str], folder: Path) -> None:
     """
     if missing_files := [file for file in files if not Path(file).is_file()]:
         raise RefusedError(
-            f"{len(missing_files)} raws are not files on this machine, such as {missing_files[0]}; nothing is linked"
+            f"{len(missing_files)} raws are not local files, for example {missing_files[0]}; nothing is linked"
         )
     targets = [Path(file).absolute() for file in files]
     has_duplicate_names = len({target.name for target in targets}) < len(targets)

@@ -25,7 +25,9 @@ DataFolderOption = Annotated[
 RawsOption = Annotated[str | None, typer.Option("--raws", help="Folder or s3:// URL where raws arrive [RAPID_RAWS].")]
 Host = Annotated[
     str | None,
-    typer.Option("--host", help="Address that the display listens on; 0.0.0.0 admits other computers [RAPID_HOST]."),
+    typer.Option(
+        "--host", help="Address that the display listens on; 0.0.0.0 allows access from other computers [RAPID_HOST]."
+    ),
 ]
 Port = Annotated[int | None, typer.Option("--port", help="Port of the display; 0 picks a free one [RAPID_PORT].")]
 ProcessNameOption = Annotated[str | None, typer.Option("--name", help="Unique name of this process [RAPID_NAME].")]

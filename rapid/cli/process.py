@@ -31,7 +31,9 @@ def process(
     write_images: Annotated[
         Path | None, typer.Option(help="Write the images as FITS, and files of the payloads, to this folder.")
     ] = None,
-    camera: Annotated[str | None, typer.Option(help="Camera of the raws; any by default.")] = None,
+    camera: Annotated[
+        str | None, typer.Option(help="Camera that took the raws; by default it is read from the headers.")
+    ] = None,
     calibs: Annotated[Path | None, typer.Option(help="Data folder of `rapid up` with certified calibs.")] = None,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print all metrics, with their names.")] = False,
 ) -> None:
@@ -152,7 +154,9 @@ def _check_unique_exposure_id(
     earlier_uri, earlier_begin, earlier_sha256 = first_raw_by_id.setdefault(key, (uri, info.begin, sha256))
     if info.is_guider:
         return
-    advice = f"name the key that numbers them, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
+    advice = (
+        f"specify the header key with their sequence number, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
+    )
     if earlier_begin != info.begin:
         raise HeaderError(
             "SEQNUM", f"exposure {info.exposure_id} is also {earlier_uri}, which began at another time: {advice}"

@@ -215,7 +215,7 @@ def cancel(
         client.find(request_id).cancel()
         record = wait_for_record(client, request_id, timeout_s=timeout)
     if record is None:
-        print(f"{request_id} has not ended yet: no head has read the cancellation")
+        print(f"{request_id} has not ended yet: no head process has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)
     print(_format_summary(record))
 

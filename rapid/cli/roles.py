@@ -62,9 +62,9 @@ def worker(
     data: DataFolderOption = None,
     name: ProcessNameOption = None,
     pools: Annotated[
-        str | None, typer.Option(help="Worker pools whose jobs it takes, in order of preference [RAPID_POOLS].")
+        str | None, typer.Option(help="Worker pools to take jobs from, in order of preference [RAPID_POOLS].")
     ] = None,
-    pinned: Annotated[str | None, typer.Option(help="The only detectors that it processes [RAPID_PINNED].")] = None,
+    pinned: Annotated[str | None, typer.Option(help="Process only these detectors [RAPID_PINNED].")] = None,
     metrics_port: MetricsPort = None,
 ) -> None:
     """Run a worker: process jobs."""

@@ -98,7 +98,7 @@ def _format_problems_and_alerts(problems: list[str], alerts: list[str] | None) -
     return (
         lines
         if alerts is not None
-        else [*lines, "Alerts were not checked: --data names the results store's directory."]
+        else [*lines, "Alerts were not checked: give the results store's directory with --data."]
     )
 
 
@@ -140,7 +140,9 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
     status = job_queue.status()
     lines = [f"{store.name} not reachable: {store.text}" for store in job_queue.execute(read_unavailable_stores)]
     lines += (
-        [] if status.leader else [f"{NO_HEAD}. This is the job queue of {job_queue.instrument}; --camera names another"]
+        []
+        if status.leader
+        else [f"{NO_HEAD}. This is the job queue of {job_queue.instrument}; use --camera to select another camera"]
     )
     lines += [NO_GATHER] if job_queue.execute(count_overdue_summaries, status) else []
     lines += [f"jobs wait: {reason}" for reason in job_queue.execute(explain_waiting_jobs, status)]

@@ -42,7 +42,10 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     inspection = inspect_file(str(path), kind=FileKind.RAW, camera=stores.camera)
     if inspection is None or inspection.header is None:
         reason = inspection.problem.message if inspection and inspection.problem else "it has just been removed"
-        return [f"{path.name} cannot be read: {reason}", "A good file under the same name is processed at once."]
+        return [
+            f"{path.name} cannot be read: {reason}",
+            "If it is replaced by a valid file with the same name, that file is processed immediately.",
+        ]
     exposure_info = (
         SequenceNumberAssigner(stores.camera, make_enqueued_raws_reader(stores.results, stores.camera))
         .assign(inspection.header)

@@ -28,7 +28,7 @@ Templates = Annotated[Path | None, typer.Option("--templates", help="Folder of t
 
 def _require_folder(settings: "RoleSettings") -> Path:
     if settings.templates is None:
-        raise ConfigurationError("templates", "give their folder by --templates or RAPID_TEMPLATES")
+        raise ConfigurationError("templates", "give the template folder with --templates or RAPID_TEMPLATES")
     return settings.templates
 
 

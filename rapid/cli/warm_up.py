@@ -18,7 +18,11 @@ SECOND_COMPILER_CODE = "from replay.simulated.all_kernels import compile_in_reve
 """Python code of the second process, which compiles about half of the kernels."""
 
 
-def warm_up(as_json: Annotated[bool, typer.Option("--json", help="Print seconds by step as JSON.")] = False) -> None:
+def warm_up(
+    as_json: Annotated[
+        bool, typer.Option("--json", help="Print the duration of each step in seconds, as JSON.")
+    ] = False,
+) -> None:
     """Compile all kernels that are not compiled yet, for example when you build a container image.
 
     Example: NUMBA_CACHE_DIR=/opt/rapid/kernels rapid warm-up

@@ -75,7 +75,7 @@ _KINDS = (
     ),
     CalibKind(
         "ptc",
-        "Fit gains, read noise, a00 and turn-off to pairs of flats at many levels.",
+        "Fit gains, read noise, a00 and turn-off to pairs of flats at many signal levels.",
         image_types=("flat",),
         min_inputs=8,
         sequence="ramp",
@@ -118,7 +118,7 @@ _KINDS = (
 
 CALIB_KINDS = {kind.name: kind for kind in _KINDS}
 
-GAINS = CalibKind("gains", "Measured like a calib, but only reported.", image_types=("flat",))
+GAINS = CalibKind("gains", "Measured like a calib, but only reported and never applied.", image_types=("flat",))
 """The gains of a pair of flats. They are computed like a calib, but never applied, so they are not in `CALIB_KINDS`."""
 
 

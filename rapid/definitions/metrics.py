@@ -254,7 +254,9 @@ def _check_units(file: Path, table: MetricTable) -> None:
         try:
             Unit(unit)
         except ValueError as error:
-            raise ConfigurationError(PATH_VARIABLE, f"{file}: {field}: astropy knows no unit {unit!r}") from error
+            raise ConfigurationError(
+                PATH_VARIABLE, f"{file}: {field}: astropy does not recognise the unit {unit!r}"
+            ) from error
 
 
 def _read(file: Path) -> MetricTable:

@@ -67,7 +67,9 @@ class IngestedFiles:
                 try:
                     files = self._read_exposure(name.exposure_id)
                 except RapidError as error:
-                    log.info("the repository does not list its files; headers are read", error=error.message)
+                    log.info(
+                        "cannot list the files of the repository; reading their headers instead", error=error.message
+                    )
                     return False
                 self._sizes_by_exposure[name.exposure_id] = files
         return files.get(raw.uri) == raw.size_bytes

@@ -160,7 +160,7 @@ class ButlerSource:
         except RawError as error:
             return make_quarantine(uri, error, None)
         except NotFoundError:
-            log.warning("a raw of the repository is gone", uri=uri)
+            log.warning("a raw listed in the repository no longer exists", uri=uri)
             return None
         except StoreError as error:
             log.info("a raw of the repository cannot be read at present", uri=uri, error=error.message)

@@ -41,7 +41,7 @@ def read_size(uri: str) -> int:
     try:
         return int(client_for(location).head_object(Bucket=location.bucket, Key=location.path)["ContentLength"])
     except ParamValidationError as error:
-        raise RawError(f"no server has a bucket or key of this name: {' '.join(str(error).split())}") from error
+        raise RawError(f"the bucket or key name is not valid: {' '.join(str(error).split())}") from error
     except S3_ERRORS as error:
         raise as_rapid_error(error, kind="file", key=uri) from error
 
@@ -90,5 +90,5 @@ def _parse_object_location(uri: str) -> S3Location:
     """Return the location of an object; the sender may have named only a bucket, which is an error."""
     location = parse_object_uri(uri)
     if not location.path:
-        raise RawError("names a bucket, but no object in it")
+        raise RawError("specifies a bucket but no object key")
     return location

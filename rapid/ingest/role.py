@@ -185,7 +185,7 @@ class Ingester:
         while True:
             n_requeued = await self._job_queue.execute(store.requeue_orphaned_files)
             if n_requeued:
-                log.warning("files of a dead ingest process are taken over", n=n_requeued)
+                log.warning("taking over the files of a dead ingest process", n=n_requeued)
             await asyncio.sleep(ORPHAN_CHECK_INTERVAL_S)
 
     # Work

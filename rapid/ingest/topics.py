@@ -26,6 +26,6 @@ class NotificationTopics:
         parse_json_value(value)
         receipt = await self._endpoint.accept(value)
         if receipt.n_bad or receipt.n_refused:
-            reason = f"{receipt.n_bad} bad records, {receipt.n_refused} without the agreed secret"
+            reason = f"{receipt.n_bad} bad records, {receipt.n_refused} without the shared secret"
             raise PayloadError(f"{reason}; {receipt.n_taken} taken")
         return RecordOutcome.TAKEN if receipt.n_taken else RecordOutcome.IGNORED

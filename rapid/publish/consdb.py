@@ -235,7 +235,7 @@ class ConsDBClient(ResultsDestination):
         if 300 <= response.status < 400:
             raise StoreError(f"ConsDB answers {response.description}")
         if response.is_html:
-            raise StoreError(f"ConsDB's address answers {response.status} with a web page")
+            raise StoreError(f"the ConsDB URL returned status {response.status} with a web page")
         document = response.json()
         if isinstance(document, dict) and document.get("message") in UNKNOWN_EXPOSURE_MESSAGES:
             raise DeferredError(f"ConsDB answers {response.description}")

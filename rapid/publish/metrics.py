@@ -37,7 +37,7 @@ class PublishMetrics:
         )
         self.waiting = Gauge("rapid_publish_waiting", "Messages waiting to be sent", labels, registry=metrics_registry)
         self.missing = Gauge(
-            "rapid_publish_missing", "Results that the destination lacks", labels, registry=metrics_registry
+            "rapid_publish_missing", "Results not yet delivered to the destination", labels, registry=metrics_registry
         )
         self.behind = Histogram(
             "rapid_publish_behind_seconds",

@@ -100,7 +100,7 @@ class CcdType(FiniteFrozenModel):
             raise ValueError("rows must have the same number of amps")
         names = self.amp_names
         if len(set(names)) != len(names):
-            raise ValueError("an amp is named twice")
+            raise ValueError("an amp name is used twice")
         if sorted(row.row for row in self.rows) != list(range(len(self.rows))):
             raise ValueError("rows must be numbered 0, 1, ... from the lower edge")
         return self
@@ -315,7 +315,7 @@ class CameraDefinition(FiniteFrozenModel):
         if only is not None:
             only_entries = only if isinstance(only, list) else [only]
             if any(isinstance(item, list | dict) for item in only_entries):
-                raise ValueError("only must be one list of rafts, detector names and numbers")
+                raise ValueError("`only` must be a single list of rafts, detector names and numbers")
             # File names write detector 23 as 023, so leading zeros are dropped.
             selectors = {str(int(text)) if text.isdecimal() else text.upper() for text in map(str, only_entries)}
             names_by_id = {row.id: {row.name.upper(), row.name.split("_")[0].upper(), str(row.id)} for row in rows}

@@ -85,7 +85,7 @@ def _detector_in_mode(detector: Detector, mode: Readout, default: Readout, binni
             detector, {amp.name: _scale_sections(amp.sections, binning_ratio) for amp in detector.amps if amp.sections}
         )
     elif first_amp.sections is not None and len(detector.amps) > 1:
-        raise ValueError("the amplifiers of a window cannot be placed")
+        raise ValueError("the amplifier positions cannot be determined for a windowed readout")
     elif first_amp.sections is not None and mode.section is not None:
         amps = _make_amps(
             detector, {first_amp.name: _window_sections(first_amp.sections, mode.section, size, binning_ratio)}

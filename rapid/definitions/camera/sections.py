@@ -110,11 +110,13 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
     for name, amp in sections.items():
         data, columns, rows = amp.data_section, amp.overscan_section, amp.overscan_rows_section
         if columns is not None and columns[2:] != data[2:]:
-            raise ValueError(f"{name}: overscan {amp.overscan} has other rows than data {amp.data}")
+            raise ValueError(f"{name}: overscan {amp.overscan} does not cover the same rows as data {amp.data}")
         if rows is not None and rows[:2] != data[:2]:
-            raise ValueError(f"{name}: overscan_rows {amp.overscan_rows} has other columns than data {amp.data}")
+            raise ValueError(
+                f"{name}: overscan_rows {amp.overscan_rows} does not cover the same columns as data {amp.data}"
+            )
         if _size(ccd_sections[name]) != _size(data):
-            raise ValueError(f"{name}: place {amp.place} has another size than data {amp.data}")
+            raise ValueError(f"{name}: place {amp.place} does not have the same size as data {amp.data}")
     sizes = {_size(section) for section in ccd_sections.values()}
     corners = {name: (min(section[:2]), min(section[2:])) for name, section in ccd_sections.items()}
     name_by_corner = {corner: name for name, corner in corners.items()}

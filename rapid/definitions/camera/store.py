@@ -105,7 +105,7 @@ def _read_definition(path: Path, depth: int = 0) -> "definition.CameraDefinition
             document = {"headers": {"preset": "rubin"}, "parity": parity, **document}
         return definition.CameraDefinition.model_validate(document)
     if depth > MAX_BASES:
-        raise ConfigurationError(f"{path.name}: base", "cameras are based on each other in a circle")
+        raise ConfigurationError(f"{path.name}: base", "the `base` entries of the cameras form a cycle")
     return _read_definition(_find_base(str(base), path), depth + 1).derived(document)
 
 

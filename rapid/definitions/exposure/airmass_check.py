@@ -190,7 +190,9 @@ def _consistent_site(values: HeaderValues, observation: TimeAndPointing, site: S
         and n_confirmations_if_west >= n_confirmations + 2
         and observation.reason_to_reject(west_positive_site) is None
     ):
-        contradiction = observation.reason_to_reject(site) or "the target at another altitude than the header gives"
+        contradiction = (
+            observation.reason_to_reject(site) or "the target at a different altitude from the one in the header"
+        )
         conflicts["site_longitude"] = (
             f"The longitude {site.longitude_deg:+.2f}° puts {contradiction}; "
             f"{west_positive_site.longitude_deg:+.2f}° (east is positive) is used."

@@ -100,7 +100,7 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
         )
         if not matches:
             raise WrongCameraError(
-                f"this raw is of {header_camera}, not of {camera.name}",
+                f"this raw was taken with {header_camera}, not with {camera.name}",
                 camera=camera.name,
                 instrument=str(header_camera),
             )
@@ -193,7 +193,8 @@ def identify_exposure(
         and not (name and name.seq_num is not None)
     ):
         raise HeaderError(
-            "DATE-OBS", "no key has a date with a time: name it with `headers: {begin: KEY}` in the definition"
+            "DATE-OBS",
+            "no header key has both a date and a time: specify the key with `headers: {begin: KEY}` in the definition",
         )
     if day_obs is None:
         raise HeaderError("DAYOBS", "missing, and neither OBSID nor a date gives the day")
@@ -223,7 +224,7 @@ def _test_stand_identity(values: HeaderValues, begin: datetime, obs_id: str | No
     exposure_id = int(re.sub(r"\D", "", date[:21]) or 0)
     day_obs = _read_day_obs(values, begin + timedelta(hours=4), camera)  # the stand's day began at 8 h UTC
     if exposure_id == 0 or day_obs is None:
-        raise HeaderError("DATE-OBS", "missing, and exposures of this stand get their id from it")
+        raise HeaderError("DATE-OBS", "missing, but this test stand derives exposure ids from it")
     seq_num = values.integer("SEQNUM", high=99_999) or 0
     file_name = (values.text("FILENAME") or "").removesuffix(".fits")
     return ExposureIdentity(

@@ -170,7 +170,7 @@ BUILT_INS = (
     ),
     BuiltIn(
         "5-on-a-die",
-        "five rafts as on a die (detectors, if there are few rafts)",
+        "five rafts arranged like the five on a die (five detectors if the camera has few rafts)",
         _without_arguments(shapes.five_on_a_die),
         ("five_on_a_die",),
     ),
@@ -191,14 +191,14 @@ BUILT_INS = (
     BuiltIn("crosses", "a cross in each raft; phase 1: the rafts' corners", _without_arguments(shapes.crosses)),
     BuiltIn(
         "rings",
-        f"n rings about the middle, {DEFAULT_RINGS} by default; phase 1: the gaps",
+        f"n rings around the centre, {DEFAULT_RINGS} by default; phase 1: the gaps",
         _rings,
         ("ring",),
         (Parameter("n", "whole", "number of rings"),),
     ),
     BuiltIn(
         "spiral",
-        "spiral arms, 2 of 1 turn by default; phase 1: the gaps",
+        "spiral arms, by default 2 arms of 1 turn each; phase 1: the gaps",
         _spiral,
         ("spirals",),
         (

@@ -139,7 +139,7 @@ class Evaluator:
             return self._saved_cycles[name]
         if name in self._saved_stack:
             loop = " -> ".join([*self._saved_stack[self._saved_stack.index(name) :], name])
-            raise PatternError(f"saved patterns contain each other: {loop}", text, node.column)
+            raise PatternError(f"saved patterns refer to each other in a cycle: {loop}", text, node.column)
         saved_expression = self._saved_patterns[name]
         self._saved_stack.append(name)
         try:

@@ -59,18 +59,18 @@ _OTHER_TOKENS = re.compile(
 )
 _HINT_BY_INVALID_CHARACTER = {
     "+": "for a union write |",
-    "!": "for an inversion write ~",
+    "!": "use ~ to invert a selection",
     "/": "for a difference write -",
     "\\": "for a difference write -",
-    "\N{EN DASH}": "write the dash of the keyboard, -",
-    "\N{EM DASH}": "write the dash of the keyboard, -",
-    "\N{MINUS SIGN}": "write the dash of the keyboard, -",
+    "\N{EN DASH}": "use the ASCII hyphen, -",
+    "\N{EM DASH}": "use the ASCII hyphen, -",
+    "\N{MINUS SIGN}": "use the ASCII hyphen, -",
     "\N{UNION}": "for a union write |",
-    "\N{INTERSECTION}": "for an intersection write &",
+    "\N{INTERSECTION}": "use & for an intersection",
     ";": "lists take commas",
     ":": "ranges are written 0-9 or 0..9",
     ".": "ranges are written 0-9 or 0..9",
-    "*": "for every detector write everything",
+    "*": "use `everything` to select all detectors",
 }
 
 
@@ -125,7 +125,7 @@ def _canonical_built_in_name(phrase: str, text: str, column: int) -> str:
             )
     built_in = find_built_in(phrase)
     if built_in is None:
-        raise AssertionError(f"{phrase!r} was matched as a name but is none")
+        raise AssertionError(f"{phrase!r} was matched as a name but is not a valid one")
     return built_in.name
 
 

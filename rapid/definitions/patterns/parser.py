@@ -127,7 +127,7 @@ class _Parser:
                 low.is_single and high.is_single and column == start
             ):
                 self._fail(
-                    f"{low} - {high} takes one detector from another: write {low}-{high} or {low}..{high} for the range",
+                    f"{low} - {high} subtracts one detector from another: write {low}-{high} or {low}..{high} for the range",
                     operator_token.column,
                 )
 
@@ -146,7 +146,7 @@ class _Parser:
         while self._is_at_symbol(","):
             self._consume_token()
             if self._is_at_symbol("~"):
-                self._fail("put what is inverted within a list into parentheses")
+                self._fail("inside a list, put an inverted expression in parentheses")
             items.append(self._parse_phase_suffix())
         return items[0] if len(items) == 1 else SetOperation(Operator.LISTING, tuple(items), start)
 
@@ -232,7 +232,7 @@ class _Parser:
             if len(arguments) == 1 and (phase := _PHASE_ARGUMENT.fullmatch(arguments[0].text)):
                 # The notation of the Rubin Observatory's own software: ccd_checkerboard(phase1).
                 if len(phase[1]) > 9:
-                    self._fail("a phase of so many digits is too large", arguments[0].column)
+                    self._fail("the phase number is too large", arguments[0].column)
                 return FixedPhase(BuiltInCall(built_in.name, (), token.column), int(phase[1]), token.column)
         self._check_arguments(built_in, arguments, token)
         return BuiltInCall(built_in.name, tuple(argument.text for argument in arguments), token.column)

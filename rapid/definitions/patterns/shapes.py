@@ -46,7 +46,7 @@ def crosses(layout: Layout) -> Cycle:
 
 
 def rings(layout: Layout, n: int) -> Cycle:
-    """Return `n` rings about the middle, as wide as the gaps between them, then the gaps.
+    """Return `n` rings around the centre, as wide as the gaps between them, then the gaps.
 
     The last ring includes the corners.
     """

@@ -55,7 +55,9 @@ def pinned_detectors(text: str, camera: Camera, name: str) -> frozenset[int]:
     try:
         return frozenset(detector.id for detector in find_detectors(text.rstrip(", "), camera))
     except ValueError as error:
-        raise ConfigurationError("pinned", f"{error}; a share of them is ordinal/N [of PATTERN]") from None
+        raise ConfigurationError(
+            "pinned", f"{error}; to select a share of the detectors, use ordinal/N [of PATTERN]"
+        ) from None
 
 
 def _detectors_of_ordinal(camera: Camera, pattern: str, ordinal: int, group_size: int) -> frozenset[int]:

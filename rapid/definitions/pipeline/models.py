@@ -85,7 +85,7 @@ class Pipeline(FrozenModel):
         return self.model_copy(
             update={
                 "name": self.name + AFTERBURNER_SUFFIX,
-                "description": f"Afterburner of {self.name}: adds to its results once the exposure is gathered.",
+                "description": f"Afterburner of {self.name}: adds to its results after the exposure's summary is made.",
                 "steps": (self.steps[0], *self.afterburner),
                 "time_limit_s": self.after_time_limit_s,
                 "afterburner": (),

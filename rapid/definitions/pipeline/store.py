@@ -109,7 +109,7 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
                 if base_pipeline_name(pipeline.name) is not None:
                     raise ConfigurationError(
                         f"{pipeline.source}.name",
-                        f"{pipeline.name}: names that end in {AFTERBURNER_SUFFIX} are those of afterburners",
+                        f"{pipeline.name}: names that end in {AFTERBURNER_SUFFIX} are reserved for afterburners",
                     )
                 if pipeline.name in names_in_folder:
                     raise ConfigurationError(f"{path.name}: pipelines", f"{pipeline.name} is defined twice")
@@ -122,7 +122,10 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
             pipelines.setdefault(pipeline.name, pipeline)
     for rule in rules:
         if base_pipeline_name(rule.pipeline) is not None:
-            raise ConfigurationError(f"{rule.source}.pipeline", f"{rule.pipeline} runs by itself, after its pipeline")
+            raise ConfigurationError(
+                f"{rule.source}.pipeline",
+                f"{rule.pipeline} is an afterburner, which runs automatically after its pipeline",
+            )
         if rule.pipeline not in pipelines:
             known_names = ", ".join(sorted(pipelines))
             raise ConfigurationError(

@@ -56,7 +56,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     router = APIRouter(tags=["exclusions"])
     camera = reader.camera
     change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
-        409: document_error_response("Another user has already changed it.")
+        409: document_error_response("Another user has already changed this record.")
     }
     unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
     not_found_errors: OpenApiResponses = {404: document_error_response("This exclusion does not exist.")}

@@ -113,7 +113,7 @@ def log_routes(
         """Write an entry; it appears on every open page."""
         day_obs = exposure_id_to_day_obs(request.exposure_id) if request.exposure_id is not None else request.day_obs
         if day_obs is None:
-            raise BadRequestError("exposure_id", "is missing; give an exposure, or a night with day_obs")
+            raise BadRequestError("exposure_id", "is missing; specify an exposure, or specify a night with day_obs")
         if request.day_obs not in {None, day_obs}:
             raise BadRequestError("day_obs", f"exposure {request.exposure_id} belongs to {day_obs}")
         if request.exposure_id is not None and known_exposures is not None and not request.force:

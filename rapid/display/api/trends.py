@@ -132,7 +132,7 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
         404: document_error_response("This metric, detector or alarm does not exist.")
     }
     change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
-        409: document_error_response("Another user has already changed it.")
+        409: document_error_response("Another user has already changed this record.")
     }
 
     async def query(function: Callable[[], T]) -> T:

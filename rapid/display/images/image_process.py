@@ -117,7 +117,7 @@ class ImageMaker:
             unit=unit,
             applied=list(frame.applied),
             calibs=dict(frame.calib_ids),
-            notes=["the raw was replaced or compressed since the measurement"] if is_raw_replaced else [],
+            notes=["the raw has been replaced or compressed since it was measured"] if is_raw_replaced else [],
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
             amps={amp: {name: levels.get(name) for name in AMP_METRIC_NAMES} for amp, levels in frame.amps.items()},
             segments=segments,

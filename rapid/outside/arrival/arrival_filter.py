@@ -278,7 +278,7 @@ def _quarantine_collision(raw: RawVersion, kept_raw: RawVersion, info: ExposureI
     """Quarantine one of two files that got the same id from their start time, so that the user is notified."""
     error = SharedBeginError(
         f"exposure {info.exposure_id} is also {format_uri(kept_raw.uri)}, which began in the same second and is kept: name "
-        f"the key that numbers exposures, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
+        f"the header key with the sequence number, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
     )
     return make_quarantine(raw.uri, error, raw.size_bytes)
 
@@ -311,7 +311,7 @@ def make_expected_sensors(uri: str, detector_names: frozenset[str], camera: Came
     """Return the message for a sidecar file; None if it belongs to another camera or its name has no exposure id."""
     name = parse_sidecar_name(uri)
     if name is None or name.exposure_id is None:
-        log.warning("side-car without an exposure in its name", uri=uri)
+        log.warning("side-car file name contains no exposure id", uri=uri)
         return None
     if camera is not None and name.code is not None and name.code != camera.code:
         return None

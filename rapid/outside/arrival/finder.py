@@ -258,7 +258,11 @@ class RawFileFinder:
             return
         now_s = time.monotonic()
         if now_s >= self._polling_until_s:
-            log.warning("some raws come without a file system event: found by listing", uri=path, folder=self._root)
+            log.warning(
+                "some raws produced no file system event and were found by listing the folder",
+                uri=path,
+                folder=self._root,
+            )
         self._polling_until_s = now_s + POLLING_DURATION_S
 
 

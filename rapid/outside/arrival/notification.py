@@ -148,7 +148,9 @@ def _extract_records(document: Any) -> Any:
             return None
     if document.get("Type") == "SubscriptionConfirmation":
         address = str(document.get("SubscribeURL"))[:2000]
-        log.warning("SNS sends notifications once its subscription is confirmed: open the address", address=address)
+        log.warning(
+            "SNS sends notifications once its subscription is confirmed: open the confirmation URL", address=address
+        )
         return None
     if document.get("source") == EVENT_BRIDGE_SOURCE and isinstance(detail := document.get("detail"), dict):
         s3_object = detail.get("object")

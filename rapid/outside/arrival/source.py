@@ -62,7 +62,7 @@ def get_raw_header(arrival: RawArrived, source: object) -> RawHeader:
         return arrival.header
     read: Callable[[str], RawHeader] | None = getattr(source, "read_header", None)
     if read is None:
-        raise HeaderError("primary", "its source gave no header")
+        raise HeaderError("primary", "the raw source returned no header")
     return read(arrival.uri)
 
 

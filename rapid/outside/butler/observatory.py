@@ -111,7 +111,9 @@ class ObservatorySoftware:
             )  # fmt: skip
         except RuntimeError as error:
             if unknown_obs_ids:
-                raise MissingRecordError(f"the exposure {unknown_obs_ids[0]} has no other raw yet") from error
+                raise MissingRecordError(
+                    f"the exposure {unknown_obs_ids[0]} has no raw other than guider files yet"
+                ) from error
             raise
 
     def register_exposure(self, uri: str) -> None:

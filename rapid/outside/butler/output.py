@@ -229,7 +229,7 @@ class ResultDatasets:
             if self._butler.getURI(ref).read() == data:
                 return True
         except FileNotFoundError:
-            log.warning("a dataset's file was lost and is put again", dataset=str(ref))
+            log.warning("a dataset's file was lost; writing it again", dataset=str(ref))
         self._butler.pruneDatasets([ref], disassociate=True, unstore=True, purge=True)
         return False
 

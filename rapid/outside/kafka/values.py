@@ -83,7 +83,7 @@ class ValueDecoder:
     def _fetch_schema(self, schema_id: int) -> Any:
         response = self._http.request("GET", f"{self._url}/schemas/ids/{schema_id}")
         if response.status == 404:
-            raise PayloadError(f"the registry knows no schema {schema_id}")
+            raise PayloadError(f"the registry has no schema {schema_id}")
         if not response.status:
             raise StoreError(f"the schema registry does not answer: {response.text}")
         if not response.is_ok:
@@ -91,4 +91,4 @@ class ValueDecoder:
         try:
             return self._fastavro.parse_schema(load_json(response.json()["schema"]))
         except Exception as error:  # noqa: BLE001 - an invalid response raises many kinds of errors
-            raise StoreError(f"the schema registry answers with no schema: {error}") from None
+            raise StoreError(f"the response of the schema registry contains no schema: {error}") from None

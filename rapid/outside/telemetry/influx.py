@@ -114,7 +114,9 @@ class TelemetryReader:
             if times_ns[-1] < page_start_ns:
                 raise TelemetryError(f"{measurement}: the server returned samples from outside the requested time")
             page_start_ns, n_rows = times_ns[-1] + 1, n_rows + len(rows)
-        raise TelemetryError(f"{measurement} has {MAX_SAMPLES} samples or more in this time: choose a shorter one")
+        raise TelemetryError(
+            f"{measurement} has {MAX_SAMPLES} samples or more in this time range: choose a shorter range"
+        )
 
     def statistics(self, series: SeriesStatistic, moments: Sequence[datetime]) -> list[Scalar]:
         """Return a statistic over the time window that ends at each of ``moments``; None where the window has no samples."""
@@ -196,7 +198,7 @@ class TelemetryReader:
             first_error = error.errors(include_url=False, include_input=False)[0]
             error_location = ".".join(map(str, first_error["loc"])) or "the response"
             raise TelemetryError(
-                f"{server} does not answer like an InfluxDB: {error_location}: {first_error['msg']}"
+                f"{server} did not return a valid InfluxDB response: {error_location}: {first_error['msg']}"
             ) from None
         problem = parsed.error or next((result.error for result in parsed.results if result.error), "")
         if response.status >= 400 or problem:

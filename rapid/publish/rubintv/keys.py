@@ -94,7 +94,7 @@ def image_key(camera: str, day_obs: int, channel: str, seq_num: int | str, exten
     _require_match(_WORD, channel, "a channel")
     _require_match(_EXTENSION, extension, "a file extension")
     if "night_report" in channel:
-        raise ValueError(f"RubinTV would take this channel for a night report: {channel!r}")
+        raise ValueError(f"RubinTV would mistake this channel for a night report: {channel!r}")
     if isinstance(seq_num, int):
         if not 0 <= seq_num <= MAX_SEQ:
             raise ValueError(f"RubinTV cannot read {seq_num} as a sequence number")
@@ -151,7 +151,7 @@ def report_plot_key(camera: str, day_obs: int, group: str, name: str, extension:
     _require_match(_NAME, name, "a plot's name")
     _require_match(_EXTENSION, extension, "a file extension")
     if name.endswith("md") and extension == "json":
-        raise ValueError("RubinTV would take this plot for the report's texts")
+        raise ValueError("RubinTV would mistake this plot for the text file of the report")
     day = format_day_obs(day_obs)
     return f"{camera}/{day}/night_report/{group}/{camera}_night_report_{day}_{name}.{extension}"
 

@@ -53,7 +53,7 @@ class ColumnSpec(FrozenModel):
     @model_validator(mode="after")
     def _check_name_and_sources(self) -> "ColumnSpec":
         if self.name[0] in "_@":
-            raise ValueError("RubinTV takes _ and @ at the start of a column's name for colours and channel texts")
+            raise ValueError("RubinTV reserves column names that start with _ or @ for colours and channel texts")
         if self.kind == "value" and not self.sources:
             raise ValueError(f"column {self.name!r} has no sources")
         for source in self.sources:

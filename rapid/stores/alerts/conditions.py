@@ -108,7 +108,7 @@ class Domain:
                 alternative for alternative in alternatives if alternative != "cannot_tell"
             ]  # rules never see this grade
         if not alternatives:
-            raise ValueError(f"an empty list is never met; write {self.allowed_form}")
+            raise ValueError(f"an empty list can never match; write {self.allowed_form}")
         for alternative in alternatives:
             is_pattern = isinstance(alternative, ValueCondition) and alternative.like is not None and not self.choices
             if not is_pattern and not any(is_met(alternative, value) for value in self.list_test_values(alternative)):

@@ -17,7 +17,7 @@ _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Mult: operator.mul,
     ast.Div: operator.truediv,
 }
-_SYNTAX_HINT = "a formula has names, numbers, + - * /, abs() and or; the limit belongs in `when`"
+_SYNTAX_HINT = "a formula may contain only names, numbers, + - * /, abs() and `or`; the limit belongs in `when`"
 
 
 @lru_cache(maxsize=1024)

@@ -161,7 +161,7 @@ class AlertRule(FrozenModel):
         for name in set() if formula is None else set(list_names_in_formula(formula)) - NON_METRIC_NAMES:
             if name.isupper():
                 raise ValueError(
-                    f"summaries have no FITS keywords like {name}, but {', '.join(sorted(NON_METRIC_NAMES))}"
+                    f"summaries have no FITS keywords like {name}; use a metric or one of {', '.join(sorted(NON_METRIC_NAMES))}"
                 )
             if suggestion := find_misspelled(
                 name, NON_METRIC_NAMES | {metric_name_in_summary(metric) for metric in metric_catalogue()}

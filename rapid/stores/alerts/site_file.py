@@ -100,7 +100,12 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
                 f"must name another rule{suggest_names(rule.only_while, rules)}", "alerts", index, "only_while"
             )
         if rule.name not in acyclic_rule_names:
-            raise make_error("is never met, because the rules wait for each other", "alerts", index, "only_while")
+            raise make_error(
+                "is never met, because the rules wait for each other through `only_while`",
+                "alerts",
+                index,
+                "only_while",
+            )
         if rule.only_while is not None and not set(rule.during) & set(rules[rule.only_while].during):
             raise make_error(
                 f"is never met: it has no state in common with {rule.only_while}", "alerts", index, "during"

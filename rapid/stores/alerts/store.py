@@ -122,7 +122,7 @@ class AlertStore(SqlStore):
     def acknowledge(self, camera: str, alert_id: int, *, by: str, now: datetime) -> Alert:
         """Record who has acknowledged an alert. A later acknowledgement does not replace the first."""
         if not by.strip():
-            raise BadRequestError("by", "must say who has acknowledged it")
+            raise BadRequestError("by", "must give the name of the person who acknowledges the alert")
         return self._set_once(camera, alert_id, seen_by=by[:200], seen_at=now)
 
     def link_analysis(self, camera: str, alert_id: int, request_id: str) -> Alert:

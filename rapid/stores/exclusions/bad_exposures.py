@@ -121,7 +121,9 @@ class BadExposureStore(SoftDeleteStore):
             raise ExclusionError("exposures", f"names {len(exposure_ids)} exposures; {MAX_EXPOSURES} at most")
         for target in targets:
             if target.amp is not None:
-                raise ExclusionError("detectors", f"{target.name} is an amp; exposures are excluded by whole detectors")
+                raise ExclusionError(
+                    "detectors", f"{target.name} is an amp; an exposure can only be excluded for whole detectors"
+                )
         detectors = [(target.detector, target.detector_name) for target in targets] or [(ALL_DETECTORS, "")]
         rows = [
             {**_make_row(camera, exposure, detector, author, now), "reason": reason}

@@ -97,6 +97,6 @@ def parse_rule(text: str, *, allow_metadata_only: bool = False) -> MetricRule:
     except ExpressionError as error:
         raise RuleError("rule", str(error)) from None
     if not allow_metadata_only and not set(rule.names) - METADATA_NAMES:
-        reason = "names no metric: exposures are excluded by their number, detectors by their name (column 1)"
+        reason = "names no metric; without one, exclude exposures directly by number, or detectors by name (column 1)"
         raise RuleError("rule", reason)
     return rule

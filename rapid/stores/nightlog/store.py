@@ -47,7 +47,7 @@ class NightLog(SqlStore):
             raise LogError("text", "an entry needs a comment, a flag or a verdict")
         for name, value in (("flag", flag), ("verdict", verdict)):
             if value is not None and exposure_id is None:
-                raise LogError(name, "is for an exposure, not for the night")
+                raise LogError(name, "applies only to an exposure, not to the whole night")
         row = {
             "camera": camera,
             "day_obs": day_obs,

@@ -53,12 +53,12 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
     """
     base_provenance, afterburner_provenance = base.provenance, after.provenance
     if base_provenance.raw_sha256 != afterburner_provenance.raw_sha256:
-        raise AfterburnerMergeError("the result was made from another raw")
+        raise AfterburnerMergeError("the result was made from a different raw")
     changed_kinds = {
         kind for kind, calib_id in afterburner_provenance.calibs.items() if base_provenance.calibs.get(kind) != calib_id
     }
     if changed_kinds:
-        raise OutdatedError(f"the result was made again with another {', '.join(sorted(changed_kinds))}")
+        raise OutdatedError(f"the result was recomputed with a different {', '.join(sorted(changed_kinds))}")
     base_result = without_afterburner(base)
     amp_metrics = sorted({name for values in after.amps.values() for name in values})
     _refuse_duplicates("metric", base_result.metrics, after.metrics)

@@ -205,7 +205,7 @@ class ResultsStore(CalibRegistry):
             stored_document = connection.execute(stored_query).scalar_one_or_none()
             if stored_document is not None and stored_document.get("token", 0) > summary.token:
                 description = f"summary {summary.version} of {summary.pipeline} of exposure {summary.exposure}"
-                raise LeaseLostError(f"the lease on {description} was given to another", what=description)
+                raise LeaseLostError(f"the lease on {description} was given to another process", what=description)
             upsert(connection, table, [record_to_row(table, summary, newest=True)], (*BATCH_COLUMNS, "version"))
             newest_version = connection.execute(
                 sa.select(sa.func.max(table.c.version)).where(is_same_batch)

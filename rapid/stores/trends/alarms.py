@@ -108,7 +108,7 @@ class AlarmStore(SqlStore):
         """
         reason = " ".join(reason.split())
         if not reason:
-            raise AlarmError("reason", "must say what it was, or what is done about it")
+            raise AlarmError("reason", "must describe the cause, or the action taken")
         if len(reason) > MAX_REASON_LENGTH:
             raise AlarmError("reason", f"is longer than {MAX_REASON_LENGTH} characters")
         if not by.strip():

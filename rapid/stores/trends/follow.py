@@ -68,7 +68,7 @@ class TrendFollower:
                 wait_s = RETRY_S
             except Exception as error:
                 # An error in the trend search must not stop the gather role.
-                log.exception("trends could not be searched", error=str(error))
+                log.exception("the search for changes in trends failed", error=str(error))
             await wait_for_event(stop, self._interval_s)
 
     def _search(self, stop: asyncio.Event) -> None:

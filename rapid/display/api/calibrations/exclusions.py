@@ -123,7 +123,7 @@ def calib_build_exclusion_routes(
         ProvenanceStore(engine),
     )
     change_errors: OpenApiResponses = WRITE_ERROR_RESPONSES | {
-        409: document_error_response("Another user has already changed it.")
+        409: document_error_response("Another user has already changed this record.")
     }
     unavailable_errors: OpenApiResponses = {503: document_error_response("The results store is unavailable.")}
     not_found_errors: OpenApiResponses = {404: document_error_response("There is no record with this id.")}

@@ -65,7 +65,7 @@ def calib_routes(
 
     @router.get(
         "/api/calibs",
-        summary="Calibs, in the order in which processing prefers them",
+        summary="Calibs, in order of preference for processing",
         responses=unavailable_errors | validation_errors,
     )
     async def calibs(

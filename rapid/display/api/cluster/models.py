@@ -45,7 +45,7 @@ class WorkerView(NoExtraFieldsModel):
     condition: WorkerCondition
     jobs: list[RunningJobView]
     pools: list[str]
-    pinned: list[int] = Field(description="The only detectors that it processes; empty if it processes any.")
+    pinned: list[int] = Field(description="Process only these detectors; empty if it processes any.")
     host: str
     heartbeat_age_s: float = Field(description="Time since its last heartbeat.")
     memory_mb: float | None = Field(

@@ -47,7 +47,7 @@ class Webhook(WebReceiver):
     def _validate_placeholders(cls, template: JsonValue) -> JsonValue:
         def check(text: str) -> str:
             if not Template(text).is_valid():
-                raise ValueError("has a $ without a name; write $$ for the sign itself")
+                raise ValueError("has a $ without a name; write $$ for a literal dollar sign")
             if "{{" in text:
                 raise ValueError("has {{ }}; write a placeholder as $subject or ${subject}")
             for name in Template(text).get_identifiers():

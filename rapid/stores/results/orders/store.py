@@ -71,7 +71,7 @@ class ClusterOrderStore(SqlStore):
             .where(table.c.camera == camera, table.c.state == OrderState.WAITING.value, table.c.created_at < cutoff)
             .values(
                 state=OrderState.EXPIRED.value,
-                outcome="no process was there to carry it out",
+                outcome="no process was running to carry it out",
                 ended_at=to_naive_utc(now),
             )
         )

@@ -293,7 +293,7 @@ def test_a_sites_own_table_is_checked(tmp_path, text, complaint):
 
 @pytest.mark.parametrize("name", ["_x", "@x"])
 def test_a_column_cannot_be_named_as_a_colour(name):
-    with pytest.raises(ValueError, match="RubinTV takes"):
+    with pytest.raises(ValueError, match="RubinTV reserves"):
         ColumnSpec(name=name, sources=("info.x",))
 
 

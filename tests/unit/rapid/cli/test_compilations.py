@@ -26,7 +26,11 @@ class Terminal(io.StringIO):
             f"about 10 s left){CLEAR_LINE}",
             id="a terminal",
         ),
-        pytest.param(io.StringIO(), "Compiling kernels, once on this machine: a minute or so\n", id="a log"),
+        pytest.param(
+            io.StringIO(),
+            "Compiling kernels, needed only once on this machine; this takes about a minute\n",
+            id="a log",
+        ),
     ],
 )
 def test_a_command_reports_that_it_compiles(monkeypatch, output, expected):

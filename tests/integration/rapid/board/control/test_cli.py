@@ -91,7 +91,7 @@ def test_the_output_of_get_can_be_set_again_from_a_file(rapid, store, tmp_path):
         (["pattern"], "is not an assignment"),
         (["=all"], "is not an assignment"),
         (["pattern=all", "pattern=minimal"], "pattern: is given twice"),
-        (["pattern+=R22"], "only guaranteed takes += and -="),
+        (["pattern+=R22"], "+= and -= can only be used with the field `guaranteed`"),
         (["guaranteed+=tonight"], "is not an exposure id or range"),
         (["guaranteed+=5"], "guaranteed: 5 is not an exposure id"),
         (["timeouts=5", "timeouts.gather_s=5"], "timeouts"),

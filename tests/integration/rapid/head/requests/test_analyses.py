@@ -98,7 +98,7 @@ def test_long_series_are_read_in_pages_up_to_a_limit(influx, monkeypatch):
     reader, end = reading.open_telemetry({"url": influx.url}), BEGIN + timedelta(hours=1)
     assert reader.samples(WIND, ["speed"], BEGIN, end, where={"salIndex": 1})[0].tolist() == list(range(0, 1800, 5))
     assert reader.samples(WIND, ["speed"], BEGIN, end, where={"salIndex": "x' OR '1'='1"}).shape == (2, 0)
-    with pytest.raises(reading.TelemetryError, match="choose a shorter one"):
+    with pytest.raises(reading.TelemetryError, match="choose a shorter range"):
         reader.samples(WIND, ["speed"], BEGIN, end)
 
 

@@ -57,7 +57,7 @@ def apply_and_validate(patch: object, state: ControlState | None = None) -> Cont
         ({"patterns": {"all": "R22"}}, "patterns.all", "built-in pattern"),
         ({"patterns": {"../x": "R22"}}, "patterns.../x", "lower-case letters"),
         ({"patterns": {"r22": "R11"}}, "patterns.r22", "raft"),
-        ({"patterns": {"mine": "yours", "yours": "mine"}}, "patterns.mine", "contain each other"),
+        ({"patterns": {"mine": "yours", "yours": "mine"}}, "patterns.mine", "refer to each other in a cycle"),
         ({"patterns": {"mine": "R99"}}, "patterns.mine", "R99"),
         ({"shedding": {"step_up_at": 2.0}}, "shedding", "below step_down_at"),
         ({"shedding": {"ladder": ["minimal", "R99"]}}, "shedding.ladder.1", "R99"),

@@ -323,7 +323,7 @@ def test_the_rubin_observing_day_changes_at_noon_utc(lsstcam):
     [
         ({"A": {"data": "[1:10,1:9]"}, "B": {"data": "[11:19,1:9]"}}, "a grid of rectangles of one size"),
         ({"A": {"data": "[1:10;1:9]"}}, "is not a section like"),
-        ({"A": {"data": "[1:10,1:9]", "overscan": "[11:12,1:8]"}}, "has other rows than data"),
+        ({"A": {"data": "[1:10,1:9]", "overscan": "[11:12,1:8]"}}, "does not cover the same rows as data"),
     ],
 )
 def test_sections_that_cannot_be_amps_are_refused(tmp_path, sections, message):

@@ -136,5 +136,5 @@ def test_raws_without_a_date_raise_a_configuration_error(tmp_path):
     with pytest.raises(NotFoundError):
         infer_camera([tmp_path], tmp_path / "cameras")
     write_raw(tmp_path / "night/a.fits", **{"DATE-OBS": None})
-    with pytest.raises(ConfigurationError, match="no key has a date"):
+    with pytest.raises(ConfigurationError, match="no header key has both a date"):
         find_folder_camera(tmp_path / "night", tmp_path / "data")

@@ -154,7 +154,7 @@ def test_the_name_of_the_file_fills_what_the_header_lacks():
     ],
 )
 def test_a_raw_of_another_camera_is_refused_with_its_camera(changes, expected_text):
-    with pytest.raises(WrongCameraError, match=f"this raw is of {expected_text}, not of LSSTCam"):
+    with pytest.raises(WrongCameraError, match=f"this raw was taken with {expected_text}, not with LSSTCam"):
         translate(lsstcam_header(**changes), camera=load_camera("LSSTCam"))
 
 

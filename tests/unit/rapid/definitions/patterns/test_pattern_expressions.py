@@ -94,7 +94,7 @@ def test_precedence_is_that_of_python_sets():
         ("raft(1.5)", 6, "a name"),
         ("magic(3)", 1, "no pattern 'magic'"),
         ("e2v + R22", 5, "for a union write |"),
-        ("!e2v", 1, "write ~"),
+        ("!e2v", 1, "use ~"),
         ("all \u2212 R22", 5, "MINUS SIGN"),
         ("all\x00", 4, "U+0000"),
         ("\U0001f52d", 1, "TELESCOPE"),

@@ -30,7 +30,7 @@ def test_saved_patterns_are_patterns_by_name():
     ],
 )
 def test_saved_patterns_that_contain_each_other_are_refused(named, circle):
-    with pytest.raises(PatternError, match=f"contain each other: {circle}"):
+    with pytest.raises(PatternError, match=f"refer to each other in a cycle: {circle}"):
         parse_pattern("a").detectors(CAMERA, 0, named)
 
 

@@ -56,8 +56,11 @@ def test_the_configuration_hash_of_results_does_not_depend_on_the_afterburner(tm
             YAML_PREFIX + "    builds: bias\n    afterburner: [{payload: encircled_energy}]\n",
             "cannot have an afterburner",
         ),
-        (YAML_PREFIX.replace("name: look", "name: look_after"), "names that end in _after are those of afterburners"),
-        (VALID_YAML + "rules: [{pipeline: look_after, image_types: [science]}]\n", "runs by itself"),
+        (
+            YAML_PREFIX.replace("name: look", "name: look_after"),
+            "names that end in _after are reserved for afterburners",
+        ),
+        (VALID_YAML + "rules: [{pipeline: look_after, image_types: [science]}]\n", "runs automatically"),
         (YAML_PREFIX + "    after_time_limit_s: 0\n", "greater than 0"),
     ],
     ids=["unknown", "setting", "twice", "build", "name", "rule", "time"],

@@ -110,7 +110,7 @@ def test_observer_overrides_take_precedence_in_the_report_and_are_listed(tmp_pat
     write(1, flag=Flag.JUNK)
     write(3, verdict=Judgement.GOOD, judged=Judgement.BAD, text="=thin clouds")
     write(4, verdict=Judgement.BAD, judged=Judgement.BAD)
-    with pytest.raises(LogError, match="for an exposure"):
+    with pytest.raises(LogError, match="only to an exposure"):
         log.write("LSSTCam", DAY, author="ann", now=NOW, verdict=Judgement.GOOD)
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert report.verdicts == {"bad": 2, "good": 2}
