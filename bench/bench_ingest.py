@@ -22,7 +22,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.ingest.inspect_raw import inspect_raw
-from rapid.ingest.role import Batching, Ingester
+from rapid.ingest.role import IngestBatchSettings, Ingester
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.butler import records
@@ -56,7 +56,7 @@ async def ingest_by_role(root: Path, names: list[str], n_exposures: int, url: st
         source = DirectorySource(raws, camera=CAMERA, settle_times=SettleTimes(0.1, 0.3, 1.0))
         writer = ButlerWriter(CAMERA, lambda: open_repository(settings, CAMERA), run=RUN)
         ingester = Ingester(
-            "bench", CAMERA, job_queue, writer, repository="bench", sources=(source,), batching=Batching()
+            "bench", CAMERA, job_queue, writer, repository="bench", sources=(source,), batching=IngestBatchSettings()
         )
         stop = asyncio.Event()
         running = asyncio.create_task(ingester.run(stop))

@@ -18,7 +18,7 @@ from payloads.raw.apart import decoder
 from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
 from rapid.definitions.camera.models import Amp, Box, Detector
 from rapid.definitions.camera.sections import parse_section as parse_section
-from rapid.definitions.exposure.fits_header import BLOCK, CARD, FitsStructure, Hdu
+from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
 
 MAX_PIXELS = 1 << 26
@@ -185,11 +185,11 @@ def _read_blank(hdu: Hdu) -> int | None:
 def _extract_extension(structure: FitsStructure, hdu: Hdu) -> bytes:
     """Return a FITS file with only this extension, so that astropy neither reads nor fails on the other HDUs."""
     previous = structure.hdus[hdu.index - 1]
-    begin = previous.data_offset + -(-previous.data_length // BLOCK) * BLOCK
+    begin = previous.data_offset + -(-previous.data_length // BLOCK_BYTES) * BLOCK_BYTES
     content = bytes(structure.data[begin : hdu.data_offset + hdu.data_length])
     cards = [f"{key:8}= {value:>20}" for key, value in (("SIMPLE", "T"), ("BITPIX", "8"), ("NAXIS", "0"))]
-    primary = "".join(card.ljust(CARD) for card in (*cards, "END"))
-    return primary.ljust(BLOCK).encode() + content.ljust(-(-len(content) // BLOCK) * BLOCK, b"\0")
+    primary = "".join(card.ljust(CARD_BYTES) for card in (*cards, "END"))
+    return primary.ljust(BLOCK_BYTES).encode() + content.ljust(-(-len(content) // BLOCK_BYTES) * BLOCK_BYTES, b"\0")
 
 
 def _decode_astropy(structure: FitsStructure, hdu: Hdu, shape: tuple[int, ...]) -> NDArray[Any]:

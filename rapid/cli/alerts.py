@@ -293,7 +293,7 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
     Example: rapid alerts test --rules alerts.yaml
     """
     from rapid.definitions.camera.store import camera_name
-    from rapid.publish.alerts.compose import Composer
+    from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.decide import RESOLVED_STATE, Notification
     from rapid.publish.alerts.sender import send_safely
     from rapid.stores.alerts.messages import Status
@@ -311,7 +311,7 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
         key="test", rule="test", severity=Severity.WARNING, text=f"This is a test by {whoami()}. Nothing is wrong."
     )
     alert = Alert(id=0, camera=camera_name(settings.camera), trouble=condition, begun_at=datetime.now(UTC))
-    composer, n_failed = Composer(display_url(settings)), 0
+    composer, n_failed = AlertMessageComposer(display_url(settings)), 0
     notifications = [
         (Notification(Status.TRIGGER, condition.severity), None),
         (Notification(Status.RESOLVE, RESOLVED_STATE), condition.severity),

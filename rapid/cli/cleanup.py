@@ -13,7 +13,7 @@ from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 
 if TYPE_CHECKING:
-    from rapid.stores.retention.models import Batch, Category, RetentionPolicy
+    from rapid.stores.retention.models import DeletableFiles, FileCategory, RetentionPolicy
 
 
 @dataclass
@@ -25,7 +25,7 @@ class CategoryTotals:
     n_recent: int = 0
     nights: list[int] = field(default_factory=list)
 
-    def add(self, batch: "Batch") -> None:
+    def add(self, batch: "DeletableFiles") -> None:
         """Add a group of expired files to the totals."""
         self.n_files += len(batch.files)
         self.size_bytes += batch.size_bytes
@@ -65,7 +65,7 @@ def cleanup(
 
     Raws, measurements, verdicts, logs, and calibs that are valid or that a result used are never deleted.
     """
-    from rapid.stores.retention.models import Category
+    from rapid.stores.retention.models import FileCategory
     from rapid.system.retention import make_cleanup
 
     with Stores(
@@ -76,7 +76,7 @@ def cleanup(
         keep_superseded_calibs_days=keep_superseded_calibs_days,
     ) as stores:
         cleaner = make_cleanup(stores.settings, stores.camera, stores.results, min_age=timedelta(hours=min_age_hours))
-        totals = {category: CategoryTotals() for category in Category}
+        totals = {category: CategoryTotals() for category in FileCategory}
         locations: list[str] = []
         errors: list[str] = []
         for batch in cleaner.find_all(stores.now):
@@ -104,7 +104,7 @@ def cleanup(
 
 
 def _format_totals(
-    totals: "dict[Category, CategoryTotals]", policy: "RetentionPolicy", *, is_deleted: bool
+    totals: "dict[FileCategory, CategoryTotals]", policy: "RetentionPolicy", *, is_deleted: bool
 ) -> list[str]:
     lines = [f"{'':20}{'kept for':>10}{'files':>10}{'size':>10}  nights"]
     for category, total in totals.items():

@@ -16,7 +16,7 @@ from rapid.board.dispatch.redo import RedoSkipped, redo
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.pipeline.models import Pipeline
-from rapid.stores.exclusions.decide import Excluded, begin_utc, choose_excluded, merge_config
+from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, choose_excluded, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -113,7 +113,7 @@ class BatchTracker:
         )
         return StoredBatch({row.detector: row for row in rows}, await self.summary(key))
 
-    async def excluded_at(self, begin_tai: datetime | None) -> Excluded:
+    async def excluded_at(self, begin_tai: datetime | None) -> ExcludedComponents:
         """Return the detectors and amps that are excluded for an exposure, by its start [TAI, as in its header]."""
         begin = begin_utc(begin_tai, now=datetime.now(UTC))
         exclusions = await asyncio.to_thread(self._exclusions.active, self.camera.name, begin)

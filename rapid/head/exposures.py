@@ -28,7 +28,7 @@ from rapid.outside.arrival.compressed_copies import compressed_uris, uncompresse
 from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
-from rapid.stores.exclusions.decide import Excluded
+from rapid.stores.exclusions.decide import ExcludedComponents
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import ResultsStore
 
@@ -123,7 +123,7 @@ class ArrivingExposure:
 
     choice: ProcessingChoice | None = None
     """The pipelines and detectors to process. Chosen once, so that control changes affect only later exposures."""
-    exclusions: Excluded = field(default_factory=Excluded)
+    exclusions: ExcludedComponents = field(default_factory=ExcludedComponents)
     """Excluded detectors and amps, fixed together with the choice."""
     unrecorded_versions: dict[RawKey, RawVersion] = field(default_factory=dict)
     """Size and fingerprint of the raws that are not enqueued yet."""

@@ -11,12 +11,12 @@ import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, PayloadError, RapidError, RawError, Retry, StoreError, WrongCameraError
-from rapid.ingest.decide import Failure
+from rapid.ingest.decide import IngestFailureKind
 from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, find_rule, is_day_obs, load_handler
 from rapid.ingest.inspect_raw import inspect_raw, read_size
 from rapid.ingest.models import FinalState, IngestItem
 from rapid.outside.butler.files import PlainFile, ingest_file
-from rapid.outside.butler.raws import IngestResult, RawDatasets, RawFile, Transfer
+from rapid.outside.butler.raws import IngestResult, RawDatasets, RawFile, TransferMode
 from rapid.outside.butler.repository import Repository
 
 log = structlog.get_logger()
@@ -34,7 +34,7 @@ class IngestOutcome:
 
     item: IngestItem
     final_state: FinalState | None = None
-    failure: Failure | None = None
+    failure: IngestFailureKind | None = None
     code: str = ""
     reason: str = ""
 
@@ -54,7 +54,7 @@ class ButlerWriter:
         open_repository: Callable[[], Repository],
         *,
         run: str,
-        transfer: Transfer = Transfer.DIRECT,
+        transfer: TransferMode = TransferMode.DIRECT,
         formatter: str = "",
         rules: tuple[FileRule, ...] = (),
     ) -> None:
@@ -109,13 +109,13 @@ class ButlerWriter:
             if item.header.info.detector not in self._camera.by_id:
                 raise WrongCameraError(f"{self._camera.name} has no detector {item.header.info.detector_name}")
         except (RawError, PayloadError) as error:
-            return IngestOutcome(item, failure=Failure.BAD_FILE, code=error.code, reason=error.message)
+            return IngestOutcome(item, failure=IngestFailureKind.BAD_FILE, code=error.code, reason=error.message)
         except NotFoundError as error:
-            return IngestOutcome(item, failure=Failure.REFUSED, code="file_gone", reason=error.message)
+            return IngestOutcome(item, failure=IngestFailureKind.REFUSED, code="file_gone", reason=error.message)
         except StoreError as error:
-            return IngestOutcome(item, failure=Failure.UNREACHABLE, code=error.code, reason=error.message)
+            return IngestOutcome(item, failure=IngestFailureKind.UNREACHABLE, code=error.code, reason=error.message)
         except RapidError as error:
-            return IngestOutcome(item, failure=Failure.BAD_FILE, code=error.code, reason=error.message)
+            return IngestOutcome(item, failure=IngestFailureKind.BAD_FILE, code=error.code, reason=error.message)
         return None
 
     def ingest(self, items: Sequence[IngestItem]) -> list[IngestOutcome]:
@@ -155,14 +155,17 @@ class ButlerWriter:
             ingested = self._raw_datasets.ingest(files)
         except StoreError as error:
             return [
-                IngestOutcome(item, failure=Failure.OUTAGE, code=error.code, reason=error.message) for item in items
+                IngestOutcome(item, failure=IngestFailureKind.OUTAGE, code=error.code, reason=error.message)
+                for item in items
             ]
         except Exception as error:  # noqa: BLE001 - an error for one file must not stop the others
             if len(items) > 1:
                 half = len(items) // 2
                 return self._ingest_raws(items[:half]) + self._ingest_raws(items[half:])
             code = "file_gone" if isinstance(error, FileNotFoundError) else "ingest_refused"
-            return [IngestOutcome(items[0], failure=Failure.REFUSED, code=code, reason=_describe_error(error))]
+            return [
+                IngestOutcome(items[0], failure=IngestFailureKind.REFUSED, code=code, reason=_describe_error(error))
+            ]
         return [
             IngestOutcome(item, final_state=_FINAL_STATES[result]) for item, result in zip(items, ingested, strict=True)
         ]
@@ -188,13 +191,15 @@ class ButlerWriter:
             handler(FoundFile(item.uri, item.size_bytes or 0, rule, fields))
         except StoreError as error:
             # An unresponsive repository is an outage. If a handler's server does not respond, only this file waits.
-            failure = Failure.OUTAGE if rule.handler == "dataset" else Failure.REFUSED
+            failure = IngestFailureKind.OUTAGE if rule.handler == "dataset" else IngestFailureKind.REFUSED
             return IngestOutcome(item, failure=failure, code=error.code, reason=error.message)
         except RapidError as error:
-            failure = Failure.BAD_FILE if error.retry is Retry.NEVER else Failure.REFUSED
+            failure = IngestFailureKind.BAD_FILE if error.retry is Retry.NEVER else IngestFailureKind.REFUSED
             return IngestOutcome(item, failure=failure, code=error.code, reason=error.message)
         except Exception as error:  # noqa: BLE001 - an error in a site's handler must not stop other files
-            return IngestOutcome(item, failure=Failure.REFUSED, code="handler_failed", reason=_describe_error(error))
+            return IngestOutcome(
+                item, failure=IngestFailureKind.REFUSED, code="handler_failed", reason=_describe_error(error)
+            )
         return IngestOutcome(item, final_state=FinalState.HANDLED)
 
     def has_external_handler(self, item: IngestItem) -> bool:

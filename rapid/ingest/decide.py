@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 
-class Failure(StrEnum):
+class IngestFailureKind(StrEnum):
     """Why a file was not ingested."""
 
     BAD_FILE = "bad_file"
@@ -50,7 +50,9 @@ class RetryPolicy:
     max_backoff_s: float = 30.0
 
 
-def decide_retry(failure: Failure, *, attempts: int, age_s: float, policy: RetryPolicy) -> tuple[RetryStep, float]:
+def decide_retry(
+    failure: IngestFailureKind, *, attempts: int, age_s: float, policy: RetryPolicy
+) -> tuple[RetryStep, float]:
     """Return the next step for a file that failed, and the delay before it [s].
 
     Parameters
@@ -62,12 +64,12 @@ def decide_retry(failure: Failure, *, attempts: int, age_s: float, policy: Retry
 
     Examples
     --------
-    >>> decide_retry(Failure.REFUSED, attempts=3, age_s=4.0, policy=RetryPolicy())
+    >>> decide_retry(IngestFailureKind.REFUSED, attempts=3, age_s=4.0, policy=RetryPolicy())
     (<RetryStep.RETRY: 'retry'>, 2.0)
     """
-    if failure is Failure.BAD_FILE or age_s > policy.max_age_s:
+    if failure is IngestFailureKind.BAD_FILE or age_s > policy.max_age_s:
         return RetryStep.GIVE_UP, 0.0
-    if failure is Failure.REFUSED and attempts >= policy.max_attempts:
+    if failure is IngestFailureKind.REFUSED and attempts >= policy.max_attempts:
         return RetryStep.GIVE_UP, 0.0
     return RetryStep.RETRY, compute_backoff(attempts, policy)
 

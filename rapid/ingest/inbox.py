@@ -9,7 +9,7 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.ingest.models import IngestItem
 
 
-class Inbox:
+class IngestQueue:
     """The queue of files to ingest. Use it from one event loop only.
 
     Parameters

@@ -19,7 +19,7 @@ from watchdog.observers import Observer
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.errors import StoreError
 from rapid.ingest.files import FileRule, find_rule
-from rapid.ingest.inbox import Inbox
+from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.models import IngestItem
 from rapid.stores.products.s3 import S3_ERRORS, S3Location, as_rapid_error, client_for, is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
@@ -57,7 +57,7 @@ class NonRawFileSource:
         self._settle_s = settle_s
         self._fingerprint_by_uri: dict[str, str] = {}
 
-    async def follow(self, inbox: Inbox) -> None:
+    async def follow(self, inbox: IngestQueue) -> None:
         """Put every file that matches a rule into the inbox, and again whenever it changes, until cancelled.
 
         Raises

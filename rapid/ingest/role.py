@@ -24,8 +24,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.butler_writer import ButlerWriter, IngestOutcome
-from rapid.ingest.decide import Failure, RetryPolicy, RetryStep, compute_backoff, decide_retry
-from rapid.ingest.inbox import Inbox
+from rapid.ingest.decide import IngestFailureKind, RetryPolicy, RetryStep, compute_backoff, decide_retry
+from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.metrics import IngestMetrics
 from rapid.ingest.models import FinalState, IngestItem, IngestStatus
 from rapid.ingest.other_files import NonRawFileSource
@@ -42,7 +42,7 @@ N_HEADER_THREADS = 8
 
 
 @dataclass(frozen=True)
-class Batching:
+class IngestBatchSettings:
     """How files are combined in transactions.
 
     Attributes
@@ -88,7 +88,7 @@ class Ingester:
         non_raw_sources: Sequence[NonRawFileSource] = (),
         queues: Sequence[store.QueueKeys] = (),
         policy: RetryPolicy | None = None,
-        batching: Batching | None = None,
+        batching: IngestBatchSettings | None = None,
         metrics: IngestMetrics | None = None,
     ) -> None:
         self._name = name
@@ -100,10 +100,10 @@ class Ingester:
         self._non_raw_sources = non_raw_sources
         self._queues = (store.own_queue(job_queue.prefix, name), *queues)
         self._policy = policy or RetryPolicy()
-        self._batching = batching or Batching()
+        self._batching = batching or IngestBatchSettings()
         self._metrics = metrics or IngestMetrics()
         self._recorder = OutcomeRecorder(camera, job_queue, run=writer.run, metrics=self._metrics)
-        self._inbox = Inbox()
+        self._inbox = IngestQueue()
         self._current_batch: list[IngestItem] = []
         self._error: str | None = None
         self._n_outages = 0
@@ -216,7 +216,9 @@ class Ingester:
                 try:
                     was_handled = await self._job_queue.execute(store.was_handled, item.uri, _make_fingerprint(item))
                 except StoreError as error:
-                    outcomes.append(IngestOutcome(item, failure=Failure.OUTAGE, code=error.code, reason=error.message))
+                    outcomes.append(
+                        IngestOutcome(item, failure=IngestFailureKind.OUTAGE, code=error.code, reason=error.message)
+                    )
                     decided_ids.add(id(item))
                     continue
                 if was_handled:
@@ -238,9 +240,9 @@ class Ingester:
                 continue
             item = outcome.item
             attempts = 0
-            if outcome.failure is Failure.OUTAGE:
+            if outcome.failure is IngestFailureKind.OUTAGE:
                 outage_reason = outcome.reason
-            elif outcome.failure is Failure.UNREACHABLE:
+            elif outcome.failure is IngestFailureKind.UNREACHABLE:
                 unreachable_reason = outcome.reason
                 attempts = item.n_unreachable_attempts = item.n_unreachable_attempts + 1
             else:
@@ -252,9 +254,9 @@ class Ingester:
                 finished.append(outcome)
                 continue
             self._metrics.retries.labels(why=outcome.failure.value).inc()
-            if outcome.failure is Failure.REFUSED:
+            if outcome.failure is IngestFailureKind.REFUSED:
                 log.warning("file will be tried again", uri=item.uri, attempts=item.attempts, reason=outcome.reason)
-            self._inbox.put_back(item, 0.0 if outcome.failure is Failure.OUTAGE else delay_s)
+            self._inbox.put_back(item, 0.0 if outcome.failure is IngestFailureKind.OUTAGE else delay_s)
         for outcome in finished:
             if outcome.final_state is FinalState.HANDLED and self._writer.has_external_handler(outcome.item):
                 with contextlib.suppress(StoreError):  # after a restart the handler gets it once more

@@ -9,13 +9,13 @@ import structlog
 
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
-from rapid.ingest.inbox import Inbox
+from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.models import FailedFileRecord, IngestItem, QueueEntry
 from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 
 log = structlog.get_logger()
 
-MAX_CLAIMED = 100
+MAX_CLAIMED_ENTRIES = 100
 """Maximum number of entries claimed from a list at once. After a kill, up to this many are processed again."""
 
 MAX_SHOWN_BYTES = 1024
@@ -31,7 +31,7 @@ class RawSource(Protocol):
 
 
 async def follow_source(
-    source: RawSource, inbox: Inbox, quarantine: Callable[[RawQuarantined], Awaitable[None]]
+    source: RawSource, inbox: IngestQueue, quarantine: Callable[[RawQuarantined], Awaitable[None]]
 ) -> None:
     """Put the raws of a source into the inbox, until cancelled.
 
@@ -57,7 +57,7 @@ async def follow_source(
 async def read_list(
     job_queue: AsyncJobQueue,
     queue_keys: store.QueueKeys,
-    inbox: Inbox,
+    inbox: IngestQueue,
     on_invalid_entry: Callable[[FailedFileRecord], Awaitable[None]],
 ) -> None:
     """Put the files of a Redis list into the inbox until cancelled, starting with those claimed before a restart.
@@ -84,4 +84,4 @@ async def read_list(
             await inbox.put(
                 IngestItem(uri, arrived_s=time.monotonic(), queue_entries=[QueueEntry(queue_keys.claimed_list, entry)])
             )
-        entries = await job_queue.connection.run(store.claim_files(queue_keys, MAX_CLAIMED))
+        entries = await job_queue.connection.run(store.claim_files(queue_keys, MAX_CLAIMED_ENTRIES))

@@ -2,7 +2,7 @@
 
 from rapid.errors import PayloadError
 from rapid.ingest.http import NotificationEndpoint
-from rapid.outside.kafka.models import Record, RecordOutcome
+from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.values import parse_json_value
 
 
@@ -12,7 +12,7 @@ class NotificationTopics:
     def __init__(self, endpoint: NotificationEndpoint) -> None:
         self._endpoint = endpoint
 
-    async def take(self, record: Record) -> RecordOutcome:
+    async def take(self, record: KafkaMessage) -> RecordOutcome:
         """Accept a record. Once this returns, its files are on our list in Redis, or in a bucket that we list anyway.
 
         Raises

@@ -33,7 +33,7 @@ from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, pu
 from rapid.publish.rubintv.decide import make_queued_exposure
 from rapid.publish.rubintv.publisher import RubinTVPublisher
 from rapid.publish.threads import in_thread
-from rapid.stores.alerts.models import ALERT
+from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -281,7 +281,7 @@ class Publisher:
             if event.kind in _RESULT_CHANGE_EVENTS:
                 for sink in self._catching_up_sinks:
                     sink.search_now()
-            if ALERT in event.data and event.data.get("status") != "update":
+            if ALERT_EVENT_KEY in event.data and event.data.get("status") != "update":
                 for sink in self._catching_up_sinks:
                     sink.search_now()
             if event.batch_id is None:

@@ -67,14 +67,14 @@ def make_alert_senders(
     settings: RoleSettings, results: "ResultsStore", *, camera: str, may_send: Callable[[], bool]
 ) -> "list[AlertSender]":
     """Return a sender for each receiver."""
-    from rapid.publish.alerts.compose import Composer
+    from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.sender import AlertSender
     from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
     from rapid.stores.alerts.store import AlertStore
     from rapid.stores.products.store import open_products
 
     store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
-    composer = Composer(display_url(settings), results, partial(open_products, settings.products))
+    composer = AlertMessageComposer(display_url(settings), results, partial(open_products, settings.products))
     senders = [
         AlertSender(f"alerts_{number}_{receiver.kind}", receiver, store, composer, camera=camera, may_send=may_send)
         for number, receiver in enumerate(receivers, 1)

@@ -42,7 +42,7 @@ def make_writer(settings: RoleSettings, camera: "Camera", rules: "tuple[FileRule
     """
     from rapid.ingest.butler_writer import ButlerWriter
     from rapid.outside.butler.lazy_import import daf_butler
-    from rapid.outside.butler.raws import Transfer
+    from rapid.outside.butler.raws import TransferMode
     from rapid.outside.butler.repository import RepositorySettings, open_repository
 
     daf_butler()  # raises `ConfigurationError` if the Butler is not installed
@@ -56,7 +56,7 @@ def make_writer(settings: RoleSettings, camera: "Camera", rules: "tuple[FileRule
         camera,
         lambda: open_repository(repository_settings, camera),
         run=settings.ingest_run or f"{camera.name}/raw/all",
-        transfer=Transfer(settings.ingest_transfer),
+        transfer=TransferMode(settings.ingest_transfer),
         formatter=settings.ingest_formatter,
         rules=rules,
     )
@@ -100,7 +100,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
     from rapid.ingest.metrics import make_exported_metrics
     from rapid.ingest.other_files import NonRawFileSource
-    from rapid.ingest.role import Batching, Ingester
+    from rapid.ingest.role import IngestBatchSettings, Ingester
     from rapid.ingest.store import embargo_butler_queue
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.source import open_source
@@ -146,7 +146,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
             else (),
             queues=[embargo_butler_queue(bucket, name) for bucket in queues],
             policy=RetryPolicy(max_attempts=settings.ingest_attempts, max_age_s=settings.ingest_max_age_s),
-            batching=Batching(settings.ingest_batch, settings.ingest_linger_s),
+            batching=IngestBatchSettings(settings.ingest_batch, settings.ingest_linger_s),
             metrics=make_exported_metrics(),
         )
         bucket = source if isinstance(source, BucketSource) else None

@@ -8,16 +8,16 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import DiskForecast, forecast_disks
-from rapid.stores.retention.models import MIN_AGE, Category, RetentionPolicy
+from rapid.stores.retention.models import MIN_AGE, FileCategory, RetentionPolicy
 from rapid.system.settings import RoleSettings
 
 
 def read_policy(settings: RoleSettings) -> RetentionPolicy:
     """Return the retention policy, with the periods that the settings give."""
     days = {
-        Category.PICTURES: settings.keep_pictures_days,
-        Category.STAR_LISTS: settings.keep_star_lists_days,
-        Category.SUPERSEDED_CALIBS: settings.keep_superseded_calibs_days,
+        FileCategory.PICTURES: settings.keep_pictures_days,
+        FileCategory.STAR_LISTS: settings.keep_star_lists_days,
+        FileCategory.SUPERSEDED_CALIBS: settings.keep_superseded_calibs_days,
     }
     return RetentionPolicy({category: period for category, period in days.items() if period is not None})
 

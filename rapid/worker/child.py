@@ -40,7 +40,7 @@ from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.board.dispatch.models import Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.fits_cards import BLOCK
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import header as write_header
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
@@ -58,7 +58,7 @@ from rapid.errors import (
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs, PinnedCalibs
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.exclusions.decide import Excluded, begin_utc, choose_excluded
+from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, choose_excluded
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import ProductsStore, open_products
@@ -150,7 +150,7 @@ def write_binned_fits(run: PipelineRun) -> bytes:
     header["BINNING"] = 8
     add_provenance(header, result.provenance)
     cards = ((key, *value) if isinstance(value, tuple) else (key, value, "") for key, value in header.items())
-    return b"".join((write_header(cards), image.tobytes(), bytes(-image.nbytes % BLOCK)))
+    return b"".join((write_header(cards), image.tobytes(), bytes(-image.nbytes % BLOCK_BYTES)))
 
 
 class ChildWorker:
@@ -304,7 +304,7 @@ class ChildWorker:
             self.products.put(key, json.dumps(document, sort_keys=True).encode(), content_type="application/json")
             result.products[kind] = key
 
-    def _find_excluded(self, camera: Camera, begin_tai: datetime | None) -> Excluded:
+    def _find_excluded(self, camera: Camera, begin_tai: datetime | None) -> ExcludedComponents:
         """Return the amps and detectors that are excluded from processing in an exposure. The head uses the same rule."""
         begin = begin_utc(begin_tai, now=datetime.now(UTC))
         return choose_excluded(self._exclusions.active(camera.name, begin), camera, begin)

@@ -19,7 +19,7 @@ from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.store import RequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
-from rapid.stores.exclusions.models import ExcludedAlreadyError, Target
+from rapid.stores.exclusions.models import ExcludedAlreadyError, ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.s3 import parse_store_url
 from rapid.stores.products.store import open_products
@@ -197,7 +197,7 @@ class SystemTarget:
         detector = self._camera.by_name.get(event.detector)
         if detector is None:
             raise ConfigurationError("exclusions", f"{self._camera.name} has no detector {event.detector}")
-        target = Target(detector=detector.id, detector_name=detector.name, amp=event.amp or None)
+        target = ExclusionTarget(detector=detector.id, detector_name=detector.name, amp=event.amp or None)
         try:
             self._exclusions.exclude(
                 self._camera.name,

@@ -10,8 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rapid.definitions.camera.models import Amp, Detector
-from rapid.definitions.exposure.fits_cards import BLOCK as BLOCK
-from rapid.definitions.exposure.fits_cards import CARD as CARD
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import Cards as Cards
 from rapid.definitions.exposure.fits_cards import CardValue as CardValue
 from rapid.definitions.exposure.fits_cards import card as card
@@ -23,7 +22,7 @@ from replay.simulated.rice_encoder import BLOCK_SIZE, encode
 
 def padded(data: bytes) -> bytes:
     """Return the data padded with zeros to a whole number of FITS blocks."""
-    return data + b"\0" * (-len(data) % BLOCK)
+    return data + b"\0" * (-len(data) % BLOCK_BYTES)
 
 
 def _format_section(x0: int, x1: int, y0: int, y1: int) -> str:

@@ -10,7 +10,7 @@ from rapid.base.text.validation_errors import format_first_error
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, extract_messages, is_for_camera
 from rapid.errors import PayloadError
-from rapid.outside.kafka.models import KafkaConfig, Record, RecordOutcome
+from rapid.outside.kafka.models import KafkaConfig, KafkaMessage, RecordOutcome
 from rapid.outside.kafka.values import ValueDecoder
 
 
@@ -22,7 +22,7 @@ class VisitTopics:
         self._cancellation_topics = frozenset(config.canceled)
         self._decoder = ValueDecoder(config.schemas)
 
-    async def take(self, record: Record) -> RecordOutcome:
+    async def take(self, record: KafkaMessage) -> RecordOutcome:
         """Decode a record and store it in Redis.
 
         Raises

@@ -8,7 +8,7 @@ GUESS_MARKER = "# ?"
 
 
 @dataclass(frozen=True)
-class Guess:
+class GuessedValue:
     """A value that the user should check.
 
     Attributes
@@ -27,7 +27,7 @@ class Guess:
     question: str
 
 
-def find_guesses(text: str) -> list[Guess]:
+def find_guesses(text: str) -> list[GuessedValue]:
     r"""Return the guesses in the text of a definition. Deleting the mark from a line confirms its value.
 
     Examples
@@ -43,7 +43,7 @@ def find_guesses(text: str) -> list[Guess]:
         )
         if marker and setting:
             value = "" if setting["commented_out"] else setting["value"]
-            guesses.append(Guess(number, setting["key"], value, question.strip()))
+            guesses.append(GuessedValue(number, setting["key"], value, question.strip()))
         elif marker and not entry_text.strip():
-            guesses.append(Guess(number, "", "", question.strip()))
+            guesses.append(GuessedValue(number, "", "", question.strip()))
     return guesses

@@ -19,7 +19,7 @@ from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
 from rapid.base.text.validation_errors import describe_error, describe_file_error
-from rapid.definitions.camera.guesses import Guess, find_guesses
+from rapid.definitions.camera.guesses import GuessedValue, find_guesses
 from rapid.definitions.camera.packaged import PACKAGED
 from rapid.errors import ConfigurationError, NotFoundError
 
@@ -231,7 +231,7 @@ def portable_definition(name_or_path: str) -> str:
     return yaml.safe_dump(fields, sort_keys=False)
 
 
-def load_guesses(name_or_path: str) -> tuple[Path, list[Guess]]:
+def load_guesses(name_or_path: str) -> tuple[Path, list[GuessedValue]]:
     """Return the file of a camera's definition, and the values in it that are marked as guesses."""
     path = _resolve_path(name_or_path, os.environ.get("RAPID_CAMERA_PATH", ""))
     return path, [] if path.parent == PACKAGED else find_guesses(read_text(path))

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.definitions.exposure.fits_header import BLOCK, FitsStructure, Hdu, scan
+from rapid.definitions.exposure.fits_header import BLOCK_BYTES, FitsStructure, Hdu, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.naming import RAW_ENDING
 from rapid.errors import CorruptRawError
@@ -142,8 +142,8 @@ def _iter_hdu_bytes(structure: FitsStructure, indices: Sequence[int]) -> Iterato
     for index in indices:
         start = _end_offset(structure.hdus[index - 1]) if index else 0
         hdu_bytes = bytes(structure.data[start : _end_offset(structure.hdus[index])])
-        yield hdu_bytes.ljust(-(-len(hdu_bytes) // BLOCK) * BLOCK, b"\0")
+        yield hdu_bytes.ljust(-(-len(hdu_bytes) // BLOCK_BYTES) * BLOCK_BYTES, b"\0")
 
 
 def _end_offset(hdu: Hdu) -> int:
-    return hdu.data_offset + -(-hdu.data_length // BLOCK) * BLOCK
+    return hdu.data_offset + -(-hdu.data_length // BLOCK_BYTES) * BLOCK_BYTES

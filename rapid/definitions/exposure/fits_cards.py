@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-BLOCK = 2880
+BLOCK_BYTES = 2880
 """Size of a FITS block in bytes."""
-CARD = 80
+CARD_BYTES = 80
 """Size of a header card in bytes."""
 CardValue = str | int | float | bool | None
 Cards = Iterable[tuple[str, CardValue, str]]
@@ -26,7 +26,7 @@ def card_text(key: str, value: CardValue, comment: str = "") -> str:
     else:
         quoted = value.replace("'", "''")
         text = f"{name}= '{quoted:<8}'"
-    if comment and len(text) + 3 + len(comment) <= CARD:
+    if comment and len(text) + 3 + len(comment) <= CARD_BYTES:
         text += f" / {comment}"
     return text
 
@@ -40,17 +40,17 @@ def card(key: str, value: CardValue, comment: str = "") -> str:
     'SEQNUM  =                   12'
     """
     text = card_text(key, value, comment)
-    if len(text) > CARD:
+    if len(text) > CARD_BYTES:
         raise ValueError(f"header card too long: {text}")
     return f"{text:<80}"
 
 
 def format_cards(key: str, value: CardValue, comment: str = "") -> str:
     """Return one card, or several with ``CONTINUE`` for a long text (FITS standard, section 4.2.1.2)."""
-    if not isinstance(value, str) or len(card_text(key, value)) <= CARD:
+    if not isinstance(value, str) or len(card_text(key, value)) <= CARD_BYTES:
         return card(key, value, comment)
     name = card_text(key, "")[: -len("'        '")]
-    card_texts, rest, max_chunk_length = [], value, CARD - len(name) - 3
+    card_texts, rest, max_chunk_length = [], value, CARD_BYTES - len(name) - 3
     while True:
         chunk = rest[:max_chunk_length]
         while len(chunk.replace("'", "''")) > max_chunk_length:
@@ -60,10 +60,10 @@ def format_cards(key: str, value: CardValue, comment: str = "") -> str:
         card_texts.append(f"{name}'{quoted}{'&' if rest else ''}'")
         if not rest:
             return "".join(f"{text:<80}" for text in card_texts)
-        name, max_chunk_length = "CONTINUE  ", CARD - 10 - 3
+        name, max_chunk_length = "CONTINUE  ", CARD_BYTES - 10 - 3
 
 
 def header(cards: Cards) -> bytes:
     """Return a header: its cards, END, and blanks to a whole block."""
     text = "".join(format_cards(*entry) for entry in cards) + f"{'END':<80}"
-    return text.ljust(-(-len(text) // BLOCK) * BLOCK).encode("ascii", "replace")
+    return text.ljust(-(-len(text) // BLOCK_BYTES) * BLOCK_BYTES).encode("ascii", "replace")

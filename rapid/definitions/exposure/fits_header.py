@@ -15,8 +15,8 @@ from typing import Any
 from rapid.definitions.exposure.compressed_files import decompress_if_needed, find_unsupported_program
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, TruncatedRawError
 
-BLOCK = 2880
-CARD = 80
+BLOCK_BYTES = 2880
+CARD_BYTES = 80
 MAX_HDUS = 10_000
 """Maximum number of HDUs. It is more than any raw has, and protects against damaged headers."""
 MAX_HEADER_BLOCKS = 2_000
@@ -34,7 +34,7 @@ MAX_CARDS = 400_000
 
 _NUMBER = re.compile(rb"[+-]?(\d+\.?\d*|\.\d+)([EeDd][+-]?\d+)?$")
 _INTEGER = re.compile(rb"[+-]?\d+$")
-_BLOCK_OF_CARDS = struct.Struct(f"{CARD}s" * (BLOCK // CARD))
+_BLOCK_OF_CARDS = struct.Struct(f"{CARD_BYTES}s" * (BLOCK_BYTES // CARD_BYTES))
 _VALID_BITPIX = {8, 16, 32, 64, -32, -64}
 
 
@@ -169,12 +169,12 @@ def _read_header(data: Any, start: int, file_size: int, index: int) -> tuple[dic
     """Return a header, and the offset after its last block."""
     header: dict[str, Any] = {}
     last_key: str | None = None
-    for end in range(start + BLOCK, start + (MAX_HEADER_BLOCKS + 1) * BLOCK, BLOCK):
+    for end in range(start + BLOCK_BYTES, start + (MAX_HEADER_BLOCKS + 1) * BLOCK_BYTES, BLOCK_BYTES):
         if end > file_size:
             raise TruncatedRawError(
                 f"HDU {index}: the file ends inside its header", hdu=index, wanted_bytes=end, got_bytes=file_size
             )
-        for card in _BLOCK_OF_CARDS.unpack(data[end - BLOCK : end]):
+        for card in _BLOCK_OF_CARDS.unpack(data[end - BLOCK_BYTES : end]):
             key, value = _parse_card(card)
             if key in header:
                 last_key = None
@@ -192,7 +192,7 @@ def _read_header(data: Any, start: int, file_size: int, index: int) -> tuple[dic
                 ):
                     header[last_key] = previous.removesuffix("&") + _parse_string(continuation)[0]
     raise CorruptRawError(
-        f"HDU {index}: header without END in its first {MAX_HEADER_BLOCKS * BLOCK // CARD} cards", hdu=index
+        f"HDU {index}: header without END in its first {MAX_HEADER_BLOCKS * BLOCK_BYTES // CARD_BYTES} cards", hdu=index
     )
 
 
@@ -260,13 +260,13 @@ def scan(data: Any) -> FitsStructure:
     while offset < file_size:
         index = len(hdus)
         if index > 0 and bytes(data[offset : offset + 8]) != b"XTENSION":
-            if not bytes(data[offset : offset + BLOCK]).strip(b"\0 "):
+            if not bytes(data[offset : offset + BLOCK_BYTES]).strip(b"\0 "):
                 break  # some writers pad the end of the file
             raise CorruptRawError(f"no HDU begins at byte {offset}, after HDU {index - 1}", hdu=index)
         if index >= MAX_HDUS:
             raise CorruptRawError(f"more than {MAX_HDUS} HDUs")
         header, data_offset = _read_header(data, offset, file_size, index)
-        n_cards += (data_offset - offset) // CARD
+        n_cards += (data_offset - offset) // CARD_BYTES
         if n_cards > MAX_CARDS:
             raise CorruptRawError(f"headers of more than {MAX_CARDS} cards")
         length = _data_length(header, index)
@@ -279,5 +279,5 @@ def scan(data: Any) -> FitsStructure:
                 got_bytes=file_size,
             )
         hdus.append(Hdu(index, header, data_offset, length))
-        offset = data_offset + -(-length // BLOCK) * BLOCK
+        offset = data_offset + -(-length // BLOCK_BYTES) * BLOCK_BYTES
     return FitsStructure(data, tuple(hdus))

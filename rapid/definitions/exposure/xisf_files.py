@@ -9,7 +9,7 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
-from rapid.definitions.exposure.fits_cards import BLOCK, CardValue, header
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
 SIGNATURE = b"XISF0100"
@@ -109,4 +109,8 @@ def _as_fits(pixels: Any, keywords: Mapping[str, CardValue]) -> bytes:
         cards["BZERO"] = bzero
         pixels = pixels ^ pixels.dtype.type(bzero)  # FITS has only signed integers
     data: bytes = pixels.astype(pixels.dtype.newbyteorder(">")).tobytes()
-    return header((key, value, "") for key, value in {**cards, **keywords}.items()) + data + bytes(-len(data) % BLOCK)
+    return (
+        header((key, value, "") for key, value in {**cards, **keywords}.items())
+        + data
+        + bytes(-len(data) % BLOCK_BYTES)
+    )

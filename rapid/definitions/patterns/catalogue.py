@@ -12,7 +12,7 @@ from functools import cache
 
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.patterns import shapes
-from rapid.definitions.patterns.layout import Layout
+from rapid.definitions.patterns.layout import FocalPlaneLayout
 from rapid.definitions.patterns.shapes import Cycle
 
 MAX_ARMS = 8
@@ -63,7 +63,7 @@ class BuiltIn:
 
     name: str
     description: str
-    make: Callable[[Layout, tuple[str, ...]], Cycle]
+    make: Callable[[FocalPlaneLayout, tuple[str, ...]], Cycle]
     aliases: tuple[str, ...] = ()
     parameters: tuple[Parameter, ...] = ()
     many: bool = False
@@ -82,15 +82,17 @@ class BuiltIn:
         return any(parameter.required for parameter in self.parameters)
 
 
-def _without_arguments(make: Callable[[Layout], Cycle]) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _without_arguments(
+    make: Callable[[FocalPlaneLayout], Cycle],
+) -> Callable[[FocalPlaneLayout, tuple[str, ...]], Cycle]:
     return lambda layout, _: make(layout)
 
 
-def _select_by_purpose(purpose: DetectorPurpose) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _select_by_purpose(purpose: DetectorPurpose) -> Callable[[FocalPlaneLayout, tuple[str, ...]], Cycle]:
     return lambda layout, _: (layout.with_purpose(purpose),)
 
 
-def _select_by_vendor(name: str) -> Callable[[Layout, tuple[str, ...]], Cycle]:
+def _select_by_vendor(name: str) -> Callable[[FocalPlaneLayout, tuple[str, ...]], Cycle]:
     return lambda layout, _: (layout.ids_by_vendor.get(name.upper(), frozenset()),)
 
 
@@ -101,28 +103,28 @@ def _parse_in_range(text: str, name: str, minimum: int, maximum: int) -> int:
     return value
 
 
-def _with_width(make: Callable[[Layout, int], Cycle]) -> Callable[[Layout, tuple[str, ...]], Cycle]:
-    def select_detectors(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _with_width(make: Callable[[FocalPlaneLayout, int], Cycle]) -> Callable[[FocalPlaneLayout, tuple[str, ...]], Cycle]:
+    def select_detectors(layout: FocalPlaneLayout, arguments: tuple[str, ...]) -> Cycle:
         maximum = max(layout.detectors.n_rows, layout.detectors.n_columns)
         return make(layout, _parse_in_range(arguments[0], "width", 1, maximum) if arguments else 1)
 
     return select_detectors
 
 
-def _rings(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _rings(layout: FocalPlaneLayout, arguments: tuple[str, ...]) -> Cycle:
     maximum = shapes.max_rings(layout)
     return shapes.rings(
         layout, _parse_in_range(arguments[0], "n", 1, maximum) if arguments else min(DEFAULT_RINGS, maximum)
     )
 
 
-def _spiral(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _spiral(layout: FocalPlaneLayout, arguments: tuple[str, ...]) -> Cycle:
     arms = _parse_in_range(arguments[0], "arms", 1, MAX_ARMS) if arguments else 2
     turns = _parse_in_range(arguments[1], "turns", 1, MAX_TURNS) if len(arguments) > 1 else 1
     return shapes.spiral(layout, arms, turns)
 
 
-def _unvignetted(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _unvignetted(layout: FocalPlaneLayout, arguments: tuple[str, ...]) -> Cycle:
     radius_deg = float(arguments[0]) if arguments else layout.camera.unvignetted_radius_deg
     if radius_deg is None:
         raise ArgumentError(f"{layout.camera.name} does not say where vignetting begins; write unvignetted(RADIUS_DEG)")
@@ -131,8 +133,10 @@ def _unvignetted(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
     return shapes.unvignetted(layout, radius_deg)
 
 
-def _select_by_group_name(kind: str, groups: Callable[[Layout], dict[str, frozenset[int]]]) -> Callable[..., Cycle]:
-    def select_detectors(layout: Layout, arguments: tuple[str, ...]) -> Cycle:
+def _select_by_group_name(
+    kind: str, groups: Callable[[FocalPlaneLayout], dict[str, frozenset[int]]]
+) -> Callable[..., Cycle]:
+    def select_detectors(layout: FocalPlaneLayout, arguments: tuple[str, ...]) -> Cycle:
         ids_by_name = groups(layout)
         for name in arguments:
             if name.upper() not in ids_by_name:

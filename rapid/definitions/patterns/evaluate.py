@@ -11,7 +11,7 @@ from math import lcm
 from rapid.base.text.known_names import find_closest
 from rapid.definitions.patterns.catalogue import BUILT_INS, ArgumentError, find_built_in
 from rapid.definitions.patterns.errors import PatternError
-from rapid.definitions.patterns.layout import Layout
+from rapid.definitions.patterns.layout import FocalPlaneLayout
 from rapid.definitions.patterns.parser import parse
 from rapid.definitions.patterns.shapes import Cycle
 from rapid.definitions.patterns.tree import (
@@ -37,7 +37,7 @@ _SET_OPERATIONS: Mapping[Operator, Callable[[frozenset[int], frozenset[int]], fr
 }
 
 
-class Evaluator:
+class PatternEvaluator:
     """Evaluates one expression for one camera.
 
     Parameters
@@ -48,7 +48,7 @@ class Evaluator:
         The expressions of the saved patterns, by name.
     """
 
-    def __init__(self, layout: Layout, saved_patterns: Mapping[str, str]) -> None:
+    def __init__(self, layout: FocalPlaneLayout, saved_patterns: Mapping[str, str]) -> None:
         self._layout = layout
         self._saved_patterns = saved_patterns
         self._saved_cycles: dict[str, Cycle] = {}

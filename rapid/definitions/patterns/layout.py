@@ -57,7 +57,7 @@ class Grid:
 
 
 @dataclass(frozen=True)
-class Layout:
+class FocalPlaneLayout:
     """The geometry and the detector groups of a camera that patterns need.
 
     Attributes
@@ -262,14 +262,14 @@ class _CameraKey:
 
 
 @lru_cache(maxsize=16)
-def _make_layout(key: _CameraKey) -> Layout:
+def _make_layout(key: _CameraKey) -> FocalPlaneLayout:
     camera = key.camera
     detectors = camera.detectors
     science = [d for d in detectors if d.purpose is DetectorPurpose.SCIENCE] or list(detectors)
     rafts: dict[str, list[Detector]] = {}
     for detector in science:
         rafts.setdefault(detector.raft, []).append(detector)
-    return Layout(
+    return FocalPlaneLayout(
         camera=camera,
         science=frozenset(d.id for d in science),
         detectors=_detector_grid(science),
@@ -282,6 +282,6 @@ def _make_layout(key: _CameraKey) -> Layout:
     )
 
 
-def get_layout(camera: Camera) -> Layout:
+def get_layout(camera: Camera) -> FocalPlaneLayout:
     """Return the layout of a camera; the last few are cached."""
     return _make_layout(_CameraKey(camera))

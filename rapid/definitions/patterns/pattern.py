@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns.catalogue import find_built_in
 from rapid.definitions.patterns.errors import PatternError
-from rapid.definitions.patterns.evaluate import Evaluator
+from rapid.definitions.patterns.evaluate import PatternEvaluator
 from rapid.definitions.patterns.layout import get_layout
 from rapid.definitions.patterns.parser import parse
 from rapid.definitions.patterns.shapes import Cycle
@@ -91,7 +91,9 @@ class Pattern:
         PatternError
             Raised as by `phases`.
         """
-        return Evaluator(get_layout(camera), _NO_SAVED_PATTERNS if named is None else named).cycle(self.part, self.text)
+        return PatternEvaluator(get_layout(camera), _NO_SAVED_PATTERNS if named is None else named).cycle(
+            self.part, self.text
+        )
 
     @property
     def words(self) -> frozenset[str]:

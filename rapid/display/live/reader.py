@@ -34,7 +34,7 @@ from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, ma
 from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveDetectorStatus
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
-from rapid.stores.alerts.models import ALERT
+from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -410,7 +410,7 @@ class EventReader:
 
     async def _apply_event(self, event: Event, changes: _PendingChanges) -> None:
         if event.kind in _MESSAGE_BY_EVENT:
-            kind = "alerts" if ALERT in event.data else _MESSAGE_BY_EVENT[event.kind]
+            kind = "alerts" if ALERT_EVENT_KEY in event.data else _MESSAGE_BY_EVENT[event.kind]
             changes.notifications.append((kind, dict(event.data)))
             if event.kind is EventKind.REQUEST_CHANGED:
                 self.on_request(str(event.data.get("request_id")))

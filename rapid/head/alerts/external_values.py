@@ -14,7 +14,7 @@ from typing import Any
 from rapid.definitions.pipeline.models import is_met
 from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
 from rapid.errors import ConfigurationError, RapidError
-from rapid.outside.kafka.models import KafkaConfig, Record, RecordOutcome
+from rapid.outside.kafka.models import KafkaConfig, KafkaMessage, RecordOutcome
 from rapid.outside.kafka.relay import RecordRelay
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
@@ -122,7 +122,7 @@ class ExternalValueReader:
         self._errors_by_rule |= {rule.name: reason for rule, _ in self._kafka_rules}
         await asyncio.Event().wait()
 
-    async def _read_record(self, decoder: ValueDecoder, record: Record) -> RecordOutcome:
+    async def _read_record(self, decoder: ValueDecoder, record: KafkaMessage) -> RecordOutcome:
         if record.at_ms is not None and datetime.now(UTC).timestamp() - record.at_ms / 1000 > MAX_RECORD_AGE_S:
             return RecordOutcome.IGNORED
         topic_rules = [

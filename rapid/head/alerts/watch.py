@@ -32,7 +32,7 @@ from rapid.head.alerts.system_values import MAX_ALARM_AGE, read_eviction_policy,
 from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.stores.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
-from rapid.stores.alerts.monitor import Monitor
+from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.rules import AlertRule, SystemValue
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
@@ -65,7 +65,7 @@ class AlertService(LeaderService):
         self._settings = settings
         self._recent_exposures = context.exposures
         self._started_at = datetime.now(UTC)
-        self._monitor = Monitor(context.camera, settings.rules, now=self._started_at)
+        self._monitor = AlertMonitor(context.camera, settings.rules, now=self._started_at)
         self._missing_exposure_finder = MissingExposureFinder(
             context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
         )
@@ -107,7 +107,7 @@ class AlertService(LeaderService):
         alerts = await asyncio.to_thread(self._alert_store.latest, self._camera.name, since=since)
         history = await asyncio.to_thread(self._read_history)
         self._monitor, self._stored_conditions = (
-            Monitor(self._camera, rules, now=now, alerts=alerts, history=history),
+            AlertMonitor(self._camera, rules, now=now, alerts=alerts, history=history),
             None,
         )
         self._severities = _get_severities(alert.problem for alert in alerts if alert.is_open)

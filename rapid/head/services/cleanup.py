@@ -12,7 +12,7 @@ from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSe
 
 if TYPE_CHECKING:
     from rapid.stores.retention.cleanup import Cleanup
-    from rapid.stores.retention.models import Batch
+    from rapid.stores.retention.models import DeletableFiles
 
 log = structlog.get_logger()
 
@@ -78,7 +78,7 @@ class IdleCleanup(LeaderService):
             self._state_at_last_cleanup[day_obs] = state
 
 
-def _delete(cleanup: "Cleanup", file_groups: "list[Batch]", now: datetime) -> bool:
+def _delete(cleanup: "Cleanup", file_groups: "list[DeletableFiles]", now: datetime) -> bool:
     """Delete groups of expired files; return True unless a deletion failed or some files are still too recent."""
     is_done = True
     for file_group in file_groups:

@@ -34,7 +34,7 @@ from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, R
 
 log = structlog.get_logger()
 
-MAX_REMEMBERED = 40_000
+MAX_REMEMBERED_RAWS = 40_000
 """Number of raws that are remembered: about 200 exposures of 205 detectors. Replacements usually arrive within that."""
 
 MAX_URI_LENGTH = 2000
@@ -71,7 +71,7 @@ class RawRelation(StrEnum):
 class Deduplicator:
     """Classifies raws by comparing them with the most recent ones."""
 
-    def __init__(self, remembered: int = MAX_REMEMBERED) -> None:
+    def __init__(self, remembered: int = MAX_REMEMBERED_RAWS) -> None:
         self._last_version: LruCache[RawIdentity, RawVersion] = LruCache(remembered)
 
     def classify(self, identity: RawIdentity, version: RawVersion) -> tuple[RawRelation, RawVersion | None]:

@@ -50,7 +50,7 @@ LISTING_PAUSE_FACTOR = 5
 RETRY_S = 2.0
 """Delay before an unreadable object is retried [s]."""
 
-MAX_REMEMBERED = 1_500_000
+MAX_REMEMBERED_KEYS = 1_500_000
 """Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; a season of LSSTCam)."""
 
 MAX_WAIT_S = 3600.0
@@ -415,7 +415,7 @@ class _BucketWatcher:
             if inspected is None or (inspected.entry.etag and not self._is_new(inspected.entry)):
                 continue
             self._inspected_etag_hashes[hash(key)] = hash(inspected.entry.etag)
-            while len(self._inspected_etag_hashes) > MAX_REMEMBERED:
+            while len(self._inspected_etag_hashes) > MAX_REMEMBERED_KEYS:
                 del self._inspected_etag_hashes[next(iter(self._inspected_etag_hashes))]
             inspected_objects.append(inspected)
         return inspected_objects

@@ -36,7 +36,7 @@ MAX_POLLING_TIME_FRACTION = 0.2
 POLLING_DURATION_S = 3600.0
 """Time for which listings stay frequent after a raw came without an event (through a link, or from another host) [s]."""
 
-MAX_INACCESSIBLE = 100_000
+MAX_INACCESSIBLE_PATHS = 100_000
 """Maximum number of inaccessible paths that each listing of changed folders checks again, at 2 us each."""
 
 MAX_EVENT_DELAY_NS = 2_000_000_000
@@ -230,7 +230,7 @@ class RawFileFinder:
         try:
             status = os.stat(path)  # noqa: PTH116 - os.stat is faster than pathlib, and this runs for every file
         except OSError:
-            if len(self._inaccessible) < MAX_INACCESSIBLE and _is_inaccessible(path):
+            if len(self._inaccessible) < MAX_INACCESSIBLE_PATHS and _is_inaccessible(path):
                 self._inaccessible[path] = None
             return False
         if stat.S_ISDIR(status.st_mode):

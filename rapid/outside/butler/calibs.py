@@ -18,7 +18,7 @@ from rapid.errors import NotFoundError
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.output import ResultDatasets
 from rapid.outside.butler.repository import convert_transient_errors
-from rapid.outside.butler.storage import Storage
+from rapid.outside.butler.storage import StorageFormat
 from rapid.outside.butler.validity import choose_spans
 from rapid.stores.results.models import CalibRecord
 
@@ -84,7 +84,7 @@ class CalibDatasets:
             f"rapid_{record.kind}", dimensions, storage_class, data_id, run, is_calib=True
         )
 
-    def _get_storage(self, record: CalibRecord) -> Storage:
+    def _get_storage(self, record: CalibRecord) -> StorageFormat:
         return self._repository.choose_storage(f"rapid_{record.kind}", "RapidImage")
 
     def certify(self, records: Sequence[CalibRecord], series_member: CalibRecord) -> bool:

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from rapid.outside.butler.lazy_import import daf_butler
-from rapid.outside.butler.raws import Transfer
+from rapid.outside.butler.raws import TransferMode
 from rapid.outside.butler.records import MAX_NAME_LENGTH
 from rapid.outside.butler.repository import Repository, convert_transient_errors, day_span
 from rapid.outside.butler.uris import to_butler
@@ -30,7 +30,7 @@ class PlainFile:
     group: str
 
 
-def ingest_file(repository: Repository, file: PlainFile, *, transfer: Transfer = Transfer.DIRECT) -> bool:
+def ingest_file(repository: Repository, file: PlainFile, *, transfer: TransferMode = TransferMode.DIRECT) -> bool:
     """Ingest a file; return whether it is new. A file that is there already counts as success.
 
     Raises

@@ -6,7 +6,7 @@ from rapid.errors import ConfigurationError
 from rapid.stores.results.engine import limit_postgresql_waits
 
 INSTALL_COMMAND = "pip install '.[butler]'"
-MIN_WEEKLY = "w_2025_40"
+MIN_WEEKLY_RELEASE = "w_2025_40"
 """The oldest weekly release of the Science Pipelines that the tests run with."""
 
 _REQUIRED_METHODS = ("query_datasets", "query_dimension_records", "get_many_uris", "collections", "get_dataset_type")
@@ -28,7 +28,7 @@ def daf_butler() -> Any:
     if missing_methods or not hasattr(lsst.daf.butler, "FormatterV2"):
         raise ConfigurationError(
             "butler",
-            f"the installed lsst-daf-butler is too old: the Science Pipelines {MIN_WEEKLY} or newer are needed",
+            f"the installed lsst-daf-butler is too old: the Science Pipelines {MIN_WEEKLY_RELEASE} or newer are needed",
         )
     limit_postgresql_waits()  # set timeouts globally, because a Butler creates its own SQLAlchemy engine
     return lsst.daf.butler

@@ -25,7 +25,7 @@ RAW_DATASET_TYPE = "raw"
 GUIDER_DATASET_TYPE = "guider_raw"
 
 
-class Transfer(StrEnum):
+class TransferMode(StrEnum):
     """How an ingested file gets into the repository."""
 
     DIRECT = "direct"
@@ -85,7 +85,7 @@ class RawDatasets:
     """
 
     def __init__(
-        self, repository: Repository, *, run: str, transfer: Transfer = Transfer.DIRECT, formatter: str = ""
+        self, repository: Repository, *, run: str, transfer: TransferMode = TransferMode.DIRECT, formatter: str = ""
     ) -> None:
         self._repository = repository
         self._run = run

@@ -24,7 +24,13 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.butler import records
 from rapid.outside.butler.lazy_import import close_butler, daf_butler
 from rapid.outside.butler.observatory import MissingRecordError, ObservatorySoftware, find_instrument
-from rapid.outside.butler.storage import FORMATTERS, PORTABLE_STORAGE, RAPID_STORAGE, RAPID_STORAGE_CLASSES, Storage
+from rapid.outside.butler.storage import (
+    FORMATTERS,
+    PORTABLE_STORAGE,
+    RAPID_STORAGE,
+    RAPID_STORAGE_CLASSES,
+    StorageFormat,
+)
 from rapid.stores.products.store import url_to_path
 
 log = structlog.get_logger()
@@ -76,7 +82,7 @@ class Repository:
     camera: Camera
     settings: RepositorySettings
     is_new: bool = False
-    storage: Mapping[str, Storage] = field(default_factory=lambda: RAPID_STORAGE)
+    storage: Mapping[str, StorageFormat] = field(default_factory=lambda: RAPID_STORAGE)
     is_observatory_owned: bool = False
     software: ObservatorySoftware | None = None
     known_records: set[tuple[str, Any]] = field(default_factory=set)
@@ -115,7 +121,7 @@ class Repository:
         self.dataset_types[name] = registered
         return registered
 
-    def choose_storage(self, dataset_type: str, storage_class: str) -> Storage:
+    def choose_storage(self, dataset_type: str, storage_class: str) -> StorageFormat:
         """Return how to store data of one of our storage classes in a dataset type, which may already be registered."""
         butler_package = daf_butler()
         with convert_transient_errors():

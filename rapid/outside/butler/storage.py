@@ -40,7 +40,7 @@ FORMATTERS = {
 
 
 @dataclass(frozen=True)
-class Storage:
+class StorageFormat:
     """How one kind of content is stored.
 
     Attributes
@@ -59,7 +59,7 @@ class Storage:
     convert: Callable[[bytes], bytes] = bytes
 
 
-def _parquet_storage(kind: str) -> Storage:
+def _parquet_storage(kind: str) -> StorageFormat:
     """Return a storage that converts a product to a Parquet table. ``kind`` is a key of ``table_conversion.READERS``."""
 
     def convert(data: bytes) -> bytes:
@@ -70,17 +70,17 @@ def _parquet_storage(kind: str) -> Storage:
 
         return to_parquet(READERS[kind](data))
 
-    return Storage("ArrowAstropy", "lsst.daf.butler.formatters.parquet.ParquetFormatter", ".parq", convert)
+    return StorageFormat("ArrowAstropy", "lsst.daf.butler.formatters.parquet.ParquetFormatter", ".parq", convert)
 
 
-_JSON_STORAGE = Storage("StructuredDataDict", "lsst.daf.butler.formatters.json.JsonFormatter")
-RAPID_STORAGE: Mapping[str, Storage] = {
-    **{name: Storage(name, formatter) for name, formatter in FORMATTERS.items()},
+_JSON_STORAGE = StorageFormat("StructuredDataDict", "lsst.daf.butler.formatters.json.JsonFormatter")
+RAPID_STORAGE: Mapping[str, StorageFormat] = {
+    **{name: StorageFormat(name, formatter) for name, formatter in FORMATTERS.items()},
     "StructuredDataDict": _JSON_STORAGE,
 }
 """How each of our storage classes is stored in the repositories that we create."""
 
-PORTABLE_STORAGE: Mapping[str, Storage] = {
+PORTABLE_STORAGE: Mapping[str, StorageFormat] = {
     "StructuredDataDict": _JSON_STORAGE,
     "RapidTable": _parquet_storage("table"),
     "RapidImage": _parquet_storage("image"),

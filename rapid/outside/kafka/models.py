@@ -59,7 +59,7 @@ def parse_kafka(setting: dict[str, Any]) -> KafkaConfig | None:
 
 
 @dataclass(frozen=True)
-class Record:
+class KafkaMessage:
     """One record of a topic."""
 
     topic: str

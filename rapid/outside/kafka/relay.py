@@ -11,7 +11,7 @@ from prometheus_client import Counter, Gauge
 
 from rapid.base.runtime.outage import Outage
 from rapid.errors import RapidError, StoreError
-from rapid.outside.kafka.models import Record, RecordOutcome
+from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.subscription import Subscription
 
 log = structlog.get_logger()
@@ -29,7 +29,7 @@ MAX_BACKOFF_S = 30.0
 RECORD_COUNTER = Counter("rapid_kafka_records", "Records of topics, by outcome", ["topic", "outcome"])
 IS_CONSUMING_GAUGE = Gauge("rapid_kafka_up", "Whether topics are read and their records are stored", ["role"])
 
-RecordHandler = Callable[[Record], Awaitable[RecordOutcome]]
+RecordHandler = Callable[[KafkaMessage], Awaitable[RecordOutcome]]
 """A function that stores a record safely. It raises `StoreError` for a transient error, `PayloadError` for others."""
 
 
@@ -79,8 +79,8 @@ class RecordRelay:
         subscription = await loop.run_in_executor(thread, self._open)
         try:
             while not stop.is_set():
-                records: list[Record] = []
-                delivered: list[Record] = []
+                records: list[KafkaMessage] = []
+                delivered: list[KafkaMessage] = []
                 try:
                     records = await loop.run_in_executor(
                         thread, lambda: subscription.take(MAX_RECORDS, timeout_s=POLL_TIMEOUT_S)
@@ -106,7 +106,7 @@ class RecordRelay:
             await loop.run_in_executor(thread, subscription.close)
             thread.shutdown(wait=False)
 
-    async def _deliver(self, record: Record) -> None:
+    async def _deliver(self, record: KafkaMessage) -> None:
         try:
             outcome = RecordOutcome.IGNORED if record.value is None else await self._handle(record)
         except StoreError:

@@ -7,7 +7,7 @@ from typing import Any
 import structlog
 
 from rapid.errors import ConfigurationError, StoreError
-from rapid.outside.kafka.models import KafkaConfig, Record
+from rapid.outside.kafka.models import KafkaConfig, KafkaMessage
 
 log = structlog.get_logger()
 
@@ -68,7 +68,7 @@ class Subscription:
         with self._lock:
             self._last_error = error.str()
 
-    def take(self, limit: int, *, timeout_s: float) -> list[Record]:
+    def take(self, limit: int, *, timeout_s: float) -> list[KafkaMessage]:
         """Return new records as soon as there is one; an empty list after the timeout.
 
         Raises
@@ -87,7 +87,7 @@ class Subscription:
             if error is None:
                 has_time, at_ms = message.timestamp()
                 records.append(
-                    Record(
+                    KafkaMessage(
                         message.topic(),
                         message.partition(),
                         message.offset(),
@@ -107,7 +107,7 @@ class Subscription:
             raise StoreError(f"kafka: {failure}")
         return []
 
-    def commit(self, records: Iterable[Record]) -> None:
+    def commit(self, records: Iterable[KafkaMessage]) -> None:
         """Commit the offsets of records, and so of all before them.
 
         Raises
@@ -127,7 +127,7 @@ class Subscription:
         if commit_errors:
             raise StoreError(f"kafka: {commit_errors[0].str()}")
 
-    def put_back(self, records: Iterable[Record]) -> None:
+    def put_back(self, records: Iterable[KafkaMessage]) -> None:
         """Seek back, so that these records and all later ones are read again."""
         first_offsets: dict[tuple[str, int], int] = {}
         for record in records:
@@ -157,7 +157,7 @@ class _NullLogger:
         """Log nothing."""
 
 
-def _find_last_offsets(records: Iterable[Record]) -> dict[tuple[str, int], int]:
+def _find_last_offsets(records: Iterable[KafkaMessage]) -> dict[tuple[str, int], int]:
     last_offsets: dict[tuple[str, int], int] = {}
     for record in records:
         key = (record.topic, record.partition)

@@ -37,7 +37,7 @@ RESOLUTION_TEXTS = {
 }
 
 
-class Composer:
+class AlertMessageComposer:
     """Composes the notification messages about alerts.
 
     Parameters

@@ -19,7 +19,7 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import RefusedError, StoreError
-from rapid.publish.alerts.compose import Composer
+from rapid.publish.alerts.compose import AlertMessageComposer
 from rapid.publish.alerts.decide import Notification, find_due, read_severity
 from rapid.publish.threads import in_thread
 from rapid.stores.alerts.messages import Message, Status
@@ -78,7 +78,7 @@ class AlertSender:
         name: str,
         receiver: Receiver,
         store: AlertStore,
-        composer: Composer,
+        composer: AlertMessageComposer,
         *,
         camera: str,
         may_send: Callable[[], bool],

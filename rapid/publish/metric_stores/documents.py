@@ -7,7 +7,7 @@ from typing import Any
 
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.definitions.metrics import find_unit
-from rapid.publish.metric_stores.models import IDENTITY, MetricDocument
+from rapid.publish.metric_stores.models import IDENTITY_FIELDS, MetricDocument
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 
 NOT_MEASURED = "not measured"
@@ -24,7 +24,7 @@ def make_documents(summary: ExposureSummary, results: Iterable[DetectorResult]) 
         replaces the earlier documents.
     """
     begin = tai_to_utc(summary.metadata.begin)
-    common_fields = {name: getattr(summary, name) for name in IDENTITY}
+    common_fields = {name: getattr(summary, name) for name in IDENTITY_FIELDS}
     common_fields["version"] = summary.version
     common_fields["physical_filter"] = summary.metadata.physical_filter or ""
     timestamp = begin or summary.gathered_at or datetime(1970, 1, 1, tzinfo=UTC)

@@ -10,7 +10,7 @@ from pydantic import Field
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
-IDENTITY = ("camera", "run", "exposure", "day_obs", "seq_num", "pipeline", "image_type")
+IDENTITY_FIELDS = ("camera", "run", "exposure", "day_obs", "seq_num", "pipeline", "image_type")
 """The fields that identify what was measured. Summaries, results and documents all have them."""
 
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from rapid.definitions.metrics import describe
-from rapid.publish.metric_stores.models import IDENTITY, MetricDocument
+from rapid.publish.metric_stores.models import IDENTITY_FIELDS, MetricDocument
 
 PACKAGE = "rapid"
 """Prefix of every metric's name, as in ``rapid.psf_fwhm_arcsec``."""
@@ -47,7 +47,7 @@ def to_verify_job(document: MetricDocument) -> dict[str, Any]:
         metrics.append({"name": full_name, **definition, "tags": [], "reference": {}})
     meta: dict[str, Any] = {
         "instrument": document.camera,
-        **{name: getattr(document, name) for name in (*IDENTITY[1:], "physical_filter")},
+        **{name: getattr(document, name) for name in (*IDENTITY_FIELDS[1:], "physical_filter")},
         "date": document.time.isoformat(),
         **({"detector": document.detector, "detector_name": document.detector_name} if document.detector_name else {}),
         **({"amp": document.amp} if document.amp else {}),

@@ -10,14 +10,14 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.metrics import metric_catalogue, metric_name_in_summary
 from rapid.errors import ConfigurationError
-from rapid.publish.rubintv.models import Catalogue
+from rapid.publish.rubintv.models import RubinTVConfig
 
 PACKAGED_FILE = "rubintv.yaml"
 MEASURED_PLACEHOLDER = "measured"
 """Placeholder in a group of columns for the metrics that `rapid.definitions.metrics` assigns to it."""
 
 
-def load_catalogue(camera: str, base: str | None = None, file: Path | None = None) -> Catalogue:
+def load_catalogue(camera: str, base: str | None = None, file: Path | None = None) -> RubinTVConfig:
     """Return the channels and columns of a camera.
 
     Parameters
@@ -46,7 +46,7 @@ def load_catalogue(camera: str, base: str | None = None, file: Path | None = Non
     if entry is None:
         raise ConfigurationError(name, f"has no camera {camera!r} and none named ANY")
     try:
-        return Catalogue.model_validate({**entry, "columns": _expand_measured(document.get("columns") or {})})
+        return RubinTVConfig.model_validate({**entry, "columns": _expand_measured(document.get("columns") or {})})
     except ValidationError as error:
         raise ConfigurationError(name, f"camera {camera}, {format_first_error(error)}") from error
 

@@ -19,7 +19,7 @@ from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.stores.results.models import DetectorState
 
-STREAM = "stream:CLUSTER_STATUS_"
+STREAM_KEY_PREFIX = "stream:CLUSTER_STATUS_"
 """Prefix of the Redis keys of the streams."""
 MAX_STREAM_LENGTH = 2
 """Length of the streams: the page reads only the last entry."""
@@ -176,6 +176,6 @@ def _worker_status(state: str) -> dict[str, str]:
 def put_streams(streams: Mapping[str, Document]) -> RedisOperation[None]:
     """Write the documents."""
     for name, document in streams.items():
-        key = f"{STREAM}{name}"
+        key = f"{STREAM_KEY_PREFIX}{name}"
         yield Command(("XADD", key, "MAXLEN", MAX_STREAM_LENGTH, "*", "data", json.dumps(document, ensure_ascii=False)))
         yield Command(("EXPIRE", key, EXPIRE_S))

@@ -16,7 +16,7 @@ from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError
-from rapid.publish.rubintv.models import INDICATORS, MOVIES, CameraSpec, Catalogue, ChannelSpec, ColumnSpec
+from rapid.publish.rubintv.models import CELL_INDICATORS, MOVIES, CameraSpec, ChannelSpec, ColumnSpec, RubinTVConfig
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
 FlatValue = float | int | str | bool | None
@@ -91,7 +91,7 @@ def fold_out(shown: str, entries: Mapping[str, object]) -> dict[str, FlatValue]:
     return cell
 
 
-def make_row(catalogue: Catalogue, camera: CameraSpec, exposure: ExposureSummary | QueuedExposure) -> Row:
+def make_row(catalogue: RubinTVConfig, camera: CameraSpec, exposure: ExposureSummary | QueuedExposure) -> Row:
     """Return the columns of a camera's table from one pipeline of an exposure.
 
     `merge_rows` combines the rows of several pipelines.
@@ -104,7 +104,7 @@ def make_row(catalogue: Catalogue, camera: CameraSpec, exposure: ExposureSummary
         if value is None and column.kind != "detectors":
             continue
         row[column.name] = value
-        if colour_class is not None and colour_class in INDICATORS:
+        if colour_class is not None and colour_class in CELL_INDICATORS:
             row[f"_{column.name}"] = colour_class
     for channel, spec in camera.channels.items():
         if isinstance(exposure, ExposureSummary) and find_product(spec, exposure) is not None:

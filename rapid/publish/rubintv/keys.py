@@ -14,7 +14,7 @@ night reports). Keys that these would misread are refused here before an upload:
 import re
 from datetime import date
 
-FINAL = "final"
+WHOLE_NIGHT_SEQ = "final"
 """Used instead of a sequence number for products of a whole night."""
 
 MAX_SEQ = 999_999
@@ -24,7 +24,7 @@ _WORD = re.compile(r"[A-Za-z0-9_]+")
 _NAME = re.compile(r"[A-Za-z0-9_-]+")
 _EXTENSION = re.compile(r"[A-Za-z0-9]+")
 
-EVENT = re.compile(r"(\w+)\/([\d-]+)\/(\w+)\/(\d{6}|final)\/([\w-]+)\.(\w+)$")
+EVENT_KEY_PATTERN = re.compile(r"(\w+)\/([\d-]+)\/(\w+)\/(\d{6}|final)\/([\w-]+)\.(\w+)$")
 REPORT_TEXT = re.compile(r"(\w+)\/([\d-]+)\/night_report\/([\w-]+md)\.(\w+)$")
 REPORT_PLOT = re.compile(r"(\w+)\/([\d-]+)\/night_report\/([\w-]+)\/([\w-]+)\.(\w+)$")
 """The three patterns that RubinTV matches from the start of a key. A test compares them with the originals."""
@@ -78,7 +78,7 @@ def image_key(camera: str, day_obs: int, channel: str, seq_num: int | str, exten
     Parameters
     ----------
     seq_num
-        Number of the exposure, or `FINAL`.
+        Number of the exposure, or `WHOLE_NIGHT_SEQ`.
 
     Examples
     --------
@@ -100,7 +100,7 @@ def image_key(camera: str, day_obs: int, channel: str, seq_num: int | str, exten
             raise ValueError(f"RubinTV cannot read {seq_num} as a sequence number")
         number = f"{seq_num:06d}"
     else:
-        number = _require_match(re.compile(FINAL), seq_num, "a sequence number")
+        number = _require_match(re.compile(WHOLE_NIGHT_SEQ), seq_num, "a sequence number")
     day = format_day_obs(day_obs)
     return f"{camera}/{day}/{channel}/{number}/{camera}_{channel}_{day}_{number}.{extension}"
 
@@ -162,4 +162,4 @@ def is_readable(key: str) -> bool:
         return re.fullmatch(r"\w+/[\d-]+/metadata\.json", key) is not None
     if "night_report" in key:
         return REPORT_TEXT.match(key) is not None or REPORT_PLOT.match(key) is not None
-    return EVENT.match(key) is not None
+    return EVENT_KEY_PATTERN.match(key) is not None

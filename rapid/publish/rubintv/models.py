@@ -6,7 +6,7 @@ from pydantic import Field, model_validator
 
 from rapid.documents import FrozenModel
 
-INDICATORS = frozenset(
+CELL_INDICATORS = frozenset(
     {"bad", "warning", "ok", "measured", "white_color", "rainbow_color", "r_stripes", "b_stripes"}
     | {f"{band}_color" for band in "ugrizy"}
 )
@@ -90,7 +90,7 @@ class CameraSpec(FrozenModel):
     night_report: bool = False
 
 
-class Catalogue(FrozenModel):
+class RubinTVConfig(FrozenModel):
     """The RubinTV cameras and the ConsDB instrument for one of our cameras."""
 
     cameras: tuple[CameraSpec, ...]
@@ -100,7 +100,7 @@ class Catalogue(FrozenModel):
     )
 
     @model_validator(mode="after")
-    def _check_column_groups(self) -> "Catalogue":
+    def _check_column_groups(self) -> "RubinTVConfig":
         for camera in self.cameras:
             unknown = set(camera.columns) - self.columns.keys()
             if unknown:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from rapid.publish.rubintv.decide import QueuedExposure, Row, find_product, make_row, merge_rows
-from rapid.publish.rubintv.models import CameraSpec, Catalogue
+from rapid.publish.rubintv.models import CameraSpec, RubinTVConfig
 from rapid.stores.nightlog.night import Night, keep_only_reported_metrics
 from rapid.stores.results.models import ExposureSummary
 
@@ -31,7 +31,7 @@ class PublishedNight:
     large camera take almost 1 GB.
     """
 
-    def __init__(self, catalogue: Catalogue, day_obs: int) -> None:
+    def __init__(self, catalogue: RubinTVConfig, day_obs: int) -> None:
         self.day_obs = day_obs
         self._catalogue = catalogue
         self._exposures: dict[int, _ExposureRows] = {}

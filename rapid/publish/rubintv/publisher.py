@@ -25,8 +25,15 @@ from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import Bucket
 from rapid.publish.rubintv.decide import QueuedExposure, find_product, get_extension
-from rapid.publish.rubintv.keys import FINAL, format_day_obs, image_key, metadata_key, report_plot_key, report_text_key
-from rapid.publish.rubintv.models import MOVIES, CameraSpec, Catalogue, ChannelSpec
+from rapid.publish.rubintv.keys import (
+    WHOLE_NIGHT_SEQ,
+    format_day_obs,
+    image_key,
+    metadata_key,
+    report_plot_key,
+    report_text_key,
+)
+from rapid.publish.rubintv.models import MOVIES, CameraSpec, ChannelSpec, RubinTVConfig
 from rapid.publish.rubintv.night import PublishedNight, dump
 from rapid.publish.rubintv.night_report import NightFigure, draw_figure, list_figures, report_texts
 from rapid.stores.products.naming import night_key
@@ -85,7 +92,7 @@ class RubinTVPublisher:
 
     def __init__(
         self,
-        catalogue: Catalogue,
+        catalogue: RubinTVConfig,
         camera: Camera,
         results: ResultsStore,
         products: ProductsStore,
@@ -333,7 +340,9 @@ class RubinTVPublisher:
             for channel, spec in camera.channels.items():
                 if spec.make in MOVIES and last_frame is not None:
                     n_frames = N_RECENT_MOVIE_FRAMES if spec.make == "last_movie" else None
-                    self._enqueue_movie(camera, channel, night, FINAL if is_over else last_frame, n_frames=n_frames)
+                    self._enqueue_movie(
+                        camera, channel, night, WHOLE_NIGHT_SEQ if is_over else last_frame, n_frames=n_frames
+                    )
 
     def _enqueue_night_object(self, key: str, make: Callable[[], bytes | None], content_type: str) -> None:
         self._outbox.enqueue(
@@ -370,7 +379,11 @@ class RubinTVPublisher:
         key = image_key(camera.name, night.day_obs, channel, last_seq_num, "mp4")
         folder = key.rsplit("/", 2)[0]
         previous_key = self._movie_key_by_folder.get(folder)
-        if previous_key is not None and previous_key.endswith(f"_{FINAL}.mp4") and last_seq_num != FINAL:
+        if (
+            previous_key is not None
+            and previous_key.endswith(f"_{WHOLE_NIGHT_SEQ}.mp4")
+            and last_seq_num != WHOLE_NIGHT_SEQ
+        ):
             return
         obsolete = (previous_key,) if previous_key is not None and previous_key != key else ()
         self._outbox.enqueue(

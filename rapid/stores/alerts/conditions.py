@@ -19,7 +19,7 @@ _COMPARISON = re.compile(rf"\s*([<>=≤≥≠]|!=).*|\s*{_NUMBER}\s*(%|(\.\.+|�
 
 
 @dataclass(frozen=True)
-class Domain:
+class ValueDomain:
     """The possible values of the quantity that a rule watches.
 
     Attributes
@@ -36,7 +36,7 @@ class Domain:
     maximum: float = math.inf
 
     @classmethod
-    def from_header_field(cls, name: str) -> "Domain":
+    def from_header_field(cls, name: str) -> "ValueDomain":
         """Return the domain of a field of `ExposureInfo`."""
         field = ExposureInfo.model_fields[name]
         field_types = set(get_args(field.annotation) or [field.annotation]) - {NoneType}

@@ -12,7 +12,7 @@ from rapid.stores.results.models import Scalar
 MAX_READINGS = 100
 """Maximum number of readings that a rule keeps, and that the report of an alert shows."""
 
-ALERT = "alert"
+ALERT_EVENT_KEY = "alert"
 """Key that marks an event as being about alerts. Such events have the kind ``log_changed``, which earlier releases know."""
 
 
@@ -120,7 +120,7 @@ class Silence(FrozenModel):
 
     def to_event(self) -> dict[str, Any]:
         """Return the data of its event in Redis. The key ``alert`` makes displays and publishers reload the alerts."""
-        return {"what": "silence", ALERT: None, "status": "silence", "silence": self.id}
+        return {"what": "silence", ALERT_EVENT_KEY: None, "status": "silence", "silence": self.id}
 
 
 class Alert(FrozenModel):
@@ -183,8 +183,8 @@ class Alert(FrozenModel):
     def to_event(self, status: str) -> dict[str, Any]:
         """Return the data of its event in Redis: ``trigger``, ``update``, ``final``, ``seen`` or ``resolve``."""
         return {
-            "what": ALERT,
-            ALERT: self.id,
+            "what": ALERT_EVENT_KEY,
+            ALERT_EVENT_KEY: self.id,
             "status": status,
             **self.problem.model_dump(mode="json", include={"rule", "severity", "text"}),
         }

@@ -18,7 +18,7 @@ MAX_LATENCY_S = 60.0
 """Time allowed between the end of an exposure and its summary, in seconds."""
 
 
-class Monitor:
+class AlertMonitor:
     """The state from which a camera's alerts are decided.
 
     Parameters

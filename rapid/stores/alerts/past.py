@@ -15,7 +15,7 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
 from rapid.stores.alerts.exposures import AlertExposure, read_history
 from rapid.stores.alerts.models import AlertCondition
-from rapid.stores.alerts.monitor import Monitor
+from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.rules import DAY_S, AlertRule
 from rapid.stores.alerts.store import start_of_observing_day
@@ -54,7 +54,7 @@ def try_rules(
     """Return the trial of each rule by name, for the stored summaries and the telemetry of an observing day."""
     start = start_of_observing_day(camera, day_obs)
     history = read_history(results, camera.name, before=make_exposure_id(day_obs, 0))
-    monitor = Monitor(
+    monitor = AlertMonitor(
         camera, rules, now=start, history=(replace(old_exposure, is_current=False) for old_exposure in history)
     )
     monitor.recent.tonight.clear()  # the previous night is used only to learn which amplifiers were already dead

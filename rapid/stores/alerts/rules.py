@@ -18,7 +18,7 @@ from rapid.definitions.pipeline.models import NAME, Condition, ValueCondition, i
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
 from rapid.stores.alerts.cause_groups import group_names
-from rapid.stores.alerts.conditions import GRADES, Domain, list_alternatives
+from rapid.stores.alerts.conditions import GRADES, ValueDomain, list_alternatives
 from rapid.stores.alerts.formula import list_names_in_formula
 from rapid.stores.alerts.models import MAX_READINGS, Severity
 from rapid.stores.alerts.night_state import NightState
@@ -322,27 +322,27 @@ def _list_limits(condition: Any) -> tuple[float, ...]:
 
 def _is_numeric(name: str) -> bool:
     if name in ExposureInfo.model_fields:
-        return float in Domain.from_header_field(name).types
+        return float in ValueDomain.from_header_field(name).types
     return name in metric_catalogue() or bool(split_metric_name(name)[1])
 
 
-def _find_domain(fields: dict[str, Any]) -> Domain:
+def _find_domain(fields: dict[str, Any]) -> ValueDomain:
     """Return the possible values of the quantity that a rule watches, given the fields that were validated so far."""
     if formula := fields.get("formula"):
         name = formula.strip()
         if name == "verdict":
-            return Domain((str,), choices=GRADES)
+            return ValueDomain((str,), choices=GRADES)
         if name in ExposureInfo.model_fields:
-            return Domain.from_header_field(name)
+            return ValueDomain.from_header_field(name)
         if not name.isidentifier() and " or " not in name:
-            return Domain((float,))
+            return ValueDomain((float,))
         # A site's own payloads may also report texts.
-        return Domain((float, bool)) if all(map(_is_numeric, list_names_in_formula(name))) else Domain()
+        return ValueDomain((float, bool)) if all(map(_is_numeric, list_names_in_formula(name))) else ValueDomain()
     if (series := fields.get("telemetry")) and series.statistic != "last":
-        return Domain((float,), minimum=0.0 if series.statistic in {"spread", "stddev"} else -math.inf)
+        return ValueDomain((float,), minimum=0.0 if series.statistic in {"spread", "stddev"} else -math.inf)
     if system := fields.get("system"):
-        return Domain((str,)) if system is SystemValue.EVICTION_POLICY else Domain((float,), minimum=0.0)
-    return Domain()
+        return ValueDomain((str,)) if system is SystemValue.EVICTION_POLICY else ValueDomain((float,), minimum=0.0)
+    return ValueDomain()
 
 
 def sort_by_dependency(rules: Sequence[AlertRule]) -> list[AlertRule]:

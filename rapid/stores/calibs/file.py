@@ -107,7 +107,11 @@ def _make_header(metadata: CalibMetadata) -> dict[str, Any]:
 def _write_hdu(header: Mapping[str, Any], data: NDArray[Any]) -> list[bytes | memoryview]:
     """Return header, data and padding. A header value may be a tuple of the value and its comment."""
     cards = ((key, *value) if isinstance(value, tuple) else (key, value, "") for key, value in header.items())
-    return [fits_cards.header(cards), data.reshape(-1).view(np.uint8).data, bytes(-data.nbytes % fits_cards.BLOCK)]
+    return [
+        fits_cards.header(cards),
+        data.reshape(-1).view(np.uint8).data,
+        bytes(-data.nbytes % fits_cards.BLOCK_BYTES),
+    ]
 
 
 def _write_image(pixels: NDArray[Any], extra_cards: Mapping[str, Any], *, name: str = "") -> list[bytes | memoryview]:

@@ -20,7 +20,7 @@ from rapid.stores.exclusions.models import (
     EndedAlreadyError,
     ExcludedAlreadyError,
     ExclusionError,
-    Target,
+    ExclusionTarget,
 )
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
@@ -92,7 +92,7 @@ class BadExposureStore(SoftDeleteStore):
         camera: str,
         exposures: Sequence[int],
         *,
-        targets: Sequence[Target] = (),
+        targets: Sequence[ExclusionTarget] = (),
         reason: str,
         author: str,
         now: datetime,

@@ -15,7 +15,7 @@ from rapid.definitions.exposure.header_values import EARLIEST_DATE, LATEST_DATE
 from rapid.definitions.exposure.identifier_parsing import find_detector, find_detectors
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.pipeline.models import Pipeline
-from rapid.stores.exclusions.models import MAX_REASON_LENGTH, UNPRINTABLE, Exclusion, ExclusionError, Target
+from rapid.stores.exclusions.models import MAX_REASON_LENGTH, UNPRINTABLE, Exclusion, ExclusionError, ExclusionTarget
 
 MAX_TARGETS = 300
 """Maximum number of detectors and amps in one request. LSSTCam has 205 detectors, so a longer list is a mistake."""
@@ -27,7 +27,7 @@ _DAY_OBS_PATTERN = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
 
 
 @dataclass(frozen=True)
-class Excluded:
+class ExcludedComponents:
     """The detectors and amps excluded from one exposure.
 
     Attributes
@@ -60,7 +60,7 @@ class Excluded:
         return {"excluded_amps": self.amps} if self.amps else {}
 
 
-def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: datetime) -> Excluded:
+def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: datetime) -> ExcludedComponents:
     """Return the detectors and amps excluded from an exposure.
 
     Parameters
@@ -92,7 +92,7 @@ def choose_excluded(exclusions: Iterable[Exclusion], camera: Camera, begin: date
         for detector_id, reasons in sorted(amps.items())
         if detector_id not in detectors
     }
-    return Excluded(detectors=dict(sorted(detectors.items())), amps=amps_by_detector_name)
+    return ExcludedComponents(detectors=dict(sorted(detectors.items())), amps=amps_by_detector_name)
 
 
 def begin_utc(begin_tai: datetime | None, *, now: datetime) -> datetime:
@@ -152,7 +152,7 @@ def parse_validity_time(text: str, field_name: str, *, is_end: bool = False) -> 
     return moment
 
 
-def parse_targets(texts: Sequence[str | int], camera: Camera) -> list[Target]:
+def parse_targets(texts: Sequence[str | int], camera: Camera) -> list[ExclusionTarget]:
     """Return the named detectors and amps, each once, in the given order.
 
     Parameters
@@ -169,28 +169,31 @@ def parse_targets(texts: Sequence[str | int], camera: Camera) -> list[Target]:
         raise ExclusionError("targets", "names no detector")
     if len(texts) > MAX_TARGETS:
         raise ExclusionError("targets", f"names {len(texts)} detectors and amps; {MAX_TARGETS} at most")
-    targets: dict[str, Target] = {}
+    targets: dict[str, ExclusionTarget] = {}
     for text in texts:
         for target in _parse_target(str(text).strip(), camera):
             targets[target.name] = target
     return list(targets.values())
 
 
-def _parse_target(text: str, camera: Camera) -> list[Target]:
+def _parse_target(text: str, camera: Camera) -> list[ExclusionTarget]:
     detector_text, slash, amp_text = text.partition("/")
     try:
         detectors = [find_detector(detector_text, camera)] if slash else find_detectors(detector_text, camera)
     except ValueError as error:
         raise ExclusionError("targets", str(error)) from None
     if not slash:
-        return [Target(detector=detector_match.id, detector_name=detector_match.name) for detector_match in detectors]
+        return [
+            ExclusionTarget(detector=detector_match.id, detector_name=detector_match.name)
+            for detector_match in detectors
+        ]
     (detector,) = detectors
     by_name = {name.upper(): name for name in detector.amp_by_name}
     amp = by_name.get(amp_text.strip().upper())
     if amp is None:
         amp_names = ", ".join(detector.amp_by_name)
         raise ExclusionError("targets", f"{detector.name} has no amp {amp_text[:64]!r} (known: {amp_names})")
-    return [Target(detector=detector.id, detector_name=detector.name, amp=amp)]
+    return [ExclusionTarget(detector=detector.id, detector_name=detector.name, amp=amp)]
 
 
 def find_exclusions(texts: Sequence[str], exclusions: Iterable[Exclusion], camera: Camera) -> list[int]:

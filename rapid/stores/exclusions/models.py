@@ -36,7 +36,7 @@ class EndedAlreadyError(RefusedError):
     code = "ended_already"
 
 
-class Target(FrozenModel):
+class ExclusionTarget(FrozenModel):
     """A detector or one of its amps, to be excluded."""
 
     detector: int = Field(ge=0)
@@ -49,7 +49,7 @@ class Target(FrozenModel):
         return self.detector_name if self.amp is None else f"{self.detector_name}/{self.amp}"
 
 
-class Exclusion(Target):
+class Exclusion(ExclusionTarget):
     """A past, present or future exclusion of a detector or an amp."""
 
     id: int

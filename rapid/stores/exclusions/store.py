@@ -18,7 +18,7 @@ from rapid.stores.exclusions.models import (
     ExcludedAlreadyError,
     Exclusion,
     ExclusionError,
-    Target,
+    ExclusionTarget,
 )
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
@@ -35,7 +35,7 @@ class ExclusionStore(SqlStore):
     def exclude(
         self,
         camera: str,
-        targets: Sequence[Target],
+        targets: Sequence[ExclusionTarget],
         *,
         reason: str,
         author: str,
@@ -184,7 +184,7 @@ class ExclusionStore(SqlStore):
         self,
         connection: sa.Connection,
         camera: str,
-        targets: Sequence[Target],
+        targets: Sequence[ExclusionTarget],
         valid_from: datetime,
         valid_to: datetime | None,
     ) -> None:

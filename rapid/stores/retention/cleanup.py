@@ -17,7 +17,7 @@ from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import ListableStore
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.calibs import CalibUsage, is_cache, is_unfinished
-from rapid.stores.retention.models import Batch, Category, RetentionPolicy
+from rapid.stores.retention.models import DeletableFiles, FileCategory, RetentionPolicy
 from rapid.stores.retention.products import SummaryCounter, find_deletable_products, list_expired_categories
 
 N_THREADS = 8
@@ -27,10 +27,10 @@ MAX_FAILURES = 2 * N_THREADS
 
 
 @dataclass(frozen=True)
-class Deletion:
+class DeletionResult:
     """The files of a batch that were deleted, and the error messages for those that could not be."""
 
-    deleted: Batch
+    deleted: DeletableFiles
     errors: tuple[str, ...]
 
 
@@ -47,48 +47,48 @@ class Cleanup:
         """Return the nights that have summaries, oldest first."""
         return sorted(day_obs for day_obs, _ in self._results.nights(self.camera.name))
 
-    def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[Category], int]:
+    def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[FileCategory], int]:
         """Return a night's expired categories and its number of summaries. A change calls for a new cleanup."""
         expired = list_expired_categories(self.policy, day_obs, self.camera.day_obs_at(now))
         return expired, SummaryCounter(self._results.engine).count(self.camera.name, day_obs)
 
-    def find_all(self, now: datetime) -> Iterator[Batch]:
+    def find_all(self, now: datetime) -> Iterator[DeletableFiles]:
         """Yield everything that can be deleted, one night at a time."""
         for day_obs in self.list_nights():
             yield from self.find_in_night(day_obs, now)
         yield from self.find_among_calibs(now)
 
-    def find_in_night(self, day_obs: int, now: datetime) -> list[Batch]:
+    def find_in_night(self, day_obs: int, now: datetime) -> list[DeletableFiles]:
         """Return the products of a night that can be deleted."""
         return find_deletable_products(self._products, self._results.engine, self.camera, day_obs, self.policy, now=now)
 
-    def find_among_calibs(self, now: datetime) -> list[Batch]:
+    def find_among_calibs(self, now: datetime) -> list[DeletableFiles]:
         """Return the files in the calib store that can be deleted."""
         if not self._calibs.is_dir():
             return []
         store = DirectoryStore(self._calibs)
         files, superseded = list(store.list_files(f"{self.camera.name}/")), self._find_superseded(now)
         selected = {
-            Category.SUPERSEDED_CALIBS: [file for file in files if file.key in superseded],
-            Category.ORPHANS: [file for file in files if is_unfinished(file)],
-            Category.CACHES: [file for file in files if is_cache(file)],
+            FileCategory.SUPERSEDED_CALIBS: [file for file in files if file.key in superseded],
+            FileCategory.ORPHANS: [file for file in files if is_unfinished(file)],
+            FileCategory.CACHES: [file for file in files if is_cache(file)],
         }
         batches = []
         for category, candidates in selected.items():
             old_files = tuple(file for file in candidates if now - file.modified_at >= self.policy.min_age)
             if candidates:
-                batches.append(Batch(category, store, old_files, n_recent=len(candidates) - len(old_files)))
+                batches.append(DeletableFiles(category, store, old_files, n_recent=len(candidates) - len(old_files)))
         return batches
 
     def _find_superseded(self, now: datetime) -> dict[str, list[str]]:
-        days = self.policy.days.get(Category.SUPERSEDED_CALIBS)
+        days = self.policy.days.get(FileCategory.SUPERSEDED_CALIBS)
         if days is None:
             return {}
         return CalibUsage(self._results.engine).find_superseded(self.camera.name, keep=timedelta(days=days), now=now)
 
-    def delete(self, batch: Batch, now: datetime) -> Deletion:
+    def delete(self, batch: DeletableFiles, now: datetime) -> DeletionResult:
         """Delete the files of a batch. A file that cannot be deleted does not hold up the others."""
-        if batch.category is Category.SUPERSEDED_CALIBS:
+        if batch.category is FileCategory.SUPERSEDED_CALIBS:
             batch = self._retire_calibs(batch, now)
         errors: list[str] = []
 
@@ -105,9 +105,9 @@ class Cleanup:
         with ThreadPoolExecutor(N_THREADS) as threads:
             outcomes = list(threads.map(delete_file, batch.files))
         deleted = tuple(file for file, is_deleted in zip(batch.files, outcomes, strict=True) if is_deleted)
-        return Deletion(replace(batch, files=deleted), tuple(errors))
+        return DeletionResult(replace(batch, files=deleted), tuple(errors))
 
-    def _retire_calibs(self, batch: Batch, now: datetime) -> Batch:
+    def _retire_calibs(self, batch: DeletableFiles, now: datetime) -> DeletableFiles:
         """Withdraw the calibs of a batch permanently, so that none is chosen for an exposure after its file is gone.
 
         The registry is read again first, because a calib may have been used or certified since the batch was made.

@@ -17,7 +17,7 @@ from rapid.stores.products.store import ProductsStore, url_to_path
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.retention.models import Category, RetentionPolicy
+from rapid.stores.retention.models import FileCategory, RetentionPolicy
 from rapid.stores.retention.products import classify_product, count_days
 
 N_RECENT_NIGHTS = 7
@@ -122,11 +122,11 @@ def forecast_disks(
 
 def _measure_exposure(
     camera: Camera, results: ResultsStore, products: ProductsStore, day_obs: int
-) -> Iterator[tuple[Path, Category | None, float]]:
+) -> Iterator[tuple[Path, FileCategory | None, float]]:
     """Yield the mean size of an exposure's local products, by category, and of its local raws."""
     exposures = sorted(results.exposures_of_night(camera.name, day_obs))
     sample = exposures[:: -(-len(exposures) // N_SAMPLED_EXPOSURES)]
-    sizes: Counter[Category | None] = Counter()
+    sizes: Counter[FileCategory | None] = Counter()
     raws: list[tuple[Path, int]] = []
     for exposure in sample:
         summary = max(results.summary_versions(camera.name, exposure), key=lambda summary: summary.n_finished)

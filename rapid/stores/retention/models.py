@@ -12,7 +12,7 @@ MIN_AGE = timedelta(days=1)
 """Default age below which no product is deleted, because its summary may still be written or published."""
 
 
-class Category(StrEnum):
+class FileCategory(StrEnum):
     """The kinds of files that can be deleted. Nothing else ever is."""
 
     PICTURES = "pictures"
@@ -27,12 +27,12 @@ class Category(StrEnum):
     @property
     def needs_retention_period(self) -> bool:
         """Whether its files are deleted only if a retention period is set."""
-        return self not in {Category.ORPHANS, Category.CACHES}
+        return self not in {FileCategory.ORPHANS, FileCategory.CACHES}
 
     @property
     def label(self) -> str:
         """The name of the category as it is shown to users."""
-        return "orphaned files" if self is Category.ORPHANS else self.value.replace("_", " ")
+        return "orphaned files" if self is FileCategory.ORPHANS else self.value.replace("_", " ")
 
 
 @dataclass(frozen=True)
@@ -47,12 +47,12 @@ class RetentionPolicy:
         A product that was written more recently than this is never deleted.
     """
 
-    days: Mapping[Category, int] = field(default_factory=dict)
+    days: Mapping[FileCategory, int] = field(default_factory=dict)
     min_age: timedelta = MIN_AGE
 
 
 @dataclass(frozen=True)
-class Batch:
+class DeletableFiles:
     """Files of one category that can be deleted.
 
     Attributes
@@ -63,7 +63,7 @@ class Batch:
         Number of further files that are left for now, because they are younger than `RetentionPolicy.min_age`.
     """
 
-    category: Category
+    category: FileCategory
     store: ListableStore
     files: tuple[StoredFile, ...]
     day_obs: int | None = None

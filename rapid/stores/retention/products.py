@@ -14,7 +14,7 @@ from rapid.stores.products.store import ListableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.sql import SqlStore, cast_to_text
-from rapid.stores.retention.models import Batch, Category, RetentionPolicy
+from rapid.stores.retention.models import DeletableFiles, FileCategory, RetentionPolicy
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".webp", ".mp4", ".binned.fits", ".difference.fits")
 STAR_LIST_SUFFIXES = (".stars.json", ".difference_sources.json")
@@ -24,7 +24,7 @@ N_KEY_PARTS = 6
 """Number of parts in the key of an exposure's product: camera, night, exposure, run, pipeline and file name."""
 
 
-def classify_product(key: str) -> Category | None:
+def classify_product(key: str) -> FileCategory | None:
     """Return the category under which a product can expire; None if it is always kept.
 
     Examples
@@ -33,8 +33,8 @@ def classify_product(key: str) -> Category | None:
     [<Category.PICTURES: 'pictures'>, <Category.STAR_LISTS: 'star_lists'>, None]
     """
     if key.endswith(PICTURE_SUFFIXES) or _TILE_ARCHIVE.search(key):
-        return Category.PICTURES
-    return Category.STAR_LISTS if key.endswith(STAR_LIST_SUFFIXES) else None
+        return FileCategory.PICTURES
+    return FileCategory.STAR_LISTS if key.endswith(STAR_LIST_SUFFIXES) else None
 
 
 def count_days(day_obs: int, today: int) -> int:
@@ -42,10 +42,10 @@ def count_days(day_obs: int, today: int) -> int:
     return (datetime.fromisoformat(str(today)) - datetime.fromisoformat(str(day_obs))).days
 
 
-def list_expired_categories(policy: RetentionPolicy, day_obs: int, today: int) -> frozenset[Category]:
+def list_expired_categories(policy: RetentionPolicy, day_obs: int, today: int) -> frozenset[FileCategory]:
     """Return the categories of products whose retention period has ended for a night."""
     age_days = count_days(day_obs, today)
-    categories = {Category.PICTURES, Category.STAR_LISTS} & policy.days.keys()
+    categories = {FileCategory.PICTURES, FileCategory.STAR_LISTS} & policy.days.keys()
     return frozenset(category for category in categories if age_days > policy.days[category])
 
 
@@ -124,12 +124,12 @@ class NightIndex(SqlStore):
 
 def find_deletable_products(
     products: ListableStore, engine: sa.Engine, camera: Camera, day_obs: int, policy: RetentionPolicy, *, now: datetime
-) -> list[Batch]:
+) -> list[DeletableFiles]:
     """Return the expired and the orphaned products of a night."""
     expired = list_expired_categories(policy, day_obs, camera.day_obs_at(now))
     index = NightIndex(engine, camera, day_obs)
-    old_files: defaultdict[Category, list[StoredFile]] = defaultdict(list)
-    n_recent: defaultdict[Category, int] = defaultdict(int)
+    old_files: defaultdict[FileCategory, list[StoredFile]] = defaultdict(list)
+    n_recent: defaultdict[FileCategory, int] = defaultdict(int)
     for file in products.list_files(f"{camera.name}/{day_obs}/"):
         if not index.is_in_known_run(file.key):
             continue
@@ -137,13 +137,13 @@ def find_deletable_products(
         if category is None or category not in expired:
             if not index.is_orphan(file.key):
                 continue
-            category = Category.ORPHANS
+            category = FileCategory.ORPHANS
         if now - file.modified_at < policy.min_age:
             n_recent[category] += 1
         else:
             old_files[category].append(file)
     return [
-        Batch(category, products, tuple(old_files[category]), day_obs, n_recent[category])
-        for category in Category
+        DeletableFiles(category, products, tuple(old_files[category]), day_obs, n_recent[category])
+        for category in FileCategory
         if old_files[category] or n_recent[category]
     ]

@@ -16,7 +16,7 @@ from rapid.ingest import store
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.models import IngestedMessage
-from rapid.ingest.role import Batching, Ingester
+from rapid.ingest.role import IngestBatchSettings, Ingester
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.butler.repository import RepositorySettings, open_repository
@@ -109,7 +109,7 @@ class IngestHarness:
             writer or make_writer(self.repo),
             repository=str(self.repo),
             policy=options.pop("policy", QUICK_RETRIES),
-            batching=options.pop("batching", Batching(limit=100, linger_s=0.02)),
+            batching=options.pop("batching", IngestBatchSettings(limit=100, linger_s=0.02)),
             **options,
         )
         stop = asyncio.Event()

@@ -176,10 +176,13 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
     def ingest_if_there(items):
         if is_down.is_set():
             from rapid.ingest.butler_writer import IngestOutcome
-            from rapid.ingest.decide import Failure
+            from rapid.ingest.decide import IngestFailureKind
 
             n_refused.release()
-            return [IngestOutcome(item, failure=Failure.OUTAGE, code="store_failed", reason="away") for item in items]
+            return [
+                IngestOutcome(item, failure=IngestFailureKind.OUTAGE, code="store_failed", reason="away")
+                for item in items
+            ]
         return ingest(items)
 
     writer._ingest_raws = ingest_if_there

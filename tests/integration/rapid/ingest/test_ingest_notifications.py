@@ -12,7 +12,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import ConfigurationError
 from rapid.ingest import store
 from rapid.ingest.already_ingested import IngestedFiles
-from rapid.ingest.decide import Failure, RetryPolicy, RetryStep, decide_retry
+from rapid.ingest.decide import IngestFailureKind, RetryPolicy, RetryStep, decide_retry
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
 from rapid.ingest.models import IngestStatus
 from rapid.outside.arrival.bucket import BucketSource
@@ -241,7 +241,9 @@ async def test_a_file_whose_server_does_not_respond_does_not_delay_others(stage,
 
     await stage.wait_until(waits, "the file whose server is down waits")
     assert dict(process.ingester.counts) == {"set_aside": 1, "ingested": 2}
-    assert decide_retry(Failure.UNREACHABLE, attempts=99, age_s=0.0, policy=slow_retries)[0] is RetryStep.RETRY
+    assert (
+        decide_retry(IngestFailureKind.UNREACHABLE, attempts=99, age_s=0.0, policy=slow_retries)[0] is RetryStep.RETRY
+    )
 
 
 async def test_a_watched_bucket_is_ingested_by_listing_and_by_notification(stage, s3, bucket) -> None:

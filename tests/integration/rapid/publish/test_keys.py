@@ -7,10 +7,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from rapid.publish.rubintv.keys import (
-    EVENT,
-    FINAL,
+    EVENT_KEY_PATTERN,
     REPORT_PLOT,
     REPORT_TEXT,
+    WHOLE_NIGHT_SEQ,
     day_obs_of_text,
     format_day_obs,
     image_key,
@@ -33,16 +33,16 @@ def proxied(camera: str, channel: str, filename: str) -> str:
 
 
 @settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
-@given(camera=WORDS, channel=WORDS, day=DAYS, number=st.integers(0, 999_999) | st.just(FINAL))
+@given(camera=WORDS, channel=WORDS, day=DAYS, number=st.integers(0, 999_999) | st.just(WHOLE_NIGHT_SEQ))
 def test_an_image_is_found_again_from_its_files_name(camera, channel, day, number):
     key = image_key(camera, day, channel, number, "png")
 
-    match = EVENT.match(key)
+    match = EVENT_KEY_PATTERN.match(key)
     assert match is not None
     assert match[1] == camera
     assert match[2] == format_day_obs(day)
     assert match[3] == channel
-    assert match[4] == (FINAL if number == FINAL else f"{number:06d}")
+    assert match[4] == (WHOLE_NIGHT_SEQ if number == WHOLE_NIGHT_SEQ else f"{number:06d}")
     filename = key.rpartition("/")[2]
     # A camera's name that comes again in the rest of the file's name is a case of its own, below.
     if filename.count(f"{camera}_{channel}_") == 1:
@@ -91,7 +91,7 @@ def test_a_report_has_one_text_and_plots_in_groups():
     rest = plot.rpartition("/")[2].replace("lsstcam_night_report_", "")
     assert rest.split("_")[0] == "2026-11-20"
     assert len(rest.split(".")) == 2
-    assert EVENT.match(text) is None
+    assert EVENT_KEY_PATTERN.match(text) is None
     with pytest.raises(ValueError, match="texts"):
         report_plot_key("lsstcam", 20261120, "group", "seeing_md", "json")
 
@@ -111,5 +111,5 @@ def test_keys_of_others_are_not_taken_for_ours(key):
 
 
 def test_the_patterns_are_those_of_the_documented_layout():
-    assert EVENT.pattern == r"(\w+)\/([\d-]+)\/(\w+)\/(\d{6}|final)\/([\w-]+)\.(\w+)$"
+    assert EVENT_KEY_PATTERN.pattern == r"(\w+)\/([\d-]+)\/(\w+)\/(\d{6}|final)\/([\w-]+)\.(\w+)$"
     assert re.fullmatch(r"\w+/[\d-]+/metadata\.json", metadata_key("lsstcam", 20261120))

@@ -11,7 +11,14 @@ import httpx
 import pytest
 
 from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.keys import FINAL, image_key, is_readable, metadata_key, report_plot_key, report_text_key
+from rapid.publish.rubintv.keys import (
+    WHOLE_NIGHT_SEQ,
+    image_key,
+    is_readable,
+    metadata_key,
+    report_plot_key,
+    report_text_key,
+)
 from rapid.publish.rubintv.night_report import list_figures
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
@@ -68,7 +75,7 @@ def test_rubintvs_own_parser_reads_our_keys_as_we_mean_them():
     for name in ("LSSTCam", "LSSTComCam", "LATISS"):
         for camera in load_catalogue(name).cameras:
             for channel in camera.channels:
-                for number in (12, FINAL):
+                for number in (12, WHOLE_NIGHT_SEQ):
                     events[image_key(camera.name, 20261120, channel, number, "png")] = (camera.name, channel, number)
     reports = [report_text_key("lsstcam", 20261120)] + [
         report_plot_key("lsstcam", 20261120, figure.group, figure.name) for figure in list_figures()

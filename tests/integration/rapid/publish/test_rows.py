@@ -19,7 +19,7 @@ from rapid.publish.rubintv.decide import (
     make_row,
     merge_rows,
 )
-from rapid.publish.rubintv.models import INDICATORS, ColumnSpec
+from rapid.publish.rubintv.models import CELL_INDICATORS, ColumnSpec
 from rapid.publish.rubintv.night import PublishedNight
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import make_summary
@@ -42,7 +42,7 @@ def assert_drawable(table: dict) -> None:
         assert number == str(int(number))
         for name, value in row.items():
             if name.startswith("_"):
-                assert value in INDICATORS, (name, value)
+                assert value in CELL_INDICATORS, (name, value)
                 continue
             if isinstance(value, dict):
                 assert isinstance(value["DISPLAY_VALUE"], str)

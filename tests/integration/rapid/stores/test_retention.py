@@ -23,7 +23,7 @@ from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
 from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import forecast_disks
-from rapid.stores.retention.models import Category, RetentionPolicy
+from rapid.stores.retention.models import FileCategory, RetentionPolicy
 from tests.support.paths import ROOT
 from tests.support.records import make_result, make_summary
 
@@ -31,7 +31,7 @@ CAMERA = load_camera("LSSTCam")
 LATER = (datetime.now(UTC) + timedelta(days=100)).replace(hour=18)
 """A time at which everything that a test has written is old."""
 OLD_NIGHT, LAST_NIGHT = (CAMERA.day_obs_at(LATER - timedelta(days=days)) for days in (31, 30))
-EVERYTHING = RetentionPolicy({category: 30 for category in Category if category.needs_retention_period})
+EVERYTHING = RetentionPolicy({category: 30 for category in FileCategory if category.needs_retention_period})
 
 
 @pytest.fixture(params=["directory", "bucket"])
@@ -83,7 +83,7 @@ def use_calibs(**calibs):
 def test_each_period_deletes_its_own_files_of_older_nights(results, products, tmp_path):
     old, last = store_exposure(results, products, OLD_NIGHT), store_exposure(results, products, LAST_NIGHT)
     assert run_cleanup(results, products, tmp_path, RetentionPolicy()) == set()
-    assert run_cleanup(results, products, tmp_path, RetentionPolicy({Category.STAR_LISTS: 30})) == {old["stars"]}
+    assert run_cleanup(results, products, tmp_path, RetentionPolicy({FileCategory.STAR_LISTS: 30})) == {old["stars"]}
     pictures = {old[kind] for kind in ("binned", "mosaic", "mosaic_tiles", "movie")}
     assert run_cleanup(results, products, tmp_path, EVERYTHING) == pictures
     assert set(products.list()) == {*last.values(), *old.values()} - pictures - {old["stars"]}
@@ -136,7 +136,7 @@ def test_a_link_to_raws_is_not_followed(results, folder, tmp_path):
 
 def test_a_file_that_cannot_be_deleted_fails_alone(results, folder, tmp_path):
     keys = store_exposure(results, folder, OLD_NIGHT)
-    cleanup = Cleanup(CAMERA, results, folder, tmp_path / "calibs", RetentionPolicy({Category.PICTURES: 0}))
+    cleanup = Cleanup(CAMERA, results, folder, tmp_path / "calibs", RetentionPolicy({FileCategory.PICTURES: 0}))
     (batch,) = cleanup.find_all(LATER)
     folder.delete(keys["mosaic"])
     (folder.root / keys["mosaic"]).mkdir()
@@ -215,7 +215,7 @@ def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results,
         os.truncate(folder.root / keys["mosaic"], 10**9)
     forever, limited = (
         forecast_disks(CAMERA, results, folder, tmp_path / "calibs", policy, now=LATER)[0]
-        for policy in (RetentionPolicy(), RetentionPolicy({Category.PICTURES: 0}))
+        for policy in (RetentionPolicy(), RetentionPolicy({FileCategory.PICTURES: 0}))
     )
     assert forever.bytes_per_night == pytest.approx(6e9, rel=0.01)
     assert forever.nights_left == pytest.approx(forever.free_bytes / 6e9, abs=1, rel=0.01)

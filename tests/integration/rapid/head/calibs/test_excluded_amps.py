@@ -8,7 +8,7 @@ from astropy.io import fits
 
 from payloads.verification.models import Verification
 from rapid.errors import PayloadError
-from rapid.stores.exclusions.models import Target
+from rapid.stores.exclusions.models import ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import CalibState, DetectorResult, DetectorState, DetectorStatus
 from tests.integration.rapid.head.calibs.lab import DETECTOR, Lab
@@ -25,7 +25,7 @@ def taken_after(seq_num: int) -> datetime:
 def exclude_amp(lab: Lab, *, amp: str | None = AMP, first: int = 0, last: int | None = None) -> None:
     """Exclude an amplifier from the exposures after ``first``, up to ``last``."""
     ExclusionStore(lab.results.engine).exclude(
-        "LabCam", [Target(detector=DETECTOR, detector_name="R22_S11", amp=amp)], reason="rings", author="pat",
+        "LabCam", [ExclusionTarget(detector=DETECTOR, detector_name="R22_S11", amp=amp)], reason="rings", author="pat",
         valid_from=taken_after(first), valid_to=None if last is None else taken_after(last), now=BEGIN,
     )  # fmt: skip
 

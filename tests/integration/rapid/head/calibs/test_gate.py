@@ -7,7 +7,7 @@ import pytest
 
 from payloads.verification.models import Outcome, Subject, Verification
 from rapid.board.requests.calibs import CalibRefusedError, certify_calibs, reject_calibs, verify_calibs
-from rapid.stores.exclusions.models import Target
+from rapid.stores.exclusions.models import ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import CalibState
 from tests.integration.rapid.head.calibs.lab import DETECTOR, Lab
@@ -172,7 +172,7 @@ def test_an_excluded_amp_does_not_prevent_certification(make):
     store = ExclusionStore(lab.results.engine)
     day = datetime(2026, 11, 20, tzinfo=UTC)
     store.exclude(
-        "LabCam", [Target(detector=DETECTOR, detector_name="R22_S11", amp="C10")], reason="dead", author="pat",
+        "LabCam", [ExclusionTarget(detector=DETECTOR, detector_name="R22_S11", amp="C10")], reason="dead", author="pat",
         valid_from=day, valid_to=None, now=day,
     )  # fmt: skip
     found = verdict(lab.build("bias", [*exposures, lab.take("bias")]))

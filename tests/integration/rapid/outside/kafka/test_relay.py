@@ -21,7 +21,7 @@ from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings
 from rapid.ingest.topics import NotificationTopics
-from rapid.outside.kafka.models import Record, RecordOutcome
+from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.relay import RecordHandler, RecordRelay
 from rapid.outside.kafka.subscription import Subscription
 from tests.support.valkey import serve_valkey
@@ -67,7 +67,7 @@ class CountingHandler:
         self.outcomes: list[str] = []
         self.is_done = asyncio.Event()
 
-    async def take(self, record: Record) -> RecordOutcome:
+    async def take(self, record: KafkaMessage) -> RecordOutcome:
         try:
             outcome = await self._take(record)
         except StoreError:
@@ -133,7 +133,7 @@ async def test_during_a_redis_outage_nothing_is_committed_and_nothing_is_lost(br
     take = NotificationTopics(NotificationEndpoint(CAMERA, board, NotificationSettings(frozenset({"raws"})))).take
     failures = iter([False, False, True, True])
 
-    async def fail_during_outage(record: Record) -> RecordOutcome:
+    async def fail_during_outage(record: KafkaMessage) -> RecordOutcome:
         if next(failures, False):
             raise StoreError("Redis is away")
         return await take(record)
@@ -157,7 +157,7 @@ async def test_records_are_redelivered_if_the_process_died_before_the_commit(bro
     broker.put("killed", notification("raws", key))
     died = Subscription(broker.config(), ["killed"], group="k")
 
-    def take_one() -> list[Record]:
+    def take_one() -> list[KafkaMessage]:
         for _ in range(120):
             with contextlib.suppress(StoreError):
                 if records := died.take(10, timeout_s=1.0):

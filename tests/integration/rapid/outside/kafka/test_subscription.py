@@ -6,14 +6,14 @@ from contextlib import closing
 import pytest
 
 from rapid.errors import ConfigurationError, PayloadError, StoreError
-from rapid.outside.kafka.models import KafkaConfig, Record, parse_kafka
+from rapid.outside.kafka.models import KafkaConfig, KafkaMessage, parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 
 
-def wait_for_records(subscription: Subscription, n: int) -> list[Record]:
+def wait_for_records(subscription: Subscription, n: int) -> list[KafkaMessage]:
     """Wait for a number of records and return them."""
-    records: list[Record] = []
+    records: list[KafkaMessage] = []
     for _ in range(120):
         try:
             records += subscription.take(100, timeout_s=1.0)

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from rapid.stores.alerts.exposures import AlertExposure, read_history
-from rapid.stores.alerts.monitor import Monitor
+from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, make_judged_summary, make_verdict
@@ -34,7 +34,7 @@ class Site:
     def restart(self) -> None:
         alerts = self.store.latest(CAMERA.name, since=self.now - RESEND_WINDOW)
         history = read_history(self.results, CAMERA.name)
-        self.monitor = Monitor(CAMERA, self.rules, now=self.now, alerts=alerts, history=history)
+        self.monitor = AlertMonitor(CAMERA, self.rules, now=self.now, alerts=alerts, history=history)
         self.monitor.set_night(self.nights.current(CAMERA.name))
         self._stored = None
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry, load_pipeline
 from rapid.stores.exclusions.decide import (
-    Excluded,
+    ExcludedComponents,
     begin_utc,
     choose_excluded,
     find_next_exposure_start,
@@ -81,7 +81,7 @@ def test_other_pipelines_get_no_excluded_amps(name):
 
 def test_no_exclusion_changes_nothing():
     nothing = choose_excluded([], CAMERA, T0)
-    assert nothing == Excluded()
+    assert nothing == ExcludedComponents()
     assert nothing.config_for(load_pipeline("quicklook", default_pipeline_registry())) == {}
     assert nothing.metadata == {}
 

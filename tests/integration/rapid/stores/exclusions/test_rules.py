@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyError, ExclusionError, Target
+from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyError, ExclusionError, ExclusionTarget
 from rapid.stores.exclusions.rule_store import RuleStore
 from rapid.stores.exclusions.rules import RuleError, parse_rule
 from rapid.stores.results.store import open_results
@@ -147,7 +147,7 @@ def test_a_rule_excludes_what_is_stored_and_what_comes_before_the_next_build(res
 
 def test_an_exposure_is_excluded_once_and_included_again(results):
     bad = BadExposureStore(results.engine)
-    target = Target(detector=94, detector_name="R22_S11")
+    target = ExclusionTarget(detector=94, detector_name="R22_S11")
     (result,) = bad.exclude("Cam", [1], targets=[target], reason="odd", author="ann", now=NOW)
     assert bad.excluded_inputs("Cam", [1, 2], 94) == {1: "odd (ann)"}
     assert bad.excluded_inputs("Cam", [1, 2], 95) == {}

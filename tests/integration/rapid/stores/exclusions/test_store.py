@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rapid.errors import NotFoundError
-from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyError, ExclusionError, Target
+from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyError, ExclusionError, ExclusionTarget
 
 T0 = datetime(2026, 11, 20, 20, tzinfo=UTC)
 HOUR = timedelta(hours=1)
-CCD = Target(detector=94, detector_name="R22_S11")
-AMP = Target(detector=94, detector_name="R22_S11", amp="C00")
-OTHER = Target(detector=95, detector_name="R22_S12")
+CCD = ExclusionTarget(detector=94, detector_name="R22_S11")
+AMP = ExclusionTarget(detector=94, detector_name="R22_S11", amp="C00")
+OTHER = ExclusionTarget(detector=95, detector_name="R22_S12")
 
 
 def exclude(store, *targets, **changes):
