@@ -572,7 +572,11 @@ FORMER_NAMES = {
         "Recording": "replay.recording.models:Recording",
     },
     "rapid.publish.rubintv.decide": {"row_of": "make_row"},
-    "replay.simulated.fits_writer": {"write_whole": "write_atomically"},
+    "replay.simulated.fits_writer": {
+        "CARD": "rapid.definitions.exposure.fits_cards:CARD_BYTES",
+        "BLOCK": "BLOCK_BYTES",
+        "write_whole": "write_atomically",
+    },
 }
 """For each module, the current name of each object that was renamed or moved, by its former name.
 
