@@ -248,7 +248,7 @@ def main() -> int:
             night,
             folder / "system",
             options=SystemOptions(n_workers=arguments.workers, with_display=True),
-            around=sampler.wrap_target,
+            wrap_target=sampler.wrap_target,
             on_step=sampler.step,
         )
     finally:

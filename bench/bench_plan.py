@@ -24,7 +24,7 @@ from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
-from replay.simulated.cluster_plan import Demand, fit_costs, simulate_latency
+from replay.simulated.cluster_plan import ClusterLoad, fit_costs, simulate_latency
 from replay.simulated.job_costs import load_costs
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
@@ -128,7 +128,7 @@ def main() -> None:
         costs = fit_costs(costs, job_timings, [], source=costs.source, exposures=[job.exposure for job in job_results])
         results.close()
     costs = costs.model_copy(update={"gather_s": float(np.median(gather_times_s)) if gather_times_s else 0.0})
-    demand = Demand(detectors=len(moves[0]) - 1, cadence_s=arguments.cadence, arrival_s=0.0)
+    demand = ClusterLoad(detectors=len(moves[0]) - 1, cadence_s=arguments.cadence, arrival_s=0.0)
     # Simulate many nights of the same length, because the 99th percentile of a short night is only its maximum.
     nights = [
         simulate_latency(demand, costs, arguments.workers, n_exposures=len(measured), seed=seed)

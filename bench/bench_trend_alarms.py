@@ -23,7 +23,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
-from payloads.trend.models import SeriesKey, SeriesNumbers, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.models import SeriesArrays, SeriesKey, day_obs_of_ordinal, day_obs_to_date
 from payloads.trend.policy import site_policy
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.store import open_results
@@ -47,7 +47,7 @@ def search_day_by_day(trend_search, series, metric, values, channels, per_day=1)
     for today in range(per_day - 1, len(values), per_day):
         first = max(today + 1 - (WINDOW_DAYS + 1) * per_day, 0)
         rows = slice(first, today + 1)
-        window = SeriesNumbers(series, key, exposures[rows], days[rows], values[rows].astype(np.float32))
+        window = SeriesArrays(series, key, exposures[rows], days[rows], values[rows].astype(np.float32))
         start = time.perf_counter()
         changes = trend_search.search_window(window, channels, policy, int(days[today]), NOW)
         elapsed_s += time.perf_counter() - start

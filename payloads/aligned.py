@@ -15,16 +15,16 @@ CACHE_LINE = 64
 
 
 def required_bytes(shape: tuple[int, ...], dtype: type) -> int:
-    """Return the memory that `aligned` needs for an array [byte]."""
+    """Return the memory that `empty_aligned_array` needs for an array [byte]."""
     return math.prod(shape) * np.dtype(dtype).itemsize + CACHE_LINE
 
 
-def aligned(shape: tuple[int, ...], dtype: type, memory: NDArray[np.uint8] | None = None) -> NDArray[Any]:
+def empty_aligned_array(shape: tuple[int, ...], dtype: type, memory: NDArray[np.uint8] | None = None) -> NDArray[Any]:
     """Return an uninitialized, aligned array, in new memory if none is given.
 
     Examples
     --------
-    >>> aligned((2, 3), np.float32).ctypes.data % CACHE_LINE
+    >>> empty_aligned_array((2, 3), np.float32).ctypes.data % CACHE_LINE
     0
     """
     if memory is None:

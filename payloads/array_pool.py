@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.aligned import aligned, required_bytes
+from payloads.aligned import empty_aligned_array, required_bytes
 
 HEADROOM_DIVISOR = 64
 """A buffer has 1/64 of headroom, because LSSTCam's CCDs from the vendor e2v have 0.7 % more pixels than those from ITL."""
@@ -31,4 +31,4 @@ class ArrayPool:
             memory = np.empty(size + size // HEADROOM_DIVISOR, dtype=np.uint8).data
         base = np.frombuffer(memory, dtype=np.uint8, count=size)
         self._buffers[name] = memory, weakref.ref(base)
-        return aligned(shape, dtype, base)
+        return empty_aligned_array(shape, dtype, base)

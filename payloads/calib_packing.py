@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads import quantiles
-from payloads.calib_pixels import BLOCK_PX, BlockPixels, CalibPixels
+from payloads.calib_pixels import VARIANCE_BLOCK_PX, BlockPixels, CalibPixels
 
 MAX_ROUNDING_VARIANCE = 0.015
 """Maximum variance of the rounding as a fraction of the calib's own variance.
@@ -139,13 +139,13 @@ def _quantise(image: NDArray[np.float32], step: float, offset: float) -> CalibPi
 def _measure_block_medians(variance: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return the median of each block's positive, finite variances; 0 for a block without any."""
     height, width = variance.shape
-    n_rows, n_columns = -(-height // BLOCK_PX), -(-width // BLOCK_PX)
-    samples = np.zeros((n_rows, n_columns, len(SAMPLED_ROWS), BLOCK_PX), dtype=np.float32)
-    rows = np.zeros((n_rows, n_columns * BLOCK_PX), dtype=np.float32)
+    n_rows, n_columns = -(-height // VARIANCE_BLOCK_PX), -(-width // VARIANCE_BLOCK_PX)
+    samples = np.zeros((n_rows, n_columns, len(SAMPLED_ROWS), VARIANCE_BLOCK_PX), dtype=np.float32)
+    rows = np.zeros((n_rows, n_columns * VARIANCE_BLOCK_PX), dtype=np.float32)
     for index, row in enumerate(SAMPLED_ROWS):
-        rows[:, :width] = variance[np.minimum(np.arange(0, height, BLOCK_PX) + row, height - 1)]
+        rows[:, :width] = variance[np.minimum(np.arange(0, height, VARIANCE_BLOCK_PX) + row, height - 1)]
         rows[~((rows > 0) & (rows < np.inf))] = 0
-        samples[:, :, index] = rows.reshape(n_rows, n_columns, BLOCK_PX)
+        samples[:, :, index] = rows.reshape(n_rows, n_columns, VARIANCE_BLOCK_PX)
     sorted_samples = samples.reshape(n_rows * n_columns, -1)
     sorted_samples.sort(axis=1)
     block_indices, last, n_valid = (

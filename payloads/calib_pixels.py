@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from payloads import quantiles
 
-BLOCK_PX = 16
+VARIANCE_BLOCK_PX = 16
 """Side of the blocks for which a variance is stored [px]."""
 
 MEDIAN_ROW_STEP = 16
@@ -82,7 +82,7 @@ class CalibPixels:
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class BlockPixels(CalibPixels):
-    """A plane that has one stored value for each block of `BLOCK_PX` by `BLOCK_PX` pixels.
+    """A plane that has one stored value for each block of `VARIANCE_BLOCK_PX` by `VARIANCE_BLOCK_PX` pixels.
 
     Attributes
     ----------
@@ -100,14 +100,16 @@ class BlockPixels(CalibPixels):
     def __getitem__(self, index: Any) -> NDArray[np.float32]:
         """Return the values of some rows, or of a region given as rows and columns."""
         rows, columns = index if isinstance(index, tuple) else (index, slice(None))
-        y, x = (np.arange(size)[axis] // BLOCK_PX for size, axis in zip(self.shape, (rows, columns), strict=True))
+        y, x = (
+            np.arange(size)[axis] // VARIANCE_BLOCK_PX for size, axis in zip(self.shape, (rows, columns), strict=True)
+        )
         return np.asarray(super().__getitem__(y).take(x, axis=-1), dtype=np.float32)
 
     def measure_median(self, rows: slice, columns: slice) -> float:
         """Return the median of the blocks that cover a region."""
         # Starting in the middle of a block leaves out the blocks that mostly belong to a neighbouring region.
         y, x = (
-            slice(axis.start + min(BLOCK_PX, axis.stop - axis.start) // 2, axis.stop, BLOCK_PX)
+            slice(axis.start + min(VARIANCE_BLOCK_PX, axis.stop - axis.start) // 2, axis.stop, VARIANCE_BLOCK_PX)
             for axis in (rows, columns)
         )
         return quantiles.median(self[y, x])

@@ -22,7 +22,7 @@ from typing import Any, Generic, NoReturn, TypeVar
 
 from payloads.measured import Metric
 
-MAX_LENGTH = 1000
+MAX_EXPRESSION_LENGTH = 1000
 """Maximum number of characters of an expression."""
 MAX_DEPTH = 20
 """Maximum nesting of parentheses and negations."""
@@ -88,8 +88,8 @@ class _Parser(Generic[ExpressionT]):
     def __init__(self, text: str, kind: type[ExpressionT]) -> None:
         self._expression_class = kind
         self._text = text
-        if len(text) > MAX_LENGTH:
-            raise ExpressionError(f"has {len(text)} characters; {MAX_LENGTH} at most")
+        if len(text) > MAX_EXPRESSION_LENGTH:
+            raise ExpressionError(f"has {len(text)} characters; {MAX_EXPRESSION_LENGTH} at most")
         self._tokens = list(self._tokenize())
         self._position = 0
         self._depth = 0
@@ -159,7 +159,7 @@ class _Parser(Generic[ExpressionT]):
         _, symbol, column = self._consume_token()
         self._depth += 1
         if self._depth > MAX_DEPTH:
-            self._fail(f"more than {MAX_DEPTH} parentheses and negations within each other", column)
+            self._fail(f"more than {MAX_DEPTH} parentheses and negations are nested", column)
         predicate = self._parse_not() if symbol == "not" else self._parse_or()
         self._depth -= 1
         if symbol == "not":

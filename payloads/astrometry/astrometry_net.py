@@ -14,7 +14,7 @@ from pathlib import Path
 
 import numpy as np
 
-from payloads.astrometry.matching import Points
+from payloads.astrometry.matching import CoordinateArray
 from rapid.definitions.camera.models import Detector
 
 SOLVER_PROGRAM = "solve-field"
@@ -32,10 +32,10 @@ MAX_SKIPPED_IMAGES = 32
 class IdentifiedStars:
     """Pixel positions of stars, and the sky positions of their matches in astrometry.net's index; arrays of shape (n,)."""
 
-    x_px: Points
-    y_px: Points
-    ra_deg: Points
-    dec_deg: Points
+    x_px: CoordinateArray
+    y_px: CoordinateArray
+    ra_deg: CoordinateArray
+    dec_deg: CoordinateArray
 
 
 class AstrometryNet:
@@ -46,7 +46,7 @@ class AstrometryNet:
         self._n_to_skip = 0
 
     def identify(
-        self, x_px: Points, y_px: Points, detector: Detector, *, pixel_arcsec: float | None
+        self, x_px: CoordinateArray, y_px: CoordinateArray, detector: Detector, *, pixel_arcsec: float | None
     ) -> IdentifiedStars | None:
         """Return the stars identified anywhere on the sky; None on failure, during backoff, or if it is not installed.
 
@@ -71,7 +71,12 @@ class AstrometryNet:
 
 
 def _solve(
-    program: str, folder: Path, x_px: Points, y_px: Points, detector: Detector, pixel_arcsec: float | None
+    program: str,
+    folder: Path,
+    x_px: CoordinateArray,
+    y_px: CoordinateArray,
+    detector: Detector,
+    pixel_arcsec: float | None,
 ) -> IdentifiedStars | None:
     from astropy.io import fits
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 else:  # every worker loads this module, and few have a catalogue
     spatial, special = lazy_module("scipy.spatial"), lazy_module("scipy.special")
 
-Points = NDArray[np.float64]
+CoordinateArray = NDArray[np.float64]
 """An array of coordinates: shape (n,) for one coordinate of n points, or (n, 2) for both."""
 
 VOTE_RADIUS_ARCSEC = 3.0
@@ -64,7 +64,7 @@ class Pointing:
     angle_deg: float
     parity: int
 
-    def to_plane(self, x_deg: ArrayLike, y_deg: ArrayLike) -> Points:
+    def to_plane(self, x_deg: ArrayLike, y_deg: ArrayLike) -> CoordinateArray:
         """Return tangent-plane coordinates of field angles.
 
         Returns
@@ -79,7 +79,7 @@ class Pointing:
         return np.asarray(3600.0 * np.column_stack((east, north)))
 
 
-def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, centre_dec_deg: float) -> Points:
+def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, centre_dec_deg: float) -> CoordinateArray:
     """Return gnomonic coordinates about a centre.
 
     Returns
@@ -97,7 +97,9 @@ def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, cent
     return np.asarray(np.degrees(np.column_stack((east, north))) * 3600.0)
 
 
-def unproject(points: Points, *, centre_ra_deg: float, centre_dec_deg: float) -> tuple[Points, Points]:
+def unproject(
+    points: CoordinateArray, *, centre_ra_deg: float, centre_dec_deg: float
+) -> tuple[CoordinateArray, CoordinateArray]:
     """Return right ascension and declination [deg] of gnomonic coordinates; the inverse of `project`."""
     east, north = np.radians(points[:, 0] / 3600.0), np.radians(points[:, 1] / 3600.0)
     sin0, cos0 = math.sin(math.radians(centre_dec_deg)), math.cos(math.radians(centre_dec_deg))
@@ -107,14 +109,16 @@ def unproject(points: Points, *, centre_ra_deg: float, centre_dec_deg: float) ->
     return np.mod(ra, 360.0), dec
 
 
-def pixels_to_field_angle(camera: Camera, detector: Detector, x_px: ArrayLike, y_px: ArrayLike) -> tuple[Points, ...]:
+def pixels_to_field_angle(
+    camera: Camera, detector: Detector, x_px: ArrayLike, y_px: ArrayLike
+) -> tuple[CoordinateArray, ...]:
     """Return the field angles [deg] of pixels, along the focal plane's axes."""
     return focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, x_px, y_px))
 
 
 def field_angles(
     camera: Camera, detector: Detector, x_px: ArrayLike, y_px: ArrayLike, distortion: Distortion | None = None
-) -> Points:
+) -> CoordinateArray:
     """Return the field angles of pixels [deg], shape (n, 2), with the distortion of the detector if it is known."""
     angles = np.column_stack(pixels_to_field_angle(camera, detector, np.ravel(x_px), np.ravel(y_px)))
     if distortion is None or distortion.detector.id != detector.id:
@@ -131,7 +135,7 @@ def fit_wcs_distortion(camera: Camera, detector: Detector, wcs: RawWcs) -> Disto
     return fit_distortion(detector, x, y, offsets, unit_arcsec=3600.0) if np.isfinite(offsets).all() else None
 
 
-def fit_affine_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[Points, Points]:
+def fit_affine_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[CoordinateArray, CoordinateArray]:
     """Return the affine map from field angles [deg] to the tangent plane of the WCS's boresight that fits a WCS best.
 
     Returns
@@ -147,7 +151,7 @@ def fit_affine_to_wcs(camera: Camera, detector: Detector, wcs: RawWcs) -> tuple[
 
 
 @dataclass(frozen=True)
-class Match:
+class PointMatch:
     """A similarity transformation from a set of points to reference points, and the matched pairs.
 
     Attributes
@@ -177,7 +181,7 @@ class Match:
     false_match_probability: float
     origin: NDArray[np.float64]
 
-    def apply(self, points: Points) -> Points:
+    def apply(self, points: CoordinateArray) -> CoordinateArray:
         """Return the transformed points."""
         cos = self.scale * math.cos(math.radians(self.rotation_deg))
         sin = self.scale * math.sin(math.radians(self.rotation_deg))
@@ -187,7 +191,7 @@ class Match:
 
 
 def _find_most_voted_offset(
-    points: Points, references: Points, radius_arcsec: float, vote_radius_arcsec: float
+    points: CoordinateArray, references: CoordinateArray, radius_arcsec: float, vote_radius_arcsec: float
 ) -> tuple[NDArray[np.float64], float] | None:
     """Return the offset with the most pairs, and its probability by chance; None without pairs."""
     neighbour_lists = spatial.cKDTree(references).query_ball_point(points, radius_arcsec)
@@ -209,7 +213,7 @@ def _find_most_voted_offset(
 
 
 def _pair_nearest_neighbours(
-    transformed: Points, references: Points, radius_arcsec: float
+    transformed: CoordinateArray, references: CoordinateArray, radius_arcsec: float
 ) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
     """Return the pairs of mutual nearest neighbours within a radius."""
     distance, nearest = (
@@ -222,8 +226,12 @@ def _pair_nearest_neighbours(
 
 
 def match_points(
-    points: Points, references: Points, *, radius_arcsec: float, vote_radius_arcsec: float = VOTE_RADIUS_ARCSEC
-) -> Match | None:
+    points: CoordinateArray,
+    references: CoordinateArray,
+    *,
+    radius_arcsec: float,
+    vote_radius_arcsec: float = VOTE_RADIUS_ARCSEC,
+) -> PointMatch | None:
     """Find the shift, small rotation and scale that transform points to reference points.
 
     Parameters
@@ -248,7 +256,7 @@ def match_points(
     if vote is None or vote[1] > MAX_FALSE_MATCH_PROBABILITY:
         return None
     no_indices = np.zeros(0, dtype=np.intp)
-    match = Match(vote[0], 0.0, 1.0, math.nan, no_indices, no_indices, vote[1], points.mean(axis=0))
+    match = PointMatch(vote[0], 0.0, 1.0, math.nan, no_indices, no_indices, vote[1], points.mean(axis=0))
     for radius in MATCH_RADIUS_ARCSEC:
         point_indices, reference_indices = _pair_nearest_neighbours(match.apply(points), references, radius)
         if len(point_indices) < MIN_MATCHES:
@@ -259,7 +267,7 @@ def match_points(
     return match
 
 
-def _fit_similarity(points: Points, references: Points, match: Match) -> Match:
+def _fit_similarity(points: CoordinateArray, references: CoordinateArray, match: PointMatch) -> PointMatch:
     """Fit the similarity to the pairs, outliers clipped once at three times their median distance."""
     point_indices, reference_indices = match.point_indices, match.reference_indices
     for _ in range(2):
@@ -300,7 +308,7 @@ def _fit_similarity(points: Points, references: Points, match: Match) -> Match:
 
 
 @dataclass(frozen=True)
-class Solution:
+class AstrometricSolution:
     """The astrometric solution of one CCD.
 
     Attributes
@@ -317,10 +325,10 @@ class Solution:
         How that orientation differs from the header's, such as "mirrored"; empty if it is the same.
     """
 
-    ra_deg: Points
-    dec_deg: Points
+    ra_deg: CoordinateArray
+    dec_deg: CoordinateArray
     catalogue: CatalogueStars
-    match: Match
+    match: PointMatch
     pointing: Pointing
     orientation_change: str
 
@@ -346,7 +354,7 @@ def list_candidate_orientations(pointing: Pointing) -> list[tuple[Pointing, str]
     return orientations
 
 
-def solve(
+def solve_astrometry(
     camera: Camera,
     detector: Detector,
     pointing: Pointing,
@@ -356,7 +364,7 @@ def solve(
     *,
     radius_arcsec: float = 60.0,
     distortion: Distortion | None = None,
-) -> Solution | None:
+) -> AstrometricSolution | None:
     """Find the stars of a CCD in a catalogue.
 
     Parameters
@@ -394,14 +402,14 @@ def match_at_pointing(
     camera: Camera,
     detector: Detector,
     pointing: Pointing,
-    angles_deg: Points,
+    angles_deg: CoordinateArray,
     stars_around: Callable[[float, float, float], CatalogueStars],
     *,
     radius_arcsec: float,
     scale: float = 1.0,
     is_likely_orientation: bool = True,
-) -> Solution | None:
-    """Match stars to a catalogue at one orientation; see `solve`.
+) -> AstrometricSolution | None:
+    """Match stars to a catalogue at one orientation; see `solve_astrometry`.
 
     Parameters
     ----------
@@ -445,4 +453,4 @@ def match_at_pointing(
         rms_arcsec=match.rms_arcsec * tolerance_scale,
     )
     ra_deg, dec_deg = unproject(match.apply(points), **centre)
-    return Solution(ra_deg, dec_deg, catalogue, match, pointing, "")
+    return AstrometricSolution(ra_deg, dec_deg, catalogue, match, pointing, "")

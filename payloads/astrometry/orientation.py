@@ -15,7 +15,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import MAX_FALSE_MATCH_PROBABILITY, MIN_MATCHES, Pointing, Points, project, unproject
+from payloads.astrometry.matching import (
+    MAX_FALSE_MATCH_PROBABILITY,
+    MIN_MATCHES,
+    CoordinateArray,
+    Pointing,
+    project,
+    unproject,
+)
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -36,7 +43,7 @@ MAX_SCALE_ERROR = 0.08
 MatchedIndices = tuple[NDArray[np.intp], NDArray[np.intp]]
 
 
-def _as_complex(points: Points) -> NDArray[np.complex128]:
+def _as_complex(points: CoordinateArray) -> NDArray[np.complex128]:
     return np.asarray(points[:, 0] + 1j * points[:, 1], dtype=np.complex128)
 
 
@@ -48,7 +55,9 @@ def _triangles(points: NDArray[np.complex128]) -> tuple[NDArray[np.intp], NDArra
     return np.take_along_axis(corners, order, axis=1), np.take_along_axis(sides, order, axis=1)
 
 
-def match_triangles(points: Points, references: Points, *, tolerance_arcsec: float) -> MatchedIndices | None:
+def match_triangles(
+    points: CoordinateArray, references: CoordinateArray, *, tolerance_arcsec: float
+) -> MatchedIndices | None:
     """Return the indices of the points and of their reference stars, at any shift, rotation and parity.
 
     Parameters
@@ -135,7 +144,9 @@ def _transform_stars(
     return np.asarray((transformed - origin) * factor[:, None] + target)
 
 
-def fit_pointing(angles_deg: Points, ra_deg: Points, dec_deg: Points) -> tuple[Pointing, float]:
+def fit_pointing(
+    angles_deg: CoordinateArray, ra_deg: CoordinateArray, dec_deg: CoordinateArray
+) -> tuple[Pointing, float]:
     """Return the pointing that maps field angles, shape (n, 2), to sky positions, and the ratio of true to assumed scale."""
     centre = {"centre_ra_deg": float(ra_deg[0]), "centre_dec_deg": float(dec_deg[0])}
     for _ in range(3):  # the tangent point moves to the boresight

@@ -1,7 +1,7 @@
 """Solve a small telescope's image when its header's angle or pointing is missing or wrong.
 
 The steps are tried in order of cost: the orientation that was found last, a search for the orientation in the catalogue,
-and astrometry.net. Each gives a pointing, from which `payloads.astrometry.matching.solve` makes the final match.
+and astrometry.net. Each gives a pointing, from which `payloads.astrometry.matching.solve_astrometry` makes the final match.
 """
 
 import math
@@ -15,9 +15,9 @@ from payloads.astrometry.astrometry_net import AstrometryNet
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
+    AstrometricSolution,
+    CoordinateArray,
     Pointing,
-    Points,
-    Solution,
     field_angles,
     match_at_pointing,
     project,
@@ -51,11 +51,11 @@ class PlateSolver:
         self,
         frame: Frame,
         header_pointing: Pointing | None,
-        x_px: Points,
-        y_px: Points,
+        x_px: CoordinateArray,
+        y_px: CoordinateArray,
         stars_around: StarsAround | None,
         distortion: Distortion | None,
-    ) -> Solution | None:
+    ) -> AstrometricSolution | None:
         """Return the solution of an image; None if no step finds one.
 
         Parameters
@@ -70,7 +70,7 @@ class PlateSolver:
         camera, detector = frame.camera, frame.detector
         angles = field_angles(camera, detector, x_px, y_px, distortion)
 
-        def match(pointing: Pointing, scale: float, stars: StarsAround) -> Solution | None:
+        def match(pointing: Pointing, scale: float, stars: StarsAround) -> AstrometricSolution | None:
             return match_at_pointing(
                 camera, detector, pointing, angles, stars, radius_arcsec=self._radius_arcsec, scale=scale
             )
@@ -101,7 +101,7 @@ class PlateSolver:
         return solution
 
     def _iter_candidate_pointings(
-        self, frame: Frame, header_pointing: Pointing, angles: Points, stars_around: StarsAround
+        self, frame: Frame, header_pointing: Pointing, angles: CoordinateArray, stars_around: StarsAround
     ) -> Iterator[tuple[Pointing, float]]:
         """Yield possible pointings with their scales: the last orientation, its meridian flip, and a new search."""
         camera, detector = frame.camera, frame.detector

@@ -11,9 +11,9 @@ from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quality.sky import NO_MASK
 
-__all__ = ["MIN_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "sum_moments"]
+__all__ = ["MIN_GOOD_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "sum_moments"]
 
-MIN_PIXELS = 100
+MIN_GOOD_PIXELS = 100
 """Minimum number of good pixels for statistics."""
 
 CORE_FRACTION = 0.75
@@ -263,7 +263,7 @@ def measure_region(
         image, mask_bits, box, np.float32(centre), np.float32(core_half_width), tail
     )
     n_good = n_core + n_tail
-    if n_good < MIN_PIXELS:
+    if n_good < MIN_GOOD_PIXELS:
         return None
     has_whole_tail = n_tail <= len(tail)
     tail = tail[:n_tail]

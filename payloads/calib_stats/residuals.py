@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.calib_pixels import CalibPixels
-from payloads.calib_stats.kernels import MIN_PIXELS, NO_MASK, measure_region, sum_moments
+from payloads.calib_stats.kernels import MIN_GOOD_PIXELS, NO_MASK, measure_region, sum_moments
 from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
 from payloads.isr.colours import has_colour_filters
@@ -246,5 +246,5 @@ def add_residuals(
             n, total, squares = sum_moments(
                 residual, mask_bits, NOT_FOR_STATISTICS | CR, box, -float_max, float_max, statistics.mean
             )
-            if n >= MIN_PIXELS:
+            if n >= MIN_GOOD_PIXELS:
                 amp_metrics["cr_noise_e"] = math.sqrt(max(squares - total * total / n, 0.0) / (n - 1)) * gain

@@ -89,7 +89,9 @@ class BuildCrosstalk:
             for i, target in enumerate(names)
         }
         if not any(table.values()):
-            raise PayloadError("no exposure has bright enough light opposite quiet pixels of another amp")
+            raise PayloadError(
+                "no exposure has a bright source whose matching pixels in another amp show only background"
+            )
         candidate_calib = CalibPlane("candidate", TABLE_IMAGE, table=table)
         residuals = average_crosstalk(
             [self._measure(exposure) for exposure in self._apply_candidate(inputs, candidate_calib)]

@@ -173,7 +173,7 @@ class _BuildBase:
             return
         if image.shape != stack.shape:
             raise PayloadError(
-                f"exposure {exposure.info.exposure_id} is of another size", exposure=exposure.info.exposure_id
+                f"exposure {exposure.info.exposure_id} has a different image size", exposure=exposure.info.exposure_id
             )
         inputs.record_excluded_amps(exposure)
         is_colour = has_colour_filters(exposure.header)

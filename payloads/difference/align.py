@@ -26,7 +26,7 @@ MIN_STARS_TO_REJECT = 10
 """Minimum number of reference stars on a detector for a failed match to mean that its pointing is wrong."""
 MIN_STARS_FOR_FLUX_SCALE = 5
 
-Pixels = tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int32]]
+ImagePlanes = tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.int32]]
 """The image, variance and mask of a calibrated image."""
 
 
@@ -55,7 +55,7 @@ class InputImage:
     detector_wcs: DetectorWcs
     stars: NDArray[np.float64]
     fwhm_arcsec: float
-    load: Callable[[], Pixels]
+    load: Callable[[], ImagePlanes]
     zero_point_mag: float | None = None
     zero_point_system: str | None = None
     is_solved: bool = False
@@ -150,7 +150,7 @@ class _ReferenceStars:
         self.stars = np.concatenate((self.stars, np.column_stack((ra, dec, flux[is_new]))))
 
 
-def align(input_images: Sequence[InputImage]) -> tuple[list[AlignedImage], list[RejectedImage]]:
+def align_images(input_images: Sequence[InputImage]) -> tuple[list[AlignedImage], list[RejectedImage]]:
     """Align images with each other.
 
     Parameters

@@ -72,7 +72,7 @@ def build_templates(
     Parameters
     ----------
     aligned
-        Aligned images, from `payloads.difference.align.align`.
+        Aligned images, from `payloads.difference.align.align_images`.
     min_exposures
         Tiles and pixels with fewer exposures get no template, because it would contain transient sources.
     max_exposures

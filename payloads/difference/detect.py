@@ -103,7 +103,7 @@ def _weighted_moments(
     return math.sqrt(1.0 / inverse) / sigma_px, (ixx - iyy) / (2 * mean), ixy / mean
 
 
-def detect(
+def detect_difference_sources(
     difference: NDArray[np.float32],
     noise: NDArray[np.float32],
     unusable: NDArray[np.bool_],

@@ -15,8 +15,8 @@ from numpy.typing import ArrayLike, NDArray
 
 from payloads.astrometry.distortion import Distortion, fit_distortion
 from payloads.astrometry.matching import (
-    Match,
     Pointing,
+    PointMatch,
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
@@ -84,7 +84,7 @@ class DetectorWcs:
                 pixels = focal_plane_to_detector(self.detector, *_to_focal_plane(self.camera, *undistorted.T))
         return pixels
 
-    def apply_correction(self, match: Match) -> "DetectorWcs":
+    def apply_correction(self, match: PointMatch) -> "DetectorWcs":
         """Return a copy with the astrometric correction of ``match`` applied in the tangent plane."""
         zero, ex, ey = match.apply(np.array([[0.0, 0.0], [1.0, 0.0], [0.0, 1.0]]))
         linear = np.column_stack((ex - zero, ey - zero))
@@ -148,7 +148,7 @@ def fit_detector_wcs(
     scaled = np.column_stack(((angles[:, :2] - middle) / spread, angles[:, 2]))
     solution, _, rank, singular = np.linalg.lstsq(scaled, points, rcond=None)
     if rank < 3 or singular[-1] < 1e-3 * singular[0]:
-        raise PayloadError("the stars with a sky position are on a line")
+        raise PayloadError("the stars with a sky position are collinear")
     matrix, residuals, distortion = solution[:2].T / spread, points - scaled @ solution, None
     if PLACED_BY_WCS_COLUMN in table:
         distortion = fit_distortion(detector, x, y, residuals @ np.linalg.inv(matrix).T, unit_arcsec=3600.0)

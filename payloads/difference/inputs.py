@@ -10,7 +10,7 @@ from typing import Any, Protocol
 from astropy.io import fits
 
 from payloads.astrometry.mirrored_tables import correct_positions
-from payloads.difference.align import InputImage, Pixels, RejectedImage, extract_psf_stars
+from payloads.difference.align import ImagePlanes, InputImage, RejectedImage, extract_psf_stars
 from payloads.difference.detector_wcs import fit_detector_wcs
 from payloads.keep.calibrated import read_calibrated
 from payloads.mask import MASK_PLANES
@@ -84,7 +84,7 @@ def find_inputs(
             if detectors is None or result.detector in detectors:
                 results_by_detector.setdefault(result.detector, []).append(result)
         if not results_by_detector:
-            inputs.left_out.append(RejectedImage(exposure, NO_DETECTOR_NAME, f"no result of it in run {run}"))
+            inputs.left_out.append(RejectedImage(exposure, NO_DETECTOR_NAME, f"it has no result in run {run}"))
         for detector_id in sorted(results_by_detector):
             result = _choose_result(results_by_detector[detector_id])
             result_band = find_band(None, result.physical_filter)
@@ -169,11 +169,11 @@ def _read_header(products: Products, key: str) -> Mapping[str, Any]:
         raise PayloadError(f"product {key} is not a FITS file") from error
 
 
-def _make_loader(products: Products, key: str) -> Callable[[], Pixels]:
+def _make_loader(products: Products, key: str) -> Callable[[], ImagePlanes]:
     return partial(_load_pixels, products, key)
 
 
-def _load_pixels(products: Products, key: str) -> Pixels:
+def _load_pixels(products: Products, key: str) -> ImagePlanes:
     try:
         calibrated = read_calibrated(products.get(key))
     except (KeyError, OSError, TypeError, ValueError) as error:

@@ -26,7 +26,7 @@ MIN_STARS_FOR_FULL_DEGREES = 15
 """Minimum number of stars for the full polynomial degrees. With fewer, `REDUCED_BASIS_DEGREES` are used."""
 MIN_SIGMA_PX = 0.8
 """Minimum Gaussian sigma of the kernel. A narrower Gaussian would be undersampled."""
-MAX_RADIUS_PX = 14
+MAX_KERNEL_RADIUS_PX = 14
 STAMP_RADIUS_FWHM = 2.0
 N_ITERATIONS = 3
 CLIP_FACTOR = 3.0
@@ -66,7 +66,7 @@ def smooth(image: NDArray[np.float32], sigma_px: float) -> NDArray[np.float32]:
 def make_basis(sigma_px: float, degrees: tuple[int, ...]) -> Kernel:
     """Return the basis functions of the kernel, all of the same size."""
     widest = max(width for width, degree in zip(BASIS_WIDTHS, degrees, strict=True) if degree >= 0) * sigma_px
-    radius = min(max(math.ceil(3.0 * widest), 3), MAX_RADIUS_PX)
+    radius = min(max(math.ceil(3.0 * widest), 3), MAX_KERNEL_RADIUS_PX)
     return [
         (gaussian(width * sigma_px, radius, q), gaussian(width * sigma_px, radius, p))
         for width, degree in zip(BASIS_WIDTHS, degrees, strict=True)
@@ -75,7 +75,7 @@ def make_basis(sigma_px: float, degrees: tuple[int, ...]) -> Kernel:
     ]
 
 
-def decompose(kernel: NDArray[np.float64]) -> Kernel:
+def separate_kernel(kernel: NDArray[np.float64]) -> Kernel:
     """Decompose a kernel into a few separable terms by SVD, which makes the convolution five times faster."""
     u, s, v = np.linalg.svd(kernel)
     n = max(1, int(np.count_nonzero(s > MIN_SINGULAR_VALUE_RATIO * s[0])))

@@ -13,7 +13,7 @@ from pydantic import Field
 from scipy.spatial import cKDTree
 
 from payloads.astrometry.matching import Pointing, match_points, project
-from payloads.difference.detect import DifferenceSources, detect
+from payloads.difference.detect import DifferenceSources, detect_difference_sources
 from payloads.difference.detector_wcs import (
     DetectorWcs,
     find_overlapping_tiles,
@@ -32,7 +32,7 @@ from payloads.difference.planes import (
     warp_to_detector,
 )
 from payloads.difference.store import TemplateStore
-from payloads.difference.subtract import Difference, StarList, subtract
+from payloads.difference.subtract import DifferenceImage, StarList, subtract_template
 from payloads.difference.template_file import Template
 from payloads.difference.tiles import Tile, tiles_around
 from payloads.keep.payload import make_header_cards
@@ -266,13 +266,13 @@ class SubtractTemplate:
             warp_to_detector(template, aligned_wcs, bin_factor, warped)
         metrics["template_fraction"] = fraction = float(np.count_nonzero(warped[2] != NO_DATA) / warped[2].size)
         if fraction < max(self.config.min_fraction, 1e-9):
-            raise _NoDifferenceError(f"templates are below {fraction:.1%} of the detector alone", metrics)
+            raise _NoDifferenceError(f"templates cover only {fraction:.1%} of the detector", metrics)
         planes = prepare_planes(image, variance, mask, factor=bin_factor)
         stars = _list_psf_stars(frame, bin_factor)
         fwhm = frame.metrics.get("psf_fwhm_arcsec")
         if not isinstance(fwhm, float) or len(stars.x) < self.config.min_stars:
             raise _NoDifferenceError(f"too few stars to match the template to ({len(stars.x)})", metrics)
-        result = subtract(
+        result = subtract_template(
             planes,
             *warped,
             stars,
@@ -281,7 +281,7 @@ class SubtractTemplate:
         )
         if isinstance(result, str):
             raise _NoDifferenceError(result, metrics)
-        sources, is_complete = detect(
+        sources, is_complete = detect_difference_sources(
             result.image,
             result.noise,
             result.unusable,
@@ -420,7 +420,7 @@ def _list_psf_stars(frame: Frame, bin_factor: int) -> StarList:
     )
 
 
-def _compute_zero_point(frame: Frame, templates: list[Template], result: Difference) -> float | None:
+def _compute_zero_point(frame: Frame, templates: list[Template], result: DifferenceImage) -> float | None:
     """Return the magnitude of one electron per second, from the templates' zero point; None if they have none."""
     time_s = frame.info.exposure_time_s
     zero_points = [template.zero_point_mag for template in templates if template.zero_point_mag is not None]
@@ -431,7 +431,7 @@ def _compute_zero_point(frame: Frame, templates: list[Template], result: Differe
 
 def _make_source_table(
     sources: DifferenceSources,
-    result: Difference,
+    result: DifferenceImage,
     detector_wcs: DetectorWcs,
     bin_factor: int,
     zero_point: float | None,
@@ -460,7 +460,7 @@ def _make_source_table(
     }
 
 
-def _make_binned_file(frame: Frame, result: Difference, bin_factor: int) -> ProductFile:
+def _make_binned_file(frame: Frame, result: DifferenceImage, bin_factor: int) -> ProductFile:
     """Return the binned difference as a FITS file; 0 where no template was subtracted."""
     extra_binning = max(1, STORED_BINNING // bin_factor)
     height, width = (size // extra_binning for size in result.image.shape)

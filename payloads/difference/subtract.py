@@ -10,13 +10,13 @@ from scipy import ndimage
 from payloads.difference.detect import interpolate_peak
 from payloads.difference.kernels import BAD, GOOD, NO_DATA, SATURATED, fill_bad_pixels
 from payloads.difference.match import (
-    MAX_RADIUS_PX,
+    MAX_KERNEL_RADIUS_PX,
     STAMP_RADIUS_FWHM,
     KernelFit,
     convolve,
-    decompose,
     fit_kernel,
     gaussian,
+    separate_kernel,
     smooth,
     truncation_radius,
 )
@@ -57,7 +57,7 @@ class StarList:
 
 
 @dataclass(frozen=True)
-class Difference:
+class DifferenceImage:
     """An image minus its template, both with stars of width ``sigma_px``.
 
     Attributes
@@ -99,7 +99,7 @@ def measure_star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: fl
     return float(np.median(moments.sigma_px)) if len(moments) else None
 
 
-def subtract(
+def subtract_template(
     planes: BinnedPlanes,
     template: NDArray[np.float32],
     template_variance: NDArray[np.float32],
@@ -108,7 +108,7 @@ def subtract(
     *,
     guess_sigma_px: float,
     min_stars: int,
-) -> Difference | str:
+) -> DifferenceImage | str:
     """Subtract a template.
 
     Parameters
@@ -147,7 +147,7 @@ def subtract(
     variance = convolve(planes.variance, [(squared, squared)])
     stamp_half_px = max(4, math.ceil(STAMP_RADIUS_FWHM * SIGMA_TO_FWHM * total_sigma))
     fit_star_indices = _choose_stars(
-        stars, planes.quality, template_quality, stamp_half_px, stamp_half_px + MAX_RADIUS_PX
+        stars, planes.quality, template_quality, stamp_half_px, stamp_half_px + MAX_KERNEL_RADIUS_PX
     )
     x, y = np.rint(stars.x[fit_star_indices]).astype(np.int64), np.rint(stars.y[fit_star_indices]).astype(np.int64)
     fit = fit_kernel(
@@ -162,7 +162,7 @@ def subtract(
     )
     if fit is None:
         return f"too few stars to match the template to ({len(fit_star_indices)})"
-    matched_template = convolve(template, decompose(fit.kernel))
+    matched_template = convolve(template, separate_kernel(fit.kernel))
     difference = smoothed - matched_template
     del smoothed
     variance += np.float32(fit.power) * template_variance
@@ -184,7 +184,7 @@ def subtract(
     )
     noise *= np.float32(max(noise_ratio, 1.0))
     noise = np.hypot(noise, np.float32(residual) * template_peak)
-    return Difference(
+    return DifferenceImage(
         difference,
         noise,
         unusable,

@@ -21,7 +21,7 @@ else:
 
 FITS_CARD_BYTES, FITS_BLOCK_BYTES = 80, 2880
 """A FITS header has cards of 80 bytes, in blocks of 2880."""
-CELL_PX = 64
+SKY_CELL_PX = 64
 """Side of the cells for the sky measurement [binned px]: 512 detector pixels, much larger than a star's halo."""
 NJY_ZERO_MAG = 31.4
 """AB magnitude of one nanojansky."""
@@ -76,7 +76,7 @@ def read_binned(data: bytes, allocate: Allocator = _allocate) -> NDArray[np.floa
     return image
 
 
-def sky_mesh(image: NDArray[np.float32], *, cell_px: int = CELL_PX) -> NDArray[np.float32]:
+def sky_mesh(image: NDArray[np.float32], *, cell_px: int = SKY_CELL_PX) -> NDArray[np.float32]:
     """Return the sky of a binned image on a coarse grid: the medians of its cells.
 
     Returns
@@ -117,7 +117,11 @@ def fill_gaps_with_sky(image: NDArray[np.float32]) -> NDArray[np.float32]:
 
 
 def subtract_sky(
-    image: NDArray[np.float32], *, factor: float = 1.0, out: NDArray[np.float32] | None = None, cell_px: int = CELL_PX
+    image: NDArray[np.float32],
+    *,
+    factor: float = 1.0,
+    out: NDArray[np.float32] | None = None,
+    cell_px: int = SKY_CELL_PX,
 ) -> NDArray[np.float32]:
     """Return a binned image with its sky subtracted, times a factor.
 

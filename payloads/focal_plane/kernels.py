@@ -51,7 +51,7 @@ def cell_medians(image: NDArray[np.float32], cell: int, mesh: NDArray[np.float32
             mesh[row, column] = median(values[:n]) if n else np.nan
 
 
-def prepare() -> None:
+def load_kernels() -> None:
     """Load the kernels before the first picture is needed, and compile them if they are not cached."""
     image = np.zeros((2, 2), np.float32)
     apply_lookup_table(image, np.zeros(2, np.uint8), 0.0, 1.0, 0, np.empty((2, 2), np.uint8))

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focal_plane.binned_images import fill_gaps_with_sky
-from payloads.focal_plane.stretch import BACKGROUND, Stretch
+from payloads.focal_plane.stretch import BACKGROUND_GREY, Stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.geometry import extent_mm, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
@@ -24,7 +24,7 @@ else:
 
 MISSING = np.float32(np.nan)
 
-MAX_SIDE = 4096
+MAX_UNTILED_SIDE_PX = 4096
 """Maximum side length of a mosaic shown without tiles [px]."""
 BINNING = 8
 
@@ -84,12 +84,12 @@ def make_mosaic(
 
 
 def choose_overview_binning(camera: Camera, *, is_preview: bool = False) -> int:
-    """Return the smallest binning at which the whole focal plane fits into `MAX_SIDE` pixels.
+    """Return the smallest binning at which the whole focal plane fits into `MAX_UNTILED_SIDE_PX` pixels.
 
     With ``is_preview``, the binning is doubled for cameras that need more than `BINNING`, which makes drawing faster.
     """
     binning = BINNING
-    while max(mosaic_shape(camera, binning=binning)) > MAX_SIDE:
+    while max(mosaic_shape(camera, binning=binning)) > MAX_UNTILED_SIDE_PX:
         binning *= 2
     return 2 * binning if is_preview and binning > BINNING else binning
 
@@ -149,7 +149,7 @@ def draw_mosaic(
     """
     scale = native_scale(camera, binning=binning)
     mosaic = np.empty(_shape_at_scale(camera, scale), np.uint8) if out is None else out
-    mosaic[...] = BACKGROUND
+    mosaic[...] = BACKGROUND_GREY
     # Stretch one image at a time, because allocating memory is slow.
     _paste(
         mosaic,
@@ -185,7 +185,7 @@ def draw_square(
     """
     scale, (x0, _, _, y1) = native_scale(camera, binning=binning), extent_mm(camera)
     height, width = _shape_at_scale(camera, scale)
-    square = np.full((min(side_px, height - corner[1]), min(side_px, width - corner[0])), BACKGROUND, np.uint8)
+    square = np.full((min(side_px, height - corner[1]), min(side_px, width - corner[0])), BACKGROUND_GREY, np.uint8)
     for detector in camera.detectors:
         left, top, w, h = locate_detector(detector, x_min_mm=x0, y_max_mm=y1, pixels_per_mm=scale)
         is_inside = -w <= left - corner[0] < side_px and -h <= top - corner[1] < side_px

@@ -18,7 +18,7 @@ from payloads.measured import MeasuredExposure
 from payloads.movie import encode
 from rapid.documents import FrozenModel
 
-SIDE_PX = 720
+MAX_FRAME_SIDE_PX = 720
 """Maximum side length of a frame. A movie of a thousand frames then takes about 30 MB."""
 CAPTION_HEIGHT_PX = 40
 """Height of the line of text below the mosaic."""
@@ -54,13 +54,13 @@ def make_frame(mosaic_jpeg: bytes, *, caption: str) -> NDArray[np.uint8]:
     image = cv2.imdecode(encoded, cv2.IMREAD_GRAYSCALE) if encoded.size else None
     if image is None:
         raise ValueError("not a picture")
-    frame = np.full((SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX), BACKGROUND, np.uint8)
-    scale = SIDE_PX / max(image.shape)
+    frame = np.full((MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX, MAX_FRAME_SIDE_PX), BACKGROUND, np.uint8)
+    scale = MAX_FRAME_SIDE_PX / max(image.shape)
     width, height = (max(round(side * scale), 1) for side in image.shape[::-1])
     small = cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA if scale < 1 else cv2.INTER_NEAREST)
-    top, left = (SIDE_PX - height) // 2, (SIDE_PX - width) // 2
+    top, left = (MAX_FRAME_SIDE_PX - height) // 2, (MAX_FRAME_SIDE_PX - width) // 2
     frame[top : top + height, left : left + width] = small
-    position = (12, SIDE_PX + CAPTION_HEIGHT_PX - 13)
+    position = (12, MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX - 13)
     ascii_caption = caption.encode("ascii", "replace").decode()  # OpenCV's font has only ASCII
     cv2.putText(frame, ascii_caption, position, cv2.FONT_HERSHEY_SIMPLEX, 0.55, 225, 1, cv2.LINE_AA)
     return frame
@@ -144,7 +144,13 @@ def encode_movie(frames: Iterable[bytes], *, frames_per_s: int) -> bytes:
     pictures = (
         np.asarray(cv2.imdecode(np.frombuffer(frame, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8) for frame in frames
     )
-    return encode(pictures, height=SIDE_PX + CAPTION_HEIGHT_PX, width=SIDE_PX, frames_per_s=frames_per_s, quality=24)
+    return encode(
+        pictures,
+        height=MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
+        width=MAX_FRAME_SIDE_PX,
+        frames_per_s=frames_per_s,
+        quality=24,
+    )
 
 
 def encode_frame(frame: NDArray[np.uint8]) -> bytes:

@@ -15,8 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from payloads.focal_plane.mosaic import BINNING, MAX_SIDE, downsample_by_two, to_jpeg
-from payloads.focal_plane.stretch import BACKGROUND, Stretch
+from payloads.focal_plane.mosaic import BINNING, MAX_UNTILED_SIDE_PX, downsample_by_two, to_jpeg
+from payloads.focal_plane.stretch import BACKGROUND_GREY, Stretch
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, StoreError
@@ -27,7 +27,7 @@ TILE_JPEG_QUALITY = 82
 INFO_FILE = "info.json"
 
 
-class Level(BaseModel):
+class PyramidLevel(BaseModel):
     """One scale of a pyramid."""
 
     model_config = ConfigDict(frozen=True)
@@ -39,7 +39,7 @@ class Level(BaseModel):
     rows: int
 
     @classmethod
-    def from_shape(cls, scale: int, shape: tuple[int, ...]) -> "Level":
+    def from_shape(cls, scale: int, shape: tuple[int, ...]) -> "PyramidLevel":
         """Return the level of a picture with this height and width."""
         height, width = shape
         return cls(scale=scale, width=width, height=height, columns=-(-width // TILE_PX), rows=-(-height // TILE_PX))
@@ -53,7 +53,7 @@ class PyramidInfo(BaseModel):
     tile_px: int
     pixel_mm: float = Field(description="Side of a detector's pixel [mm].")
     extent_mm: tuple[float, float, float, float] = Field(description="x_min, x_max, y_min, y_max of the picture [mm].")
-    levels: tuple[Level, ...] = Field(description="Finest first.")
+    levels: tuple[PyramidLevel, ...] = Field(description="Finest first.")
     stretch: Stretch
     unit: str = ""
     factors: dict[int, float] = Field(default_factory=dict, description="Scale that was applied to each detector.")
@@ -86,19 +86,19 @@ def draw_pyramid(
         The stretch and binning factor with which the mosaic was drawn.
     """
     buffer = io.BytesIO()
-    levels: list[Level] = []
+    levels: list[PyramidLevel] = []
     picture = None
     scale = binning
     image = mosaic
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_STORED) as archive:
         while True:
-            levels.append(level := Level.from_shape(scale, image.shape))
+            levels.append(level := PyramidLevel.from_shape(scale, image.shape))
             for row in range(level.rows):
                 for column in range(level.columns):
                     tile = image[row * TILE_PX : (row + 1) * TILE_PX, column * TILE_PX : (column + 1) * TILE_PX]
-                    if (tile != BACKGROUND).any():
+                    if (tile != BACKGROUND_GREY).any():
                         _write(archive, tile_name(scale, column, row), to_jpeg(tile, quality=TILE_JPEG_QUALITY))
-            if picture is None and max(image.shape) <= MAX_SIDE:
+            if picture is None and max(image.shape) <= MAX_UNTILED_SIDE_PX:
                 picture = to_jpeg(image)
             if max(image.shape) <= TILE_PX:
                 break

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 else:
     kernels = lazy_module("payloads.focal_plane.kernels")
 
-BACKGROUND = 14
+BACKGROUND_GREY = 14
 """Grey level between detectors, the same as the display's background."""
 MIN_LEVEL, MAX_LEVEL = 30, 255
 """Range of grey levels for pixels. The background is darker, so a missing detector does not look like faint sky."""
@@ -66,7 +66,7 @@ class Stretch(FrozenModel):
         Parameters
         ----------
         image : ndarray of shape (ny, nx), float32
-            NaN becomes `BACKGROUND`.
+            NaN becomes `BACKGROUND_GREY`.
 
         Returns
         -------
@@ -74,7 +74,7 @@ class Stretch(FrozenModel):
         """
         levels = np.empty(image.shape, dtype=np.uint8)
         scale = (N_STEPS - 1) / (self.high - self.low)
-        kernels.apply_lookup_table(np.ascontiguousarray(image), self.table, self.low, scale, BACKGROUND, levels)
+        kernels.apply_lookup_table(np.ascontiguousarray(image), self.table, self.low, scale, BACKGROUND_GREY, levels)
         return levels
 
 

@@ -22,7 +22,7 @@ from payloads.focus.defocus import (
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
 from payloads.quality.mode import commanded_defocus_um
-from payloads.quality.sky import Sky, Workspace, measure_sky
+from payloads.quality.sky import SkyBackground, SkyWorkspace, measure_sky
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import ExposureInfo
 
@@ -75,14 +75,16 @@ class Donuts:
     """The donuts of one image, brightest first, with its sky and its commanded defocus [um] (None if unknown)."""
 
     donuts: tuple[Donut, ...]
-    sky: Sky
+    sky: SkyBackground
     commanded_um: float | None
 
     def __len__(self) -> int:
         return len(self.donuts)
 
 
-def _detect_candidates(sky: Sky, settings: DonutSettings, *, bin_factor: int) -> list[tuple[float, float, float]]:
+def _detect_candidates(
+    sky: SkyBackground, settings: DonutSettings, *, bin_factor: int
+) -> list[tuple[float, float, float]]:
     """Return centre and a first estimate of the radius of donut-like sources, brightest first [px]."""
     if sky.level is None or sky.block_noise <= 0.0:
         return []
@@ -118,7 +120,7 @@ def measure_donuts(
     info: ExposureInfo,
     gain: float = 1.0,
     settings: DonutSettings | None = None,
-    workspace: Workspace | None = None,
+    workspace: SkyWorkspace | None = None,
 ) -> Donuts:
     """Find and measure the donuts of an image.
 
@@ -172,7 +174,7 @@ def _measure_donut(
     y: float,
     radius: float,
     *,
-    sky: Sky,
+    sky: SkyBackground,
     gain: float,
     camera: Camera,
     pixel_mm: float,

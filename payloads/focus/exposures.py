@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from payloads.focus.defocus import focus_offset_um
 from payloads.focus.pairs import FocusSide, focus_side
-from payloads.focus.sweep import ASSUMED_SCATTER, MIN_POINTS, FocusFit, fit_focus_sweep
+from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import MeasuredExposure, Metric, as_finite_float
 from rapid.definitions.camera.headers import FocusKey
 from rapid.definitions.camera.models import Camera
@@ -56,9 +56,9 @@ class SweepPoints(NoExtraFieldsModel):
         """
         n_points = len(self.exposures)
         metrics: dict[str, Metric] = {"n_sweep_points": n_points}
-        if n_points < MIN_POINTS:
+        if n_points < MIN_SWEEP_POINTS:
             # With no points at all, no note is needed: the exposure's verdict already says why no FWHM was measured.
-            note = {"focus_note": f"{n_points} of at least {MIN_POINTS} points measured"} if n_points else {}
+            note = {"focus_note": f"{n_points} of at least {MIN_SWEEP_POINTS} points measured"} if n_points else {}
             return metrics | note
         try:
             fit = self.fit()

@@ -27,7 +27,7 @@ def find_site_detector(camera: Camera, site: SiteWavefront) -> Detector:
     return camera.by_name[site.name]
 
 
-def intrinsic_um(report: JointReport, site: SiteWavefront) -> NDArray[np.float64]:
+def intrinsic_zernikes_um(report: JointReport, site: SiteWavefront) -> NDArray[np.float64]:
     """Return the Zernikes of the perfect telescope at a site, for the terms of the report."""
     angles = {"thx_rad": math.radians(site.thx_deg), "thy_rad": math.radians(site.thy_deg)}
     return 1e6 * np.array(intrinsic_zernikes_m(report.optics, band=report.band, defocus_mm=0.0, **angles))[report.noll]

@@ -24,7 +24,7 @@ MAX_NOLL_INDEX = 28
 """Highest Noll index of the intrinsic aberrations. Higher terms blur by less than a pixel."""
 N_RINGS = 20
 """Default number of rings of triangles in the pupil model."""
-OPTICS = {
+OPTICS_BY_CAMERA = {
     "LSSTCam": ("LSST_{band}.yaml", "RubinObsc.yaml", "LSSTCamera"),
     "LSSTComCam": ("ComCam_{band}.yaml", "ComCamObsc.yaml", "ComCam"),
 }
@@ -57,9 +57,9 @@ def pupil_mask(camera: str) -> dict[str, Any]:
 
 
 def _get_optics(camera: str) -> tuple[str, str, str]:
-    if camera not in OPTICS:
+    if camera not in OPTICS_BY_CAMERA:
         raise PayloadError(f"no optics are known for camera {camera}", camera=camera)
-    return OPTICS[camera]
+    return OPTICS_BY_CAMERA[camera]
 
 
 @lru_cache(maxsize=8)

@@ -6,7 +6,7 @@ import numpy as np
 
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
 from payloads.plugin import Frame, PayloadConfig
-from payloads.quality.sky import Workspace
+from payloads.quality.sky import SkyWorkspace
 
 
 class DonutQuickLook:
@@ -22,7 +22,7 @@ class DonutQuickLook:
 
     def __init__(self, config: DonutSettings) -> None:
         self.config = config
-        self._workspace = Workspace()
+        self._workspace = SkyWorkspace()
 
     def run(self, frame: Frame) -> None:
         """Measure the frame's image.

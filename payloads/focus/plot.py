@@ -9,9 +9,9 @@ from numpy.typing import ArrayLike
 
 from payloads.focus.sweep import FocusFit
 
-BACKGROUND = "#0e1116"
-FOREGROUND = "#d7dde5"
-MUTED = "#5b6675"
+BACKGROUND_COLOUR = "#0e1116"
+FOREGROUND_COLOUR = "#d7dde5"
+MUTED_COLOUR = "#5b6675"
 CURVE_COLOUR = "#5ec8e5"
 POINT_COLOUR = "#f2b84b"
 RESULT_COLOUR = "#7bd88f"
@@ -40,10 +40,10 @@ def plot_focus_sweep(
     """
     z, fwhm = np.asarray(z_mm, dtype=np.float64), np.asarray(fwhm_arcsec, dtype=np.float64)
     # Figure without pyplot has no global state, so it is safe in any thread.
-    figure = Figure(figsize=(8.0, 5.0), dpi=150, facecolor=BACKGROUND, layout="constrained")
+    figure = Figure(figsize=(8.0, 5.0), dpi=150, facecolor=BACKGROUND_COLOUR, layout="constrained")
     FigureCanvasAgg(figure)
     axes = figure.add_subplot()
-    axes.set_facecolor(BACKGROUND)
+    axes.set_facecolor(BACKGROUND_COLOUR)
     is_finite = np.isfinite(z) & np.isfinite(fwhm)
     low, high = float(z[is_finite].min()), float(z[is_finite].max())
     margin = 0.06 * (high - low)
@@ -67,27 +67,27 @@ def plot_focus_sweep(
     )
     is_outlier = is_finite & ~fit.used
     if is_outlier.any():
-        axes.plot(z[is_outlier] * 1000.0, fwhm[is_outlier], "x", color=MUTED, ms=9, mew=2, label="outlier")
-        axes.legend(frameon=False, labelcolor=FOREGROUND, loc="lower left")
+        axes.plot(z[is_outlier] * 1000.0, fwhm[is_outlier], "x", color=MUTED_COLOUR, ms=9, mew=2, label="outlier")
+        axes.legend(frameon=False, labelcolor=FOREGROUND_COLOUR, loc="lower left")
     if is_best_focus_shown:
         best_um, error_um = fit.best_focus_mm * 1000.0, fit.best_focus_error_mm * 1000.0
         axes.axvline(best_um, color=RESULT_COLOUR, lw=1.5, zorder=1)
         axes.axvspan(best_um - error_um, best_um + error_um, color=RESULT_COLOUR, alpha=0.25, lw=0, zorder=0)
     axes.set_ylim(bottom=0.0)
-    axes.set_xlabel("focus position [µm]", color=FOREGROUND)
-    axes.set_ylabel("FWHM [″]", color=FOREGROUND)
+    axes.set_xlabel("focus position [µm]", color=FOREGROUND_COLOUR)
+    axes.set_ylabel("FWHM [″]", color=FOREGROUND_COLOUR)
     result = f"best focus {fit.best_focus_mm * 1000.0:+.1f} ± {fit.best_focus_error_mm * 1000.0:.1f} µm"
     if fit.best_fwhm_arcsec is not None:
         result += f"     {fit.best_fwhm_arcsec:.2f}″"
     if fit.is_outside_sweep:
         result += "     OUTSIDE THE SWEEP"
-    axes.set_title(title, color=FOREGROUND, loc="left", fontsize=11, pad=26)
+    axes.set_title(title, color=FOREGROUND_COLOUR, loc="left", fontsize=11, pad=26)
     axes.text(0.0, 1.02, result, transform=axes.transAxes, color=RESULT_COLOUR, fontsize=12, weight="bold", va="bottom")
-    axes.tick_params(colors=FOREGROUND)
-    axes.grid(color=MUTED, alpha=0.25, lw=0.8)
+    axes.tick_params(colors=FOREGROUND_COLOUR)
+    axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
     for side, spine in axes.spines.items():
         spine.set_visible(side in {"left", "bottom"})
-        spine.set_color(MUTED)
+        spine.set_color(MUTED_COLOUR)
     out = BytesIO()
-    figure.savefig(out, format="png", facecolor=BACKGROUND)
+    figure.savefig(out, format="png", facecolor=BACKGROUND_COLOUR)
     return out.getvalue()

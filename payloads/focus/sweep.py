@@ -13,7 +13,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from rapid.errors import PayloadError
 
-MIN_POINTS = 3
+MIN_SWEEP_POINTS = 3
 """The number of parameters of the curve."""
 MIN_POINTS_WITH_SCATTER = 4
 """A curve through three points is exact; their scatter can be measured from four points on."""
@@ -175,8 +175,8 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
             raise ValueError("errors of image sizes must be positive")
         error_all = np.where(used, error_all, 1.0)
     n = int(np.count_nonzero(used))
-    if n < MIN_POINTS:
-        raise PayloadError(f"a focus sweep needs {MIN_POINTS} measured images, not {n}", n_points=n)
+    if n < MIN_SWEEP_POINTS:
+        raise PayloadError(f"a focus sweep needs {MIN_SWEEP_POINTS} measured images, not {n}", n_points=n)
     if len(np.unique(z_all[used])) < 3:
         raise PayloadError("a focus sweep needs three different positions", n_points=n)
     origin = float(z_all[used].mean())

@@ -11,7 +11,14 @@ from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 
 from payloads.focus.joint_documents import JointReport
-from payloads.focus.plot import BACKGROUND, CURVE_COLOUR, FOREGROUND, MUTED, POINT_COLOUR, RESULT_COLOUR
+from payloads.focus.plot import (
+    BACKGROUND_COLOUR,
+    CURVE_COLOUR,
+    FOREGROUND_COLOUR,
+    MUTED_COLOUR,
+    POINT_COLOUR,
+    RESULT_COLOUR,
+)
 from payloads.focus.stamps import FittedPair
 from payloads.focus.wavefront import NOLL_INDICES
 
@@ -24,24 +31,24 @@ ASTIGMATISM_UM_PER_DEG = 0.5
 
 def _make_figure(width: float, height: float) -> Figure:
     # Figure without pyplot: no global state.
-    figure = Figure(figsize=(width, height), dpi=120, facecolor=BACKGROUND)
+    figure = Figure(figsize=(width, height), dpi=120, facecolor=BACKGROUND_COLOUR)
     FigureCanvasAgg(figure)
     return figure
 
 
 def _to_png(figure: Figure) -> bytes:
     out = BytesIO()
-    figure.savefig(out, format="png", facecolor=BACKGROUND, pil_kwargs={"compress_level": 2})
+    figure.savefig(out, format="png", facecolor=BACKGROUND_COLOUR, pil_kwargs={"compress_level": 2})
     return out.getvalue()
 
 
 def _style_axes(axes: Any) -> None:
-    axes.set_facecolor(BACKGROUND)
-    axes.tick_params(colors=FOREGROUND)
-    axes.grid(color=MUTED, alpha=0.25, lw=0.8)
+    axes.set_facecolor(BACKGROUND_COLOUR)
+    axes.tick_params(colors=FOREGROUND_COLOUR)
+    axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
     for side, spine in axes.spines.items():
         spine.set_visible(side in {"left", "bottom"})
-        spine.set_color(MUTED)
+        spine.set_color(MUTED_COLOUR)
 
 
 def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
@@ -82,7 +89,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
             yerr=site.errors_um if has_few_sites else None,
             fmt="o",
             ms=5 if has_few_sites else 2,
-            color=SITE_COLOURS[index] if has_few_sites else MUTED,
+            color=SITE_COLOURS[index] if has_few_sites else MUTED_COLOUR,
             elinewidth=1.2,
             label=f"{site.name} ({site.n_pairs})" if has_few_sites else None,
         )
@@ -97,11 +104,11 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         alpha=0.35,
         label="mean of the field",
     )
-    zernike_axes.axhline(0.0, color=MUTED, lw=1)
+    zernike_axes.axhline(0.0, color=MUTED_COLOUR, lw=1)
     zernike_axes.set_xticks(NOLL_INDICES, [f"Z{j}" for j in NOLL_INDICES], fontsize=8)
-    zernike_axes.set_ylabel("deviation from the perfect telescope [µm]", color=FOREGROUND)
-    zernike_axes.legend(frameon=False, labelcolor=FOREGROUND, fontsize=9, ncols=5, loc="upper right")
-    zernike_axes.set_title(title, color=FOREGROUND, loc="left", fontsize=11, pad=24)
+    zernike_axes.set_ylabel("deviation from the perfect telescope [µm]", color=FOREGROUND_COLOUR)
+    zernike_axes.legend(frameon=False, labelcolor=FOREGROUND_COLOUR, fontsize=9, ncols=5, loc="upper right")
+    zernike_axes.set_title(title, color=FOREGROUND_COLOUR, loc="left", fontsize=11, pad=24)
     field = report.field
     zernike_axes.text(
         0.0,
@@ -125,11 +132,11 @@ def _draw_map(axes: Any, report: "JointReport") -> None:
     z4, z5, z6 = (np.array([site.zernikes_um[k] for site in report.sites]) for k in range(3))
     limit = max(float(np.abs(z4).max()), 0.05)
     points = axes.scatter(
-        x, y, c=z4, cmap="PuOr", vmin=-limit, vmax=limit, s=90, edgecolors=FOREGROUND, lw=0.6, zorder=3
+        x, y, c=z4, cmap="PuOr", vmin=-limit, vmax=limit, s=90, edgecolors=FOREGROUND_COLOUR, lw=0.6, zorder=3
     )
     bar = axes.figure.colorbar(points, ax=axes, shrink=0.8)
-    bar.set_label("Z4 [µm]", color=FOREGROUND)
-    bar.ax.tick_params(colors=FOREGROUND)
+    bar.set_label("Z4 [µm]", color=FOREGROUND_COLOUR)
+    bar.ax.tick_params(colors=FOREGROUND_COLOUR)
     half = 0.5 * np.hypot(z5, z6) / ASTIGMATISM_UM_PER_DEG
     angle = 0.5 * np.arctan2(z5, z6)
     dx, dy = half * np.cos(angle), half * np.sin(angle)
@@ -141,18 +148,18 @@ def _draw_map(axes: Any, report: "JointReport") -> None:
                 (site.thx_deg, site.thy_deg),
                 textcoords="offset points",
                 xytext=(9, 7),
-                color=FOREGROUND,
+                color=FOREGROUND_COLOUR,
                 fontsize=9,
             )
     extent = max(float(np.abs(x).max()), float(np.abs(y).max()), 0.2) * 1.35
     axes.set_xlim(-extent, extent)
     axes.set_ylim(-extent, extent)
     axes.set_aspect("equal")
-    axes.set_xlabel("field angle x, camera's axes [°]", color=FOREGROUND)
-    axes.set_ylabel("y [°]", color=FOREGROUND)
+    axes.set_xlabel("field angle x, camera's axes [°]", color=FOREGROUND_COLOUR)
+    axes.set_ylabel("y [°]", color=FOREGROUND_COLOUR)
     axes.set_title(
         f"Z4, and astigmatism (bar: {ASTIGMATISM_UM_PER_DEG:g} µm per degree)",
-        color=FOREGROUND,
+        color=FOREGROUND_COLOUR,
         loc="left",
         fontsize=10,
     )
@@ -200,7 +207,7 @@ def plot_donuts(pairs: "list[FittedPair]", *, title: str = "Donuts") -> bytes:
             for column, (image, label, colours, low, high) in enumerate(images):
                 axes = row[3 * side + column]
                 axes.imshow(image, origin="lower", cmap=colours, vmin=low, vmax=high, interpolation="nearest")
-                axes.set_title(label, color=FOREGROUND, fontsize=9, y=1.0)
+                axes.set_title(label, color=FOREGROUND_COLOUR, fontsize=9, y=1.0)
                 axes.set_axis_off()
-    figure.suptitle(title, color=FOREGROUND, fontsize=11, x=0.01, ha="left")
+    figure.suptitle(title, color=FOREGROUND_COLOUR, fontsize=11, x=0.01, ha="left")
     return _to_png(figure)

@@ -23,7 +23,7 @@ TILE_PX, LABEL_PX = 300, 24
 
 
 @dataclass(frozen=True)
-class Tile:
+class MoviePanel:
     """One guider's movie and its position in the combined movie: rows from the top, columns from the left."""
 
     name: str
@@ -102,7 +102,7 @@ def cut_out_star(
     return stamps[:, y : y + size_px, x : x + size_px], centroids - np.array(corner, dtype=np.float64)
 
 
-def tile_movies(movies: Sequence[Tile]) -> bytes:
+def tile_movies(movies: Sequence[MoviePanel]) -> bytes:
     """Combine movies side by side, frame by frame. A shorter movie stays at its last frame.
 
     Raises

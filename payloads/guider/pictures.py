@@ -14,7 +14,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
-    from payloads.guider.movie import Tile
+    from payloads.guider.movie import MoviePanel
 
 log = structlog.get_logger()
 
@@ -85,9 +85,11 @@ def draw_guiding(
         yield kind, "png", lambda strips=strips: plot_strips(stars, strips, title=title)  # type: ignore[misc]  # as above
 
 
-def _arrange_tiles(camera: Camera, results: Sequence[MeasuredDetector], kind: str, products: Products) -> "list[Tile]":
+def _arrange_tiles(
+    camera: Camera, results: Sequence[MeasuredDetector], kind: str, products: Products
+) -> "list[MoviePanel]":
     """Return the movies in two rows, as the guiders lie in the focal plane: the upper half above the lower one."""
-    from payloads.guider.movie import Tile
+    from payloads.guider.movie import MoviePanel
 
     tiles = []
     centre_y_mm = float(np.mean([detector.y_mm for detector in camera.detectors]))
@@ -96,5 +98,5 @@ def _arrange_tiles(camera: Camera, results: Sequence[MeasuredDetector], kind: st
         rows[0 if camera.by_id[result.detector].y_mm >= centre_y_mm else 1].append(result)
     for row, row_results in enumerate([row_results for row_results in rows if row_results]):
         for column, result in enumerate(row_results):
-            tiles.append(Tile(result.detector_name, row, column, products.get(result.products[kind])))
+            tiles.append(MoviePanel(result.detector_name, row, column, products.get(result.products[kind])))
     return tiles

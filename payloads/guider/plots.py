@@ -9,7 +9,7 @@ from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 from numpy.typing import NDArray
 
-from payloads.focus.plot import BACKGROUND, FOREGROUND, MUTED
+from payloads.focus.plot import BACKGROUND_COLOUR, FOREGROUND_COLOUR, MUTED_COLOUR
 from payloads.guider.exposure import GuideStar, fit_trend
 
 COLOURS = ("#5ec8e5", "#f2b84b", "#7bd88f", "#e58fb1", "#a7a2f2", "#d9d26a", "#f08a5d", "#9fc7c0")
@@ -33,11 +33,11 @@ class StripChartPanel:
 
 def plot_strips(stars: Sequence[GuideStar], strips: Sequence[StripChartPanel], *, title: str) -> bytes:
     """Return a plot of quantities of all stars over time, with a fitted line, as a PNG."""
-    figure = Figure(figsize=(9.0, 1.6 + 2.9 * len(strips)), dpi=130, facecolor=BACKGROUND, layout="constrained")
+    figure = Figure(figsize=(9.0, 1.6 + 2.9 * len(strips)), dpi=130, facecolor=BACKGROUND_COLOUR, layout="constrained")
     FigureCanvasAgg(figure)
     panels = np.atleast_1d(figure.subplots(len(strips), 1, sharex=True))
     for axes, strip in zip(panels, strips, strict=True):
-        axes.set_facecolor(BACKGROUND)
+        axes.set_facecolor(BACKGROUND_COLOUR)
         for index, (star, values) in enumerate(zip(stars, strip.values, strict=True)):
             style = {"color": COLOURS[index % len(COLOURS)], "marker": MARKERS[index % len(MARKERS)]}
             axes.plot(star.time_s, values, ms=3.5, lw=0.6, alpha=0.85, label=star.name, **style)
@@ -45,23 +45,23 @@ def plot_strips(stars: Sequence[GuideStar], strips: Sequence[StripChartPanel], *
         panel_title = strip.title
         if (trend := fit_trend(times_s, np.concatenate(strip.values))) is not None:
             time_range_s = np.array([np.nanmin(times_s), np.nanmax(times_s)])
-            axes.plot(time_range_s, trend.start + trend.slope * time_range_s, color=FOREGROUND, lw=1.8)
+            axes.plot(time_range_s, trend.start + trend.slope * time_range_s, color=FOREGROUND_COLOUR, lw=1.8)
             drift = trend.slope * (time_range_s[1] - time_range_s[0])
             panel_title += (
                 f":  drift {drift:+.3f}{strip.unit} ({trend.significance:.1f} σ),  scatter {trend.rms:.3f}{strip.unit}"
             )
-        axes.set_title(panel_title, color=FOREGROUND, loc="left", fontsize=10)
-        axes.set_ylabel(f"{strip.title} [{strip.unit.strip()}]", color=FOREGROUND)
-        axes.tick_params(colors=FOREGROUND)
-        axes.grid(color=MUTED, alpha=0.25, lw=0.8)
+        axes.set_title(panel_title, color=FOREGROUND_COLOUR, loc="left", fontsize=10)
+        axes.set_ylabel(f"{strip.title} [{strip.unit.strip()}]", color=FOREGROUND_COLOUR)
+        axes.tick_params(colors=FOREGROUND_COLOUR)
+        axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
         for spine in axes.spines.values():
-            spine.set_color(MUTED)
-    panels[-1].set_xlabel("since the first stamp [s]", color=FOREGROUND)
-    figure.suptitle(title, color=FOREGROUND, fontsize=11, x=0.01, ha="left")
+            spine.set_color(MUTED_COLOUR)
+    panels[-1].set_xlabel("since the first stamp [s]", color=FOREGROUND_COLOUR)
+    figure.suptitle(title, color=FOREGROUND_COLOUR, fontsize=11, x=0.01, ha="left")
     figure.legend(
-        *panels[0].get_legend_handles_labels(), loc="outside lower center", ncols=8, frameon=False, labelcolor=FOREGROUND,
+        *panels[0].get_legend_handles_labels(), loc="outside lower center", ncols=8, frameon=False, labelcolor=FOREGROUND_COLOUR,
         fontsize=8,
     )  # fmt: skip
     out = BytesIO()
-    figure.savefig(out, format="png", facecolor=BACKGROUND)
+    figure.savefig(out, format="png", facecolor=BACKGROUND_COLOUR)
     return out.getvalue()

@@ -5,7 +5,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.isr.assemble import bin_image
-from payloads.isr.inputs import BAD_COLUMN, SAT_COLUMN, AmpLayout, IsrPlanes
+from payloads.isr.inputs import BAD_COUNT_INDEX, SAT_COUNT_INDEX, AmpLayout, IsrPlanes
 from payloads.isr.steps import NO_DATA_VARIANCE
 from payloads.mask import BAD, INTRP, SAT
 
@@ -30,7 +30,9 @@ def find_saturated_amps(planes: IsrPlanes, layout: AmpLayout) -> NDArray[np.bool
         & (levels == first_row_level[:, None]).all(axis=1)
         & (planes.overscan_noise == 0.0)
     )
-    return np.asarray(is_at_maximum | (planes.flag_counts[:, SAT_COLUMN] == imaging_box.width * imaging_box.height))
+    return np.asarray(
+        is_at_maximum | (planes.flag_counts[:, SAT_COUNT_INDEX] == imaging_box.width * imaging_box.height)
+    )
 
 
 def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | None, plane: int = BAD) -> None:
@@ -47,10 +49,12 @@ def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | N
     """
     x0, y0 = (int(start) for start in layout.placements[amp, :2])
     x1, y1 = x0 + layout.data.width, y0 + layout.data.height
-    planes.flag_counts[amp, SAT_COLUMN if plane == SAT else BAD_COLUMN] = layout.data.width * layout.data.height
+    planes.flag_counts[amp, SAT_COUNT_INDEX if plane == SAT else BAD_COUNT_INDEX] = (
+        layout.data.width * layout.data.height
+    )
     planes.mask[y0:y1, x0:x1] |= plane
-    if planes.blocks is not None:
-        planes.blocks.flag_box(x0, y0, x1, y1)
+    if planes.block_means is not None:
+        planes.block_means.flag_box(x0, y0, x1, y1)
     if value is None:
         return
     planes.mask[y0:y1, x0:x1] |= INTRP
@@ -88,10 +92,10 @@ def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_lev
         mode="edge",
     )
     planes.mask[y0:y1, x0:x1][is_in_region] |= BAD
-    if planes.blocks is not None:
-        planes.blocks.flag_box(x0, y0, x1, y1)
+    if planes.block_means is not None:
+        planes.block_means.flag_box(x0, y0, x1, y1)
     n_unlit = int(np.count_nonzero(is_in_region))
-    planes.flag_counts[amp, BAD_COLUMN] += n_unlit
+    planes.flag_counts[amp, BAD_COUNT_INDEX] += n_unlit
     if fill_pixels:
         planes.mask[y0:y1, x0:x1][is_in_region] |= INTRP
         planes.image[y0:y1, x0:x1][is_in_region] = fill_value

@@ -8,11 +8,11 @@ from numpy.typing import NDArray
 
 from payloads import quantiles
 from payloads.isr.amp_mask import find_saturated_amps, mask_amp, mask_unlit_region
-from payloads.isr.dead_amps import DEAD_LEVEL_E, find_dead_amps, is_lit
+from payloads.isr.dead_amps import DEAD_LEVEL_E, find_dead_amps, is_illuminated
 from payloads.isr.inputs import (
-    BAD_COLUMN,
-    SAT_COLUMN,
-    SUSPECT_COLUMN,
+    BAD_COUNT_INDEX,
+    SAT_COUNT_INDEX,
+    SUSPECT_COUNT_INDEX,
     IsrInputs,
     IsrPlanes,
 )
@@ -49,9 +49,9 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
             "overscan_drift_adu": overscan[2] if overscan else None,
             "read_noise_electron": noise if np.isfinite(noise) else None,
             f"parallel_overscan_{unit}": float(parallel_overscan_medians[index]) if inputs.parallel_overscan else None,
-            "n_saturated": int(planes.flag_counts[index, SAT_COLUMN]),
-            "n_suspect": int(planes.flag_counts[index, SUSPECT_COLUMN]),
-            "n_bad": int(planes.flag_counts[index, BAD_COLUMN]),
+            "n_saturated": int(planes.flag_counts[index, SAT_COUNT_INDEX]),
+            "n_suspect": int(planes.flag_counts[index, SUSPECT_COUNT_INDEX]),
+            "n_bad": int(planes.flag_counts[index, BAD_COUNT_INDEX]),
             f"image_median_{unit}": statistics[0] if statistics else None,
             f"image_mean_{unit}": statistics[1] if statistics else None,
             f"image_stdev_{unit}": statistics[2] if statistics else None,
@@ -82,9 +82,9 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
             else None,
             "read_noise_median_electron": quantiles.median(read_noises) if len(read_noises) else None,
             "read_noise_max_electron": float(np.max(read_noises)) if len(read_noises) else None,
-            "n_saturated": int(total_flag_counts[SAT_COLUMN]),
-            "n_suspect": int(total_flag_counts[SUSPECT_COLUMN]),
-            "n_bad": int(total_flag_counts[BAD_COLUMN]),
+            "n_saturated": int(total_flag_counts[SAT_COUNT_INDEX]),
+            "n_suspect": int(total_flag_counts[SUSPECT_COUNT_INDEX]),
+            "n_bad": int(total_flag_counts[BAD_COUNT_INDEX]),
             "n_calibs": len(frame.calib_ids),
         }
     )
@@ -108,7 +108,7 @@ def _mask_saturated_amps(
         fill_value = float(value) if inputs.interpolate else None
         mask_amp(planes, inputs.layout, int(index), value=fill_value, plane=SAT)
         amp_metrics = dict.fromkeys((f"image_{statistic}_{unit}" for statistic in ("median", "mean", "stdev")), None)
-        frame.amps[names[index]].update(amp_metrics, n_saturated=int(planes.flag_counts[index, SAT_COLUMN]))
+        frame.amps[names[index]].update(amp_metrics, n_saturated=int(planes.flag_counts[index, SAT_COUNT_INDEX]))
     return is_saturated
 
 
@@ -130,12 +130,12 @@ def _mask_dead_amps(
         typical_noise = np.nan  # Below 1 ADU, a dead amp's lack of noise cannot be detected.
     levels = medians * inputs.electrons_per_unit
     is_dead = find_dead_amps(read_noises, levels, usual_noise_e=typical_noise)
-    if is_lit(levels):
+    if is_illuminated(levels):
         for index in np.flatnonzero(~is_dead & np.isfinite(levels)):
             min_level = DEAD_LEVEL_E / inputs.electrons_per_unit[index]
             if mask_unlit_region(planes, layout, int(index), min_level=min_level, fill_pixels=inputs.interpolate):
                 frame.amps[layout.names[index]].update(
-                    n_bad=int(planes.flag_counts[index, BAD_COLUMN]),
+                    n_bad=int(planes.flag_counts[index, BAD_COUNT_INDEX]),
                     partly_dead="a part delivers no signal, and is masked",
                 )
     if not is_dead.any():
@@ -145,7 +145,7 @@ def _mask_dead_amps(
     for index in np.flatnonzero(is_dead):
         mask_amp(planes, layout, int(index), value=fill_value if inputs.interpolate else None)
         frame.amps[layout.names[index]].update(
-            n_bad=int(planes.flag_counts[index, BAD_COLUMN]), dead="it delivers no signal, and is masked"
+            n_bad=int(planes.flag_counts[index, BAD_COUNT_INDEX]), dead="it delivers no signal, and is masked"
         )
     frame.metrics["n_dead_amps"] = int(is_dead.sum())
     frame.applied.append("dead_amps")

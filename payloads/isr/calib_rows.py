@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.aligned import aligned
+from payloads.aligned import empty_aligned_array
 from payloads.calib_pixels import CalibPixels, as_pixels
 from payloads.kernel import kernel
 
@@ -52,7 +52,7 @@ def make_calib_rows(plane: NDArray[Any] | CalibPixels | None, *, neutral: float,
     is_int16 = stored.dtype == np.dtype(np.int16).newbyteorder()
     if not is_int16 and stored.dtype.type is not np.float32:
         stored = stored.astype(np.float32)
-    row = aligned((row_width,), np.float32)
+    row = empty_aligned_array((row_width,), np.float32)
     row[...] = neutral
     return CalibRows(
         int16_bits=_view_bits(stored if is_int16 else None, np.uint16),

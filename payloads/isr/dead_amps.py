@@ -16,7 +16,7 @@ DEAD_LEVEL_E, MIN_LIT_LEVEL_E = 5.0, 50.0
 """An amplifier with a level below `DEAD_LEVEL_E` is dead if the brightest are above `MIN_LIT_LEVEL_E` [electron]."""
 
 
-def is_lit(level_e: NDArray[Any]) -> bool:
+def is_illuminated(level_e: NDArray[Any]) -> bool:
     """Return whether the brightest amplifiers are illuminated. The median is not used, because most may be dead."""
     return percentiles(level_e, 90)[0] > MIN_LIT_LEVEL_E
 
@@ -38,4 +38,4 @@ def find_dead_amps(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_
     """
     with np.errstate(invalid="ignore"):
         dead = np.asarray(noise_e < DEAD_NOISE_FRACTION * usual_noise_e)
-        return np.asarray(dead | (is_lit(level_e) & (level_e < DEAD_LEVEL_E)))
+        return np.asarray(dead | (is_illuminated(level_e) & (level_e < DEAD_LEVEL_E)))

@@ -61,7 +61,7 @@ class PlanePool(ArrayPool):
             overscan_noise=np.empty(n_amps, dtype=np.float64),
             parallel_levels=np.empty((n_amps, layout.data.width), dtype=np.float32),
             flag_counts=np.empty((n_amps, 3), dtype=np.int64),
-            blocks=SmallBlocks(
+            block_means=SmallBlocks(
                 image,
                 self.array("means", block_grid_shape, np.float32),
                 self.array("flagged blocks", block_grid_shape, np.uint8),
@@ -174,7 +174,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
     # A band is a group of amplifiers that fill the same detector rows.
     bands = layout.bands if layout.bands_are_disjoint and layout.covers_image else np.empty((0, 2), dtype=np.int64)
     decrosstalk = make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk)
-    blocks = planes.blocks
+    blocks = planes.block_means
     if blocks is not None:
         blocks.means[...] = 0.0
         blocks.flagged[...] = 0

@@ -26,8 +26,8 @@ the next line its end.
 """
 MIN_OVERSCAN_PX = 4
 """Minimum number of pixels for the level of an overscan row. Narrow overscans skip fewer pixels at their ends."""
-SAT_COLUMN, SUSPECT_COLUMN, BAD_COLUMN = 0, 1, 2
-"""Columns of `IsrPlanes.flag_counts`."""
+SAT_COUNT_INDEX, SUSPECT_COUNT_INDEX, BAD_COUNT_INDEX = 0, 1, 2
+"""Indices into the last axis of `IsrPlanes.flag_counts`."""
 
 
 def overscan_range(start: int, size: int) -> tuple[int, int]:
@@ -205,7 +205,7 @@ class IsrPlanes:
         Level subtracted from every column.
     flag_counts : ndarray of shape (n_amps, 3), int64
         Number of SAT, SUSPECT and BAD pixels of every amp, before the saturation mask is dilated.
-    blocks
+    block_means
         Means of blocks of 4x4 pixels; None if they were not computed, or if the image has changed since.
     """
 
@@ -217,7 +217,7 @@ class IsrPlanes:
     overscan_noise: NDArray[np.float64]
     parallel_levels: NDArray[np.float32]
     flag_counts: NDArray[np.int64]
-    blocks: "SmallBlocks | None" = None
+    block_means: "SmallBlocks | None" = None
 
 
 def crosstalk_matrix(table: Mapping[str, Mapping[str, float]], names: tuple[str, ...]) -> NDArray[np.float32]:

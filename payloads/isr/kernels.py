@@ -14,9 +14,11 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.aligned import aligned
+from payloads.aligned import empty_aligned_array
 from payloads.isr.calib_rows import read_calib_row
-from payloads.isr.inputs import BAD_COLUMN, SAT_COLUMN, SUSPECT_COLUMN
+from payloads.isr.inputs import BAD_COUNT_INDEX as BAD_COLUMN
+from payloads.isr.inputs import SAT_COUNT_INDEX as SAT_COLUMN
+from payloads.isr.inputs import SUSPECT_COUNT_INDEX as SUSPECT_COLUMN
 from payloads.isr.linearity import correct_row
 from payloads.isr.overscan import remove_crosstalk_from_row
 from payloads.isr.row_filling import CHUNK_PX, clear_flags, fill_columns, fill_row, or_reduce
@@ -259,20 +261,20 @@ def make_buffers(
 ) -> RowBuffers:
     """Return the buffers for arguments of `calibrate_rows` and the width of the image."""
     n_amps, n_bands = len(placements), len(bands)
-    signal = aligned((max(n_amps, decrosstalk.shape[1]), amp_width), np.float32)
+    signal = empty_aligned_array((max(n_amps, decrosstalk.shape[1]), amp_width), np.float32)
     is_in_band = (placements[:, None, [1, 3]] == bands[None]).all(axis=2)
     column_sums, column_flags = (
-        aligned((max(n_bands, 1), width), np.float32),
-        aligned((max(n_bands, 1), width), np.int32),
+        empty_aligned_array((max(n_bands, 1), width), np.float32),
+        empty_aligned_array((max(n_bands, 1), width), np.int32),
     )
     column_sums[...] = 0
     column_flags[...] = 0
     return RowBuffers(
         signal=signal,
-        corrected=aligned((n_amps, amp_width), np.float32) if len(decrosstalk) else signal,
-        flags=aligned((n_amps, amp_width), np.int32),
-        flipped=aligned((amp_width,), np.float32),
-        flipped_flags=aligned((amp_width,), np.int32),
+        corrected=empty_aligned_array((n_amps, amp_width), np.float32) if len(decrosstalk) else signal,
+        flags=empty_aligned_array((n_amps, amp_width), np.int32),
+        flipped=empty_aligned_array((amp_width,), np.float32),
+        flipped_flags=empty_aligned_array((amp_width,), np.int32),
         column_sums=column_sums,
         column_flags=column_flags,
         block_row=np.full(n_bands, -1, np.int64),

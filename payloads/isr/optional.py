@@ -166,7 +166,7 @@ def apply_optional_steps(
             frame.metrics["brighter_fatter_iterations"] = correction.n_iterations
             frame.metrics["brighter_fatter_converged"] = correction.has_converged
         _apply_dark_and_flat(planes.image, flat, dark, dark_scale)
-        planes.blocks = None
+        planes.block_means = None
     if steps.cosmic_rays:
         rays = find_cosmic_rays(
             planes.image,
@@ -176,8 +176,8 @@ def apply_optional_steps(
             variance_per_unit=median(1.0 / inputs.electrons_per_unit),
             config=steps.cosmic_ray_search,
         )
-        if planes.blocks is not None:
-            planes.blocks.flag_pixels(rays.pixels_yx)
+        if planes.block_means is not None:
+            planes.block_means.flag_pixels(rays.pixels_yx)
         if not rays.has_too_many_hits:
             frame.applied.append("cosmic_rays")
         frame.metrics["n_cosmic_rays"] = None if rays.has_too_many_hits else rays.n_rays

@@ -131,13 +131,13 @@ class Isr:
         frame.unit = "electron" if self.config.gain else "ADU"
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
             equalise_colour_levels(planes.image)
-            planes.blocks = None
+            planes.block_means = None
             frame.applied.append("colours")
         apply_optional_steps(frame, inputs, planes, self.config, _buffers.optional, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned
         measure_amps(frame, inputs, planes, excluded)
-        frame.blocks = planes.blocks
+        frame.blocks = planes.block_means
         if strips is not None:
             self._extrapolate_from_strips(frame, strips, planes)
 

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from payloads.mask import MASK_PLANES
 
-PLANES = ("image", "mask", "variance")
+PLANE_NAMES = ("image", "mask", "variance")
 DITHER_SEED = 1
 """A fixed seed, so that the same image always gives the same file and storing it again adds nothing."""
 
@@ -110,7 +110,7 @@ def read_calibrated(data: bytes) -> CalibratedImage:
         Raised if the data are not a FITS file.
     """
     with fits.open(io.BytesIO(data), memmap=False) as hdus:
-        image, mask, variance = (hdus[name.upper()].data for name in PLANES)
+        image, mask, variance = (hdus[name.upper()].data for name in PLANE_NAMES)
         planes = {
             key.removeprefix("MP_"): int(value) for key, value in hdus["MASK"].header.items() if key.startswith("MP_")
         }

@@ -26,7 +26,7 @@ from payloads.lsst_pipeline.output_run import (
 )
 from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_incomplete_combination, find_scope
 from payloads.lsst_pipeline.pipeline import LoadedPipeline, format_error_chain, import_middleware, load_pipeline
-from payloads.lsst_pipeline.results import Results, add_result
+from payloads.lsst_pipeline.results import ResultContainer, add_result
 from payloads.lsst_pipeline.task_logs import capture_info_logs
 from rapid.errors import PayloadError, PayloadRetryError
 
@@ -69,13 +69,13 @@ class Outputs:
     @property
     def note(self) -> str | None:
         """The failures and a missing partner, in a sentence."""
-        notes = [f"the task {label} failed in part: {error}" for label, error in self.partial_failures.items()]
+        notes = [f"the task {label} partly failed: {error}" for label, error in self.partial_failures.items()]
         return (
             "; ".join(filter(None, [*(error.message for error in self.errors), *notes, self.scope.note, self.warning]))
             or None
         )
 
-    def add_to(self, results: Results, names: Sequence[str] | None) -> None:
+    def add_to(self, results: ResultContainer, names: Sequence[str] | None) -> None:
         """Add the named dataset types, or the `final_types`, to results.
 
         If a type has several datasets, their names get the detector or band as a suffix.

@@ -20,7 +20,7 @@ MAX_COLUMNS = 100
 _INVALID_NAME_CHARACTERS = re.compile(r"[^A-Za-z0-9_]+")
 
 
-class Results(Protocol):
+class ResultContainer(Protocol):
     """A container of results: a `Frame`, or its equivalent for a whole exposure."""
 
     metrics: dict[str, Metric]
@@ -28,7 +28,7 @@ class Results(Protocol):
     files: dict[str, ProductFile]
 
 
-def add_result(results: Results, name: str, value: Any, *, is_requested: bool) -> None:
+def add_result(results: ResultContainer, name: str, value: Any, *, is_requested: bool) -> None:
     """Add an output dataset of a task to the results, as metrics, a table or a file.
 
     Parameters

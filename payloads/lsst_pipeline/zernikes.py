@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from payloads.focus.joint_documents import aos_fwhm_arcsec
-from payloads.focus.optics import OPTICS, z4_um_per_mm, zernikes_to_fwhm
+from payloads.focus.optics import OPTICS_BY_CAMERA, z4_um_per_mm, zernikes_to_fwhm
 from payloads.plugin import Metric
 
 REQUIRED_COLUMNS = frozenset({"zk_CCS", "thx_CCS", "thy_CCS", "detector", "used"})
@@ -21,7 +21,7 @@ def wavefront_metrics(table: Any, camera: str) -> dict[str, Metric]:
     table
         Zernikes [um] including the intrinsic ones, as ``ts_wep`` gives them by default, and field angles [rad].
     """
-    if camera not in OPTICS or not set(getattr(table, "colnames", ())) >= REQUIRED_COLUMNS:
+    if camera not in OPTICS_BY_CAMERA or not set(getattr(table, "colnames", ())) >= REQUIRED_COLUMNS:
         return {}
     from lsst.ts.wep.utils import getTaskInstrument
 

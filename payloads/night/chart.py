@@ -15,7 +15,7 @@ BAND_MARKERS = {"u": "triangle", "g": "square", "r": "circle", "i": "diamond", "
 """Marker of each band: filters differ by shape as well as by colour."""
 
 
-def chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Markup:
+def draw_svg_chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Markup:
     """Return a chart as an ``svg`` element; CSS classes of the page set its colours.
 
     Parameters

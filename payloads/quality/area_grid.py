@@ -15,7 +15,7 @@ Array = NDArray[np.float64]
 AREAS_PER_SIDE = 4
 """Areas along each side of a CCD."""
 N_AREAS = AREAS_PER_SIDE**2
-MIN_STARS = 3
+MIN_STARS_PER_AREA = 3
 """Minimum number of stars for the flux or FWHM of an area."""
 MIN_DETECTABLE_SNR = 30.0
 """Minimum expected signal-to-noise ratio at which a reference star must be detected."""
@@ -31,11 +31,11 @@ MATCH_RADIUS_ARCSEC = 2.0
 """Maximum distance of a detected star from its expected position, unless the PSF is wider."""
 BLEND_RADIUS_FWHM = 3.0
 """Distance, in FWHM, within which a star may be blended with a brighter one."""
-EDGE_PX = 10
+EDGE_MARGIN_PX = 10
 """Distance from a CCD's edge within which no star is expected."""
 
 _ROW, _COLUMN = np.divmod(np.arange(N_AREAS), AREAS_PER_SIDE)
-NEIGHBOURS = (np.abs(_ROW[:, None] - _ROW) <= 1) & (np.abs(_COLUMN[:, None] - _COLUMN) <= 1)
+ARE_AREAS_ADJACENT = (np.abs(_ROW[:, None] - _ROW) <= 1) & (np.abs(_COLUMN[:, None] - _COLUMN) <= 1)
 """Whether two areas touch, or are the same; of shape (N_AREAS, N_AREAS)."""
 
 
@@ -65,14 +65,16 @@ def median_by_area(values: Array, area: NDArray[np.integer]) -> Array:
     """
     is_valid = np.isfinite(values) & (area >= 0)
     values, area = values[is_valid], area[is_valid]
-    if len(values) < MIN_STARS:
+    if len(values) < MIN_STARS_PER_AREA:
         return np.full(N_AREAS, np.nan)
     all_areas = np.arange(N_AREAS)
     is_in_area = all_areas[:, None] == area
-    is_used = np.where(is_in_area.sum(axis=1, keepdims=True) >= MIN_STARS, is_in_area, NEIGHBOURS[:, area])
+    is_used = np.where(
+        is_in_area.sum(axis=1, keepdims=True) >= MIN_STARS_PER_AREA, is_in_area, ARE_AREAS_ADJACENT[:, area]
+    )
     n, sorted_values = is_used.sum(axis=1), np.sort(np.where(is_used, values, np.nan), axis=1)
     return np.where(
-        n >= MIN_STARS, (sorted_values[all_areas, (n - 1) // 2] + sorted_values[all_areas, n // 2]) / 2, np.nan
+        n >= MIN_STARS_PER_AREA, (sorted_values[all_areas, (n - 1) // 2] + sorted_values[all_areas, n // 2]) / 2, np.nan
     )
 
 

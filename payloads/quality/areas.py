@@ -30,10 +30,18 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import Solution, project
+from payloads.astrometry.matching import AstrometricSolution, project
 from payloads.mask import BAD, CR, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 from payloads.quality import area_grid
-from payloads.quality.area_grid import AREAS_PER_SIDE, EDGE_PX, MIN_DETECTABLE_SNR, N_AREAS, Array, find_area, to_column
+from payloads.quality.area_grid import (
+    AREAS_PER_SIDE,
+    EDGE_MARGIN_PX,
+    MIN_DETECTABLE_SNR,
+    N_AREAS,
+    Array,
+    find_area,
+    to_column,
+)
 from payloads.quality.cores import measure_cores, measure_halo
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings
 from payloads.quantiles import median
@@ -174,7 +182,7 @@ def measure_areas(
     measured: MeasuredImage,
     *,
     streaked: NDArray[np.bool_],
-    solution: Solution | None,
+    solution: AstrometricSolution | None,
     zero_point_mag: float | None,
     n_detectors: int,
 ) -> Columns:
@@ -301,7 +309,7 @@ def _brightest_source_columns(measured: MeasuredImage, n: int) -> Columns:
     }
 
 
-def _compare_with_catalogue(measured: MeasuredImage, solution: Solution, zero_point_mag: float) -> Columns:
+def _compare_with_catalogue(measured: MeasuredImage, solution: AstrometricSolution, zero_point_mag: float) -> Columns:
     catalogue, match = solution.catalogue, solution.match
     # Fit the map from sky to pixels to the matched stars. Within a CCD it is linear to a fraction of the PSF width.
     centre = {"centre_ra_deg": float(solution.ra_deg[0]), "centre_dec_deg": float(solution.dec_deg[0])}
@@ -310,8 +318,8 @@ def _compare_with_catalogue(measured: MeasuredImage, solution: Solution, zero_po
     to_pixels, _, rank, _ = np.linalg.lstsq(design_matrix[match.reference_indices], matched, rcond=None)
     positions, expected_mag = design_matrix @ to_pixels, catalogue.mag - zero_point_mag
     if measured.strips:
-        positions[:, 1] = measured.strips.to_image(positions[:, 1], edge_px=EDGE_PX)
-    area = find_area(positions[:, 0], positions[:, 1], measured.shape, edge_px=EDGE_PX)
+        positions[:, 1] = measured.strips.to_image(positions[:, 1], edge_px=EDGE_MARGIN_PX)
+    area = find_area(positions[:, 0], positions[:, 1], measured.shape, edge_px=EDGE_MARGIN_PX)
     # The catalogue has its brightest stars first.
     expected_indices = np.flatnonzero((expected_mag < measured.completeness_mag) & (area >= 0))[:MAX_CATALOGUE_STARS]
     if rank < 3 or not len(expected_indices):

@@ -19,14 +19,14 @@ from payloads.astrometry.catalogue import (
 )
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
+    AstrometricSolution,
+    CoordinateArray,
     Pointing,
-    Points,
-    Solution,
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
     pixels_to_field_angle,
-    solve,
+    solve_astrometry,
     unproject,
 )
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
@@ -154,7 +154,7 @@ def _choose_band(metadata: CatalogueMetadata, frame: Frame) -> str | None:
     return GAIA_BANDS[1 if wavelength_nm < 560.0 else 2 if wavelength_nm > 700.0 else 0]
 
 
-def _describe_discrepancy(solution: Solution, frame: Frame) -> str | None:
+def _describe_discrepancy(solution: AstrometricSolution, frame: Frame) -> str | None:
     """Return a note on the error that a solution reveals in the header or in the camera's definition."""
     if solution.pointing.parity != frame.camera.parity:
         return f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
@@ -163,7 +163,7 @@ def _describe_discrepancy(solution: Solution, frame: Frame) -> str | None:
     return f"header orientation was {solution.orientation_change}" if solution.orientation_change else None
 
 
-def _offset_arcsec(header_pointing: Pointing, ra_deg: Points, dec_deg: Points) -> Points:
+def _offset_arcsec(header_pointing: Pointing, ra_deg: CoordinateArray, dec_deg: CoordinateArray) -> CoordinateArray:
     """Return the offset from the header's pointing to a position, east and north, valid for any distance."""
     ra, dec, dec0 = (
         math.radians(ra_deg[0] - header_pointing.ra_deg),
@@ -208,7 +208,7 @@ class StarCalibrator:
         self._catalogue: ReferenceCatalogue | None = None
         self._reference_values = values
         self._max_pointing_error_arcsec = max_pointing_error_arcsec
-        self.solution: Solution | None = None
+        self.solution: AstrometricSolution | None = None
         """Match of the last frame to the catalogue, in the filter's band; None without one."""
         self.zero_point: ZeroPoint | None = None
         """Zero point of the last frame as fitted; None without one."""
@@ -303,11 +303,11 @@ class StarCalibrator:
         self,
         frame: Frame,
         pointing: Pointing | None,
-        x_px: Points,
-        y_px: Points,
+        x_px: CoordinateArray,
+        y_px: CoordinateArray,
         distortion: Distortion | None,
         metrics: dict[str, Metric],
-    ) -> tuple[Solution | None, str | None]:
+    ) -> tuple[AstrometricSolution | None, str | None]:
         """Return the match, and the catalogue's band for the zero point if it has one; add notes and counts to metrics."""
         camera, detector = frame.camera, frame.detector
         catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
@@ -326,7 +326,7 @@ class StarCalibrator:
         try:
             if pointing is not None and stars_around is not None:
                 options: dict[str, Any] = {"radius_arcsec": self._max_pointing_error_arcsec, "distortion": distortion}
-                solution = solve(camera, detector, pointing, x_px, y_px, stars_around, **options)
+                solution = solve_astrometry(camera, detector, pointing, x_px, y_px, stars_around, **options)
             n_in_field = max(n_stars_per_query, default=None)
             is_small_camera = len(camera.detectors) == 1 and not has_rubin_headers(camera)
             if solution is None and is_small_camera:
@@ -354,7 +354,7 @@ class StarCalibrator:
         return solution, band
 
     @staticmethod
-    def _plate_solver_metrics(solution: Solution, header_pointing: Pointing | None) -> dict[str, Metric]:
+    def _plate_solver_metrics(solution: AstrometricSolution, header_pointing: Pointing | None) -> dict[str, Metric]:
         """Return the position and angle that the plate solver has found, and the offset from the header's pointing."""
         pointing = solution.pointing
         boresight = solution.match.apply(np.zeros((1, 2)))
@@ -371,7 +371,7 @@ class StarCalibrator:
         }
 
     @staticmethod
-    def _astrometry_metrics(frame: Frame, solution: Solution) -> dict[str, Metric]:
+    def _astrometry_metrics(frame: Frame, solution: AstrometricSolution) -> dict[str, Metric]:
         match, camera, detector = solution.match, frame.camera, frame.detector
         detector_centre = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
         point = solution.pointing.to_plane(*detector_centre)
@@ -388,7 +388,7 @@ class StarCalibrator:
         self,
         frame: Frame,
         quality: QualityResult,
-        solution: Solution,
+        solution: AstrometricSolution,
         stars: dict[str, list[Any]],
         loss_mag: float,
         band: str | None,

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.quality.area_grid import Array
-from payloads.quality.sky import Sky, sky_level_at
+from payloads.quality.sky import SkyBackground, sky_level_at
 
 STAMP_HALF_SIZE_SIGMA = 3.5
 """Half side of a stamp, in units of a star's sigma."""
@@ -47,7 +47,7 @@ def _replace_non_finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
 
 
 def measure_cores(
-    image: NDArray[np.float32], mask: NDArray[np.int32] | None, positions: Array, *, sky: Sky, sigma_px: float
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, positions: Array, *, sky: SkyBackground, sigma_px: float
 ) -> Cores:
     """Return the Gaussian-weighted flux at positions of shape (n, 2), which may be off by a pixel."""
     sigma_px = max(sigma_px, 1.0)

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 
-SMOOTHING = np.array([1.0, 2.0, 1.0]) / 4.0
+SMOOTHING_FILTER = np.array([1.0, 2.0, 1.0]) / 4.0
 """Smoothing filter along each axis: about the width of a star in the binned image, as in SExtractor's default."""
 SMOOTHING_VARIANCE = 0.5
 """Variance that the filter adds to a source along each axis [square of a pixel]."""
@@ -261,7 +261,9 @@ def detect(
     np.copyto(padded[1:-1, 1:-1], image)
     if unusable.any():
         padded[1:-1, 1:-1][unusable] = 0.0
-    cv2.sepFilter2D(padded, cv2.CV_32F, SMOOTHING, SMOOTHING, dst=smoothed, borderType=cv2.BORDER_CONSTANT)
+    cv2.sepFilter2D(
+        padded, cv2.CV_32F, SMOOTHING_FILTER, SMOOTHING_FILTER, dst=smoothed, borderType=cv2.BORDER_CONSTANT
+    )
     smoothed[0] = smoothed[-1] = smoothed[:, 0] = smoothed[:, -1] = 0.0
     is_bright = smoothed > threshold_sigma * noise
     if relative_noise is not None:
@@ -276,7 +278,7 @@ def detect(
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
     order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
     indices, levels = indices[order], levels[order]
-    min_flux = MIN_PROMINENCE_SIGMA * noise * float(np.sum(SMOOTHING**2))
+    min_flux = MIN_PROMINENCE_SIGMA * noise * float(np.sum(SMOOTHING_FILTER**2))
     n = len(indices)
     sums = np.zeros((n, 10))
     n_sources = measure_sources(

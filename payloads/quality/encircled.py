@@ -15,7 +15,7 @@ from pydantic import Field, model_validator
 
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.measure import QualitySettings, measure_quality
-from payloads.quality.sky import Workspace
+from payloads.quality.sky import SkyWorkspace
 from payloads.quality.stars import STAR_REJECT_PLANES
 
 ENCIRCLED_FRACTIONS = (0.5, 0.8, 0.95)
@@ -125,7 +125,7 @@ class EncircledEnergy:
 
     def __init__(self, config: EncircledEnergyConfig) -> None:
         self.config = config
-        self._workspace = Workspace()
+        self._workspace = SkyWorkspace()
 
     def run(self, frame: Frame) -> None:
         """Measure the frame's image.

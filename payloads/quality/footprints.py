@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import BAD, NO_DATA, SAT, SUSPECT
-from payloads.quality.sky import Sky, Sources
+from payloads.quality.sky import SkyBackground, Sources
 from payloads.quality.spikes import repair_spikes
 from payloads.quantiles import median
 
@@ -122,7 +122,7 @@ def _borders(plane: NDArray[np.generic]) -> tuple[NDArray[np.generic], ...]:
 class _Tracer:
     """Traces the sources of one image, within a budget for the number of pixels examined."""
 
-    def __init__(self, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky) -> None:
+    def __init__(self, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground) -> None:
         self._image, self._mask = image, mask
         self._level, self._noise = sky.level or 0.0, sky.noise or 0.0
         self._remaining_px = MAX_TOTAL_WINDOW_AREA * max(image.size, 1024**2)
@@ -229,7 +229,7 @@ def _is_saturated(mask: NDArray[np.int32] | None, x: float, y: float) -> bool:
 
 
 def trace_footprints(
-    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
 ) -> Iterator[Footprint]:
     """Yield the footprints of unsaturated sources, brightest first. Fragments of one source give one footprint."""
     tracer = _Tracer(image, mask, sky)

@@ -11,7 +11,7 @@ from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.morphology import Morphology, measure_morphology, merge_fragments
 from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
-from payloads.quality.sky import Sky, Sources, Workspace, choose_bin_factor, detect_sources, measure_sky
+from payloads.quality.sky import SkyBackground, SkyWorkspace, Sources, choose_bin_factor, detect_sources, measure_sky
 from payloads.quality.spikes import remove_spikes, repair_spikes
 from payloads.quality.star_search import StarSearch
 from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
@@ -58,7 +58,7 @@ class QualityResult:
         Reason why there is no PSF, for users; empty if there is one.
     """
 
-    sky: Sky
+    sky: SkyBackground
     sources: Sources
     stars: Stars
     fluxes: Fluxes
@@ -92,7 +92,7 @@ def measure_quality(
     pixel_scale_arcsec: float,
     gain: float = 1.0,
     settings: QualitySettings | None = None,
-    workspace: Workspace | None = None,
+    workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
     strip_height: int | None = None,
 ) -> QualityResult:

@@ -12,7 +12,7 @@ DISPERSERS = ("holo", "ronchi", "blue300", "grating", "lpmm")
 """Substrings of the names of dispersers. The spectrograph LATISS writes ``filter~disperser`` as its filter."""
 
 
-class Mode(StrEnum):
+class MeasurementMode(StrEnum):
     """The kind of measurement for an image."""
 
     PHOTO = "photo"
@@ -58,12 +58,12 @@ def expected_donut_diameter_px(info: ExposureInfo, camera: Camera, detector: Det
     return abs(commanded_defocus_um(info, detector) or 0.0) / 1000.0 / camera.f_ratio / detector.pixel_mm
 
 
-def choose_mode(info: ExposureInfo, camera: Camera, detector: Detector) -> Mode:
+def choose_mode(info: ExposureInfo, camera: Camera, detector: Detector) -> MeasurementMode:
     """Return the kind of measurement for an image, from its headers alone."""
     if info.image_type.is_calibration:
-        return Mode.SKIP
+        return MeasurementMode.SKIP
     if any(keyword in (info.physical_filter or "").lower() for keyword in DISPERSERS):
-        return Mode.SPECTRUM
+        return MeasurementMode.SPECTRUM
     if info.image_type is ImageType.CWFS or donuts_are_expected(info, camera, detector):
-        return Mode.DONUT
-    return Mode.PHOTO
+        return MeasurementMode.DONUT
+    return MeasurementMode.PHOTO

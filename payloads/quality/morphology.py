@@ -10,8 +10,8 @@ from numpy.typing import NDArray
 
 from payloads.measured import Metric
 from payloads.quality.footprints import Footprint, trace_footprints
-from payloads.quality.rings import MAX_AXIS_RATIO, RadialProfile, Rings, find_rings, measure_radial_profile
-from payloads.quality.sky import Sky, Sources, clipped_scatter, detect_sources
+from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
+from payloads.quality.sky import SkyBackground, Sources, clipped_scatter, detect_sources
 from payloads.quality.stars import close_pairs
 from payloads.quality.trails import Trails, count_untrailed_sources, find_trails
 
@@ -39,7 +39,7 @@ class Morphology:
         Standard deviations of a typical bright source along its axes; 0 without one.
     """
 
-    rings: Rings = field(default_factory=Rings)
+    rings: DefocusedStars = field(default_factory=DefocusedStars)
     trails: Trails = field(default_factory=Trails)
     major_px: float = 0.0
     minor_px: float = 0.0
@@ -69,7 +69,7 @@ class Morphology:
         }
 
 
-def _detect_wide_sources(sky: Sky) -> Sources:
+def _detect_wide_sources(sky: SkyBackground) -> Sources:
     """Detect wide, faint sources, which stay below the threshold in every single binned pixel."""
     height, width = (side // COARSE_FACTOR for side in sky.subtracted_image.shape)
     complete_blocks = slice(height * COARSE_FACTOR), slice(width * COARSE_FACTOR)
@@ -89,7 +89,9 @@ def _are_ordinary_stars(footprints: list[Footprint], profiles: list[RadialProfil
     return is_round and max(sizes) < MAX_SIZE_RATIO * min(sizes)
 
 
-def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources) -> Morphology:
+def _classify(
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
+) -> Morphology:
     footprints: list[Footprint] = []
     profiles: list[RadialProfile] = []
     remaining_footprints = trace_footprints(image, mask, sky, sources)
@@ -113,7 +115,7 @@ def _classify(image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: S
 
 
 def measure_morphology(
-    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky, sources: Sources
+    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
 ) -> Morphology:
     """Classify the brightest unsaturated sources of an image; ``sources`` must not include hot pixels."""
     morphology = _classify(image, mask, sky, sources)

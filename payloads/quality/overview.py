@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import SAT
-from payloads.quality.sky import Sky
+from payloads.quality.sky import SkyBackground
 from payloads.quantiles import median
 
 MIN_SIDE_CELLS = 256
@@ -27,7 +27,7 @@ _QUADRATIC_TERMS = np.column_stack((np.ones_like(_X), _X, _Y, _X**2, _X * _Y, _Y
 
 
 @dataclass(frozen=True)
-class Overview:
+class CoarseImage:
     """A coarsely binned image. Each of its pixels, called a *cell*, is ``cell_px`` detector pixels wide.
 
     Attributes
@@ -59,7 +59,7 @@ class Overview:
         return bool((mask_values & SAT).any(axis=1).mean() > 0.5)
 
 
-def make_overview(sky: Sky, mask: NDArray[np.int32] | None) -> Overview | None:
+def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None) -> CoarseImage | None:
     """Return the overview of an image; None if it has no sky or no noise."""
     if sky.level is None or sky.block_noise <= 0.0:
         return None
@@ -75,10 +75,10 @@ def make_overview(sky: Sky, mask: NDArray[np.int32] | None) -> Overview | None:
     square = np.ones((DIFFUSE_CELLS, DIFFUSE_CELLS), dtype=np.uint8)
     diffuse = np.asarray(cv2.morphologyEx(cv2.blur(pixels, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
     level = min(sky.level, MAX_PLAUSIBLE_GAIN * (sky.noise or math.inf) ** 2)
-    return Overview(pixels, diffuse, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
+    return CoarseImage(pixels, diffuse, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
 
 
-def measure_extended_fraction(overview: Overview | None, sky: Sky) -> float | None:
+def measure_extended_fraction(overview: CoarseImage | None, sky: SkyBackground) -> float | None:
     """Return the fraction of the detector where diffuse light stands above a quadratic surface through the sky.
 
     The light must exceed the noise of a pixel and `MIN_EXCESS` of the sky. Clusters, galaxies, nebulae and the halos of

@@ -16,10 +16,10 @@ from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
-from payloads.quality.mode import Mode, choose_mode
+from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
-from payloads.quality.sky import Sky, Workspace, choose_bin_factor, measure_sky
+from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
 from payloads.quality.streaks import find_streaks
 from payloads.quality.strips import full_frame_reason
 from payloads.quality.telescope_motion import measure_telescope_motion
@@ -56,7 +56,9 @@ PSF_METRICS = (
 class QualityConfig(PayloadConfig):
     """Settings for measuring image quality."""
 
-    mode: Mode | None = Field(default=None, description="Kind of measurement; None: chosen by image type and defocus.")
+    mode: MeasurementMode | None = Field(
+        default=None, description="Kind of measurement; None: chosen by image type and defocus."
+    )
     n_max_stars: int = Field(
         default=200, ge=5, description="Number of brightest candidates whose moments are measured."
     )
@@ -108,7 +110,7 @@ class ImageQuality:
 
     def __init__(self, config: QualityConfig) -> None:
         self.config = config
-        self._workspace = Workspace()
+        self._workspace = SkyWorkspace()
         self._settings = QualitySettings(
             n_max_stars=config.n_max_stars,
             snr_steps=(config.min_snr, *(snr for snr in (20.0, 10.0) if snr < config.min_snr)),
@@ -137,13 +139,13 @@ class ImageQuality:
             Raised if no payload has assembled the image yet.
         """
         mode = self.config.mode or choose_mode(frame.info, frame.camera, frame.detector)
-        if mode is not Mode.PHOTO:
+        if mode is not MeasurementMode.PHOTO:
             frame.use_all_rows()
         frame.metrics["quality_mode"] = mode.value
-        if mode is Mode.SKIP:
+        if mode is MeasurementMode.SKIP:
             return
         frame.image = np.ascontiguousarray(frame.assembled("quality"), dtype=np.float32)
-        if mode is Mode.PHOTO:
+        if mode is MeasurementMode.PHOTO:
             sky = self._measure_stars(frame, frame.image)
             if reason := full_frame_reason(frame, sky):
                 frame.use_all_rows()
@@ -151,7 +153,7 @@ class ImageQuality:
                 frame.metrics["all_rows_note"] = reason
         else:
             self._measure_sky_only(frame, frame.image)
-        if mode is Mode.DONUT:
+        if mode is MeasurementMode.DONUT:
             donuts = measure_donuts(
                 frame.image,
                 frame.mask,
@@ -172,7 +174,7 @@ class ImageQuality:
         frame.metrics.update(_sky_metrics(sky.level, sky.noise, sky.gradient, gain))
         frame.metrics.update({"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px})
 
-    def _measure_stars(self, frame: Frame, image: Any) -> Sky:
+    def _measure_stars(self, frame: Frame, image: Any) -> SkyBackground:
         scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         gain, strips = frame.gain, frame.strips
         height = strips.detector_height if strips else image.shape[0]

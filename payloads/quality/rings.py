@@ -119,7 +119,7 @@ def measure_radial_profile(footprint: Footprint) -> RadialProfile:
 
 
 @dataclass(frozen=True)
-class Rings:
+class DefocusedStars:
     """The defocused stars of an image.
 
     Attributes
@@ -135,7 +135,7 @@ class Rings:
     diameter_px: float | None = None
 
 
-def find_rings(profiles: list[RadialProfile]) -> Rings:
+def find_rings(profiles: list[RadialProfile]) -> DefocusedStars:
     """Count the rings of a common diameter among the profiles of the brightest sources.
 
     Defocus affects all stars. A ring beside much smaller, peaked stars is therefore a nebula, or a star that is saturated
@@ -144,7 +144,7 @@ def find_rings(profiles: list[RadialProfile]) -> Rings:
     bright_profiles = [profile for profile in profiles if profile.peak_sigma >= BRIGHT_PEAK_SIGMA]
     used_profiles = bright_profiles if len(bright_profiles) >= MIN_BRIGHT_SOURCES else profiles
     if not used_profiles:
-        return Rings()
+        return DefocusedStars()
     diameters = np.array([profile.edge_diameter_px for profile in used_profiles if profile.is_ring])
     if len(diameters):
         median_diameter = np.sort(diameters)[len(diameters) // 2]
@@ -161,5 +161,5 @@ def find_rings(profiles: list[RadialProfile]) -> Rings:
             # With several rings, larger sources are probably overlapping rings and are left out of the fraction. With
             # fewer rings that cannot be assumed, so all sources count.
             n_counted = len(diameters) + n_others if len(diameters) >= MIN_BRIGHT_SOURCES else len(used_profiles)
-            return Rings(len(diameters), len(diameters) / n_counted, median(diameters))
-    return Rings(fraction=0.0)
+            return DefocusedStars(len(diameters), len(diameters) / n_counted, median(diameters))
+    return DefocusedStars(fraction=0.0)

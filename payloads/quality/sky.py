@@ -49,7 +49,7 @@ NO_MASK: NDArray[np.int32] = np.zeros((0, 0), dtype=np.int32)
 
 
 @dataclass
-class Workspace:
+class SkyWorkspace:
     """Arrays that a worker reuses for images of the same size."""
 
     binned: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
@@ -65,7 +65,7 @@ class Workspace:
 
 
 @dataclass(frozen=True)
-class Sky:
+class SkyBackground:
     """Level and noise of the sky, in the unit of the image.
 
     Attributes
@@ -160,9 +160,9 @@ def measure_sky(
     *,
     factor: int,
     box_px: int = BACKGROUND_BOX_PX,
-    workspace: Workspace | None = None,
+    workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
-) -> Sky:
+) -> SkyBackground:
     """Measure the background and its noise.
 
     Parameters
@@ -183,14 +183,14 @@ def measure_sky(
     Returns
     -------
     sky
-        `Sky.level` is None if less than 1 % of the pixels are good and unsaturated.
+        `SkyBackground.level` is None if less than 1 % of the pixels are good and unsaturated.
 
     Notes
     -----
     Background: mode estimate per cell with a 3x3 median filter over the cells (the SExtractor method, from
     sep). Noise: single pixels, not blocks, because charge diffusion and brighter-fatter correlate neighbours.
     """
-    buffers = workspace or Workspace()
+    buffers = workspace or SkyWorkspace()
     height, width = image.shape[0] // factor, image.shape[1] // factor
     buffers.allocate(height, width)
     mask_bits = NO_MASK if mask is None else mask
@@ -214,7 +214,7 @@ def measure_sky(
     n_sky = not_sky.size - int(np.count_nonzero(not_sky))
     if not_sky.size == 0 or n_sky < MIN_USABLE_FRACTION * not_sky.size:
         binned[:] = 0.0
-        return Sky(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)
+        return SkyBackground(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)
     cell = max(8, box_px // factor)
     stride = 2 if cell >= MIN_CELL_BLOCKS else 1
     level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, stride=stride)
@@ -231,7 +231,7 @@ def measure_sky(
     scatter_about_level = clipped_scatter(binned[sample_slice, sample_slice][~not_sky[sample_slice, sample_slice]])
     min_noise = 0.5 * _digitisation_step(image, mask)
     block_noise = max(min(noise_in_cells, scatter_about_level or math.inf), min_noise / math.sqrt(factor))
-    return Sky(
+    return SkyBackground(
         level=median(cells),
         noise=max(clipped_scatter(buffers.samples[:n]), min_noise),
         gradient=high - low,
@@ -295,7 +295,7 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     return np.asarray(ratio, dtype=np.float32)
 
 
-def sky_level_at(sky: Sky, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
+def sky_level_at(sky: SkyBackground, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the background at positions in the image; NaN without a sky."""
     if sky.level is None:
         return np.full(len(x_px), np.nan)
@@ -337,7 +337,11 @@ class Sources:
 
 
 def detect_sources(
-    sky: Sky, *, threshold_sigma: float = 5.0, min_blocks: int | None = None, workspace: Workspace | None = None
+    sky: SkyBackground,
+    *,
+    threshold_sigma: float = 5.0,
+    min_blocks: int | None = None,
+    workspace: SkyWorkspace | None = None,
 ) -> Sources:
     """Detect sources in a background-subtracted binned image.
 

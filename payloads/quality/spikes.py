@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 from payloads.mask import CR
-from payloads.quality.sky import NO_MASK, Sky, Sources, sky_level_at
+from payloads.quality.sky import NO_MASK, SkyBackground, Sources, sky_level_at
 
 MIN_PEAK_SIGMA = 8.0
 """Minimum height of a spike above the sky. In fainter sources, noise can hide the neighbours' light."""
@@ -71,7 +71,9 @@ def mark_spikes(
             )
 
 
-def remove_spikes(sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: Sky) -> Sources:
+def remove_spikes(
+    sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground
+) -> Sources:
     """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
     narrow_indices = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.bin_factor * sources.major_px)
     x, y, is_spike = sources.x[narrow_indices], sources.y[narrow_indices], np.zeros(len(narrow_indices), dtype=bool)

@@ -7,10 +7,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.detect import SMOOTHING, SMOOTHING_VARIANCE
+from payloads.quality.detect import SMOOTHING_FILTER, SMOOTHING_VARIANCE
 from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
-from payloads.quality.sky import Sky, Sources, sky_level_at
+from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quality.stars import Stars, choose_candidates, estimate_snr, mark_star_locus, measure_moments
 from payloads.quantiles import median
 
@@ -54,7 +54,7 @@ class StarSearch:
 
     image: NDArray[np.float32]
     mask: NDArray[np.int32] | None
-    sky: Sky
+    sky: SkyBackground
     sources: Sources
     shape: tuple[int, int]
     scale_arcsec: float
@@ -100,7 +100,9 @@ class StarSearch:
 
     def smoothed(self) -> "StarSearch":
         """Return the search of a smoothed copy. Adaptive moments collapse on stars that are about one pixel wide."""
-        image = np.asarray(cv2.sepFilter2D(self.image, cv2.CV_32F, SMOOTHING, SMOOTHING), dtype=np.float32)
+        image = np.asarray(
+            cv2.sepFilter2D(self.image, cv2.CV_32F, SMOOTHING_FILTER, SMOOTHING_FILTER), dtype=np.float32
+        )
         return replace(self, image=image, added_variance=SMOOTHING_VARIANCE)
 
     def _stamp_half_size_px(self, major_px: float) -> int:

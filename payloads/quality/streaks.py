@@ -3,7 +3,7 @@
 A Hough transform proposes lines, and the profiles along and across each line decide. Chains of stars and diffraction
 spikes are not even, galaxies and nebulae are not narrow, and bleed trails and bad columns follow the columns.
 
-A *cell* is one pixel of the binned `Overview`, and positions in it are complex numbers, column + 1j * row. The *height*
+A *cell* is one pixel of the binned `CoarseImage`, and positions in it are complex numbers, column + 1j * row. The *height*
 of a line is its brightness above its surroundings.
 """
 
@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.overview import Overview
+from payloads.quality.overview import CoarseImage
 from payloads.quantiles import median, medians
 
 LINE_SIGMA = 2.5
@@ -92,7 +92,7 @@ def _propose_lines(is_bright: NDArray[np.uint8], min_length: float) -> list[tupl
     )
 
 
-def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[int, NDArray[np.float32]] | None:
+def _measure_ridge(overview: CoarseImage, start: complex, end: complex) -> tuple[int, NDArray[np.float32]] | None:
     """Return the half width of a narrow, even line and the height of each of its segments; None for anything else."""
     length = abs(end - start)
     contrast = MIN_CONTRAST * max(1.0, min(overview.pixels.shape) / length)
@@ -130,7 +130,7 @@ def _measure_ridge(overview: Overview, start: complex, end: complex) -> tuple[in
 
 
 def _is_artefact(
-    overview: Overview, start: complex, end: complex, half_width: int, heights: NDArray[np.float32]
+    overview: CoarseImage, start: complex, end: complex, half_width: int, heights: NDArray[np.float32]
 ) -> bool:
     """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
     span, height = end - start, median(heights)
@@ -147,7 +147,7 @@ def _is_artefact(
     return median(near) > SPIKE_FADING * median(far)
 
 
-def find_streaks(overview: Overview | None, *, trail_angle_rad: float | None = None) -> Streaks:
+def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None = None) -> Streaks:
     """Find the streaks of an image.
 
     Parameters

@@ -7,7 +7,7 @@ import numpy as np
 
 from payloads.measured import as_finite_float
 from payloads.plugin import Frame
-from payloads.quality.sky import Sky
+from payloads.quality.sky import SkyBackground
 from payloads.quality.streaks import MAX_AXIS_SLOPE
 
 MIN_STARS, MIN_STARS_PER_CAMERA = 10, 100
@@ -34,7 +34,7 @@ STREAK_AXIS_RATIO = 2.0
 """Minimum ratio of length to width for a fragment of a streak. The halo of a star is rounder."""
 
 
-def full_frame_reason(frame: Frame, sky: Sky) -> str | None:
+def full_frame_reason(frame: Frame, sky: SkyBackground) -> str | None:
     """Return the reason why an image must be measured again with all rows, or None if its strips are enough."""
     if frame.strips is None:
         return None
@@ -76,7 +76,7 @@ def _is_uneven(areas: Mapping[str, list[float | None]]) -> bool:
     )
 
 
-def _has_streak_fragment(sky: Sky, binned_strip_height: int) -> bool:
+def _has_streak_fragment(sky: SkyBackground, binned_strip_height: int) -> bool:
     """Return whether a bright, narrow feature is as long as a strip is high. Bleed trails along columns are ignored."""
     is_bright = sky.subtracted_image > max(THRESHOLD_SIGMA * sky.block_noise, STREAK_CONTRAST * (sky.level or 0.0))
     outlines, _ = cv2.findContours(is_bright.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)

@@ -111,7 +111,7 @@ def _measure_fwhm(
     return float(offsets_above_half_max[-1] - offsets_above_half_max[0] + 0.25)
 
 
-def extract(
+def extract_spectrum(
     image: NDArray[np.float32], trace: Trace, *, half_width_px: int = 10, gap_px: int = 6, side_px: int = 20
 ) -> Spectrum:
     """Sum the flux along a trace, row by row, and subtract the background measured on both sides.

@@ -6,7 +6,7 @@ import numpy as np
 from pydantic import Field, field_validator
 
 from payloads.plugin import Frame, PayloadConfig
-from payloads.spectrum.kernels import assign_wavelengths, extract, find_trace, find_zero_order
+from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_trace, find_zero_order
 
 
 class SpectrumQuickLook:
@@ -68,7 +68,7 @@ class SpectrumQuickLook:
         frame.applied.append("spectrum")
         if trace is None:
             return
-        spectrum = extract(
+        spectrum = extract_spectrum(
             image, trace, half_width_px=config.half_width_px, gap_px=config.gap_px, side_px=config.side_px
         )
         good = np.isfinite(spectrum.flux) & (spectrum.noise > 0)

@@ -50,7 +50,9 @@ def compare_alarms(
     for alarm in unmatched.values():
         first_searched_day = outliers_from if alarm.kind is Kind.OUTLIER else window_first_day
         if alarm.state is not AlarmState.OVER and alarm.onset_day >= first_searched_day:
-            yield alarm.model_copy(update={"state": AlarmState.OVER, "over_reason": "the numbers no longer show it"})
+            yield alarm.model_copy(
+                update={"state": AlarmState.OVER, "over_reason": "the measurements no longer show the change"}
+            )
 
 
 def _is_same_change(stored: Alarm, detected: Alarm) -> bool:

@@ -35,7 +35,7 @@ MAX_CHANGES = 4
 """Maximum number of changes in one series and window. A series with more has no defined level."""
 
 
-class Shape(StrEnum):
+class ChangeShape(StrEnum):
     """The shape of a change."""
 
     STEP = "step"
@@ -46,7 +46,7 @@ class Shape(StrEnum):
 class Change:
     """A change of one series; times are days, sizes in the unit of the series."""
 
-    shape: Shape
+    shape: ChangeShape
     onset: float
     """First day at the new level, or the day on which a drift started."""
     onset_error: float
@@ -62,10 +62,12 @@ class Change:
     """Slope of a drift, per day."""
 
 
-def _make_design_columns(times: NDArray[np.float64], shape: Shape, onsets: NDArray[np.float64]) -> NDArray[np.float64]:
+def _make_design_columns(
+    times: NDArray[np.float64], shape: ChangeShape, onsets: NDArray[np.float64]
+) -> NDArray[np.float64]:
     """Return the design-matrix column of a unit step or ramp for every onset, shape (n_times, n_onsets)."""
     offsets = times[:, None] - onsets[None, :]
-    return np.where(offsets >= 0.0, 1.0, 0.0) if shape is Shape.STEP else np.maximum(offsets, 0.0)
+    return np.where(offsets >= 0.0, 1.0, 0.0) if shape is ChangeShape.STEP else np.maximum(offsets, 0.0)
 
 
 def _sum_of_squares_reductions(
@@ -82,9 +84,9 @@ def _sum_of_squares_reductions(
     return np.where(is_independent, projection * projection / np.where(is_independent, squared_norm, 1.0), 0.0)
 
 
-def _list_allowed_onsets(n: int, shape: Shape, step_onsets: list[int], *, is_large: bool) -> NDArray[np.int64]:
+def _list_allowed_onsets(n: int, shape: ChangeShape, step_onsets: list[int], *, is_large: bool) -> NDArray[np.int64]:
     """Return the indices at which a change may start."""
-    if shape is Shape.DRIFT:
+    if shape is ChangeShape.DRIFT:
         last = n - MIN_VALUES_IN_DRIFT
         return np.arange(0, last) if n >= MIN_VALUES_FOR_DRIFT_SEARCH else np.empty(0, np.int64)
     min_after = MIN_VALUES_FOR_LARGE_STEP if is_large else MIN_VALUES_EACH_SIDE
@@ -99,7 +101,7 @@ class _ChangeModel:
 
     times: NDArray[np.float64]
     y: NDArray[np.float64]
-    components: list[tuple[Shape, int]]
+    components: list[tuple[ChangeShape, int]]
 
     def design(self, excluded_component: int | None = None) -> NDArray[np.float64]:
         columns = [np.ones((len(self.times), 1))]
@@ -109,13 +111,13 @@ class _ChangeModel:
         return np.hstack(columns)
 
     def find_best_change(
-        self, shape: Shape, excluded_component: int | None = None, *, is_large: bool = False
+        self, shape: ChangeShape, excluded_component: int | None = None, *, is_large: bool = False
     ) -> tuple[float, int]:
         """Return the largest reduction of the sum of squares by one more change, and its onset index; or 0 and -1."""
         step_onsets = [
             i
             for position, (kind, i) in enumerate(self.components)
-            if kind is Shape.STEP and position != excluded_component
+            if kind is ChangeShape.STEP and position != excluded_component
         ]
         indices = _list_allowed_onsets(len(self.times), shape, step_onsets, is_large=is_large)
         if not len(indices):
@@ -173,14 +175,14 @@ def find_changes(
     model = _ChangeModel(x, y, [])
     limit = (threshold * noise) ** 2
     while len(model.components) < MAX_CHANGES:
-        step_gain, step_index = model.find_best_change(Shape.STEP)
-        large_step_gain, large_step_index = model.find_best_change(Shape.STEP, is_large=True)
+        step_gain, step_index = model.find_best_change(ChangeShape.STEP)
+        large_step_gain, large_step_index = model.find_best_change(ChangeShape.STEP, is_large=True)
         if large_step_gain > max(step_gain, (LARGE_STEP_SIGMA * noise) ** 2):
             step_gain, step_index = large_step_gain, large_step_index
-        drift_gain, drift_index = model.find_best_change(Shape.DRIFT)
-        best = (step_gain, Shape.STEP, step_index)
+        drift_gain, drift_index = model.find_best_change(ChangeShape.DRIFT)
+        best = (step_gain, ChangeShape.STEP, step_index)
         if drift_gain > step_gain + MIN_DRIFT_CHI2_GAIN * noise**2:
-            best = (drift_gain, Shape.DRIFT, drift_index)
+            best = (drift_gain, ChangeShape.DRIFT, drift_index)
         if best[0] < limit:
             break
         model.components.append((best[1], best[2]))
@@ -228,7 +230,7 @@ def _fit_changes(model: _ChangeModel, noise: float, threshold: float, min_size: 
         for position, (shape, index) in enumerate(model.components):
             value, error = float(solution[position + 1]), float(errors[position + 1])
             significance = abs(value) / error if error > 0.0 else 0.0
-            duration_days = float(model.times[-1] - model.times[index]) if shape is Shape.DRIFT else 1.0
+            duration_days = float(model.times[-1] - model.times[index]) if shape is ChangeShape.DRIFT else 1.0
             changes.append(
                 Change(
                     shape=shape,
@@ -238,7 +240,7 @@ def _fit_changes(model: _ChangeModel, noise: float, threshold: float, min_size: 
                     size_error=error * duration_days,
                     before=0.0,
                     significance=significance,
-                    slope=value if shape is Shape.DRIFT else None,
+                    slope=value if shape is ChangeShape.DRIFT else None,
                 )
             )
             if (significance < threshold or abs(changes[-1].size) < min_size) and significance < lowest_significance:
@@ -264,7 +266,7 @@ def _onset_error(model: _ChangeModel, position: int, noise: float) -> float:
     n = len(model.times)
     first, last = (
         (MIN_VALUES_FOR_LARGE_STEP, n - MIN_VALUES_FOR_LARGE_STEP)
-        if shape is Shape.STEP
+        if shape is ChangeShape.STEP
         else (0, n - MIN_VALUES_IN_DRIFT)
     )
     indices = np.arange(min(first, index), max(last, index) + 1)
@@ -295,5 +297,5 @@ def refit_growth_onset(times: NDArray[np.float64], counts: NDArray[np.float64], 
     """
     good = np.isfinite(counts)
     model = _ChangeModel(times[good], counts[good], [])
-    gain, index = model.find_best_change(Shape.DRIFT)
+    gain, index = model.find_best_change(ChangeShape.DRIFT)
     return change if index < 0 or gain <= 0.0 else replace(change, onset=float(model.times[index]))

@@ -44,27 +44,27 @@ class Scale(StrEnum):
 
 
 @dataclass(frozen=True)
-class Level:
-    """The series at one level of the camera's hierarchy (camera, detector or amp), transformed by `transform_to_scale`."""
+class SeriesComponent:
+    """The camera-wide, per-detector or per-amp part of a series, transformed by `transform_to_scale`."""
 
     name: str
     values: NDArray[np.float64]
-    """Shape (n_rows, n_columns)."""
+    """Shape (n_times, n_columns), with one row per exposure or day."""
     base: NDArray[np.float64]
     """The baseline (usual value) of each column, shape (n_columns,)."""
-    owners: NDArray[np.int64]
+    origin_indices: NDArray[np.int64]
     """What each column belongs to: the amp's channel, an index into the detectors, or 0 for the camera."""
 
 
 @dataclass(frozen=True)
 class Decomposition:
-    """Values split into levels: camera, detectors, amps."""
+    """Values split into camera-wide, per-detector and per-amp components."""
 
     detectors: NDArray[np.int64]
     """Numbers of the detectors, shape (n_detectors,)."""
-    group: NDArray[np.int64]
+    detector_indices: NDArray[np.int64]
     """Index of each channel's detector in ``detectors``, shape (n_channels,)."""
-    levels: list[Level]
+    components: list[SeriesComponent]
 
 
 def transform_to_scale(values: NDArray[np.floating], scale: Scale) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
@@ -72,11 +72,11 @@ def transform_to_scale(values: NDArray[np.floating], scale: Scale) -> tuple[NDAr
 
     Parameters
     ----------
-    values : ndarray of shape (n_rows, n_channels)
+    values : ndarray of shape (n_times, n_channels)
 
     Returns
     -------
-    scaled : ndarray of shape (n_rows, n_channels), float64
+    scaled : ndarray of shape (n_times, n_channels), float64
         On the scale ``ratio``, NaN for channels whose usual level is not positive.
     base : ndarray of shape (n_channels,), float64
         Median of each channel: of the original values for ``ratio``, otherwise of the transformed values.
@@ -96,48 +96,52 @@ def transform_to_scale(values: NDArray[np.floating], scale: Scale) -> tuple[NDAr
         return np.log(relative), base
 
 
-def decompose(
+def decompose_series(
     values: NDArray[np.float64],
     base: NDArray[np.float64],
     channel_detectors: NDArray[np.int64],
     scale: Scale,
 ) -> Decomposition:
-    """Split values into levels.
+    """Split values into camera-wide, per-detector and per-amp components.
 
     Parameters
     ----------
-    values : ndarray of shape (n_rows, n_channels), float64
+    values : ndarray of shape (n_times, n_channels), float64
         From `transform_to_scale`.
     channel_detectors : ndarray of shape (n_channels,), int64
         Number of each channel's detector.
 
     Notes
     -----
-    Uses medians, so that a dead amp does not affect its neighbours. The camera's level needs three detectors, and a
-    detector's level five amps. If a level cannot be formed, its changes remain in the series of the level below.
+    Uses medians, so that a dead amp does not affect its neighbours. The camera-wide component needs three detectors,
+    and that of a detector five amps. If a component cannot be formed, its changes remain in the next finer one.
     """
     detectors, group = np.unique(channel_detectors, return_inverse=True)
     group = group.astype(np.int64)
     n_channels = values.shape[1]
-    levels = []
+    components = []
     residual = values
     if len(detectors) >= MIN_DETECTORS:
         common = kernels.group_medians(residual, np.zeros(n_channels, np.int64), 1)
-        levels.append(Level("camera", common, np.array([np.nanmedian(np.append(base, np.nan))]), np.zeros(1, np.int64)))
+        components.append(
+            SeriesComponent("camera", common, np.array([np.nanmedian(np.append(base, np.nan))]), np.zeros(1, np.int64))
+        )
         residual = residual - common
     n_channels_per_detector = np.bincount(group, minlength=len(detectors))
-    detectors_with_level = np.flatnonzero(n_channels_per_detector >= MIN_CHANNELS)
-    if len(detectors_with_level):
+    detectors_with_component = np.flatnonzero(n_channels_per_detector >= MIN_CHANNELS)
+    if len(detectors_with_component):
         detector_columns = np.full(len(detectors), -1, np.int64)
-        detector_columns[detectors_with_level] = np.arange(len(detectors_with_level))
-        detector_medians = kernels.group_medians(residual, detector_columns[group], len(detectors_with_level))
-        detector_base = kernels.group_medians(base[None, :], detector_columns[group], len(detectors_with_level))[0]
-        levels.append(Level("detector", detector_medians, detector_base, detectors_with_level.astype(np.int64)))
+        detector_columns[detectors_with_component] = np.arange(len(detectors_with_component))
+        detector_medians = kernels.group_medians(residual, detector_columns[group], len(detectors_with_component))
+        detector_base = kernels.group_medians(base[None, :], detector_columns[group], len(detectors_with_component))[0]
+        components.append(
+            SeriesComponent("detector", detector_medians, detector_base, detectors_with_component.astype(np.int64))
+        )
         column = detector_columns[group]
         detector_component = np.where(column[None, :] >= 0, detector_medians[:, np.maximum(column, 0)], 0.0)
         residual = residual - detector_component
     # Do not subtract the common parts from values clipped at MIN_RATIO, because a dead amp does not follow the lamp.
     if scale is Scale.RATIO:
         residual = np.where(values <= _LOG_MIN_RATIO, values, residual)
-    levels.append(Level("amp", residual, base, np.arange(n_channels, dtype=np.int64)))
-    return Decomposition(detectors.astype(np.int64), group, levels)
+    components.append(SeriesComponent("amp", residual, base, np.arange(n_channels, dtype=np.int64)))
+    return Decomposition(detectors.astype(np.int64), group, components)

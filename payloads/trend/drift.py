@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
-from payloads.trend.models import AmpDrift, DriftMap, SeriesNumbers, day_obs_to_date
+from payloads.trend.models import AmpDrift, DriftMap, SeriesArrays, day_obs_to_date
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.metrics import find_unit
 
@@ -59,7 +59,7 @@ def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tup
     return first, last, change, percent, sigma, slope
 
 
-def map_drift(series: SeriesNumbers, channels: Channels) -> DriftMap:
+def map_drift(series: SeriesArrays, channels: Channels) -> DriftMap:
     """Return how much each amp of a camera changed."""
     days = np.array([day_obs_to_date(int(day)).toordinal() for day in series.days], np.float64)
     drift = np.stack(measure_drift(series.values.astype(np.float64), days))

@@ -10,17 +10,17 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
-from payloads.trend.findings import Finding, Kind, clusters, merge_cluster
-from payloads.trend.models import Alarm, AlarmState, Scope, SeriesNumbers, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.findings import DetectedChange, Kind, cluster_findings, merge_cluster
+from payloads.trend.models import Alarm, AlarmState, Scope, SeriesArrays, day_obs_of_ordinal, day_obs_to_date
 from payloads.trend.policy import MetricPolicy
-from payloads.trend.search import MetricValues, search
+from payloads.trend.search import MetricValues, search_for_changes
 from rapid.definitions.metrics import find_unit
 
 MIN_RAFT_DETECTORS = 3
 
 
 def find_alarms(
-    series: SeriesNumbers, channels: Channels, policy: MetricPolicy, from_day: int, now: datetime
+    series: SeriesArrays, channels: Channels, policy: MetricPolicy, from_day: int, now: datetime
 ) -> list[Alarm]:
     """Search a window of a series and return its alarms, which are not stored yet."""
     is_amp = channels.is_amp
@@ -29,13 +29,15 @@ def find_alarms(
     columns = np.flatnonzero(has_values & is_amp if (has_values & is_amp).any() else has_values)
     days = np.array([day_obs_to_date(int(day)).toordinal() for day in series.days], np.int64)
     metric_values = MetricValues(series.values[:, columns], days, channels.detectors[columns])
-    findings = search(metric_values, policy.scale, policy.search, from_day=day_obs_to_date(from_day).toordinal())
+    findings = search_for_changes(
+        metric_values, policy.scale, policy.search, from_day=day_obs_to_date(from_day).toordinal()
+    )
     findings = _merge_by_raft(findings, channels)
     return [_make_alarm(finding, series, channels, columns, days, policy.scale, now) for finding in findings]
 
 
 def mask_excluded_values(
-    series: SeriesNumbers,
+    series: SeriesArrays,
     channels: Channels,
     exposures: Iterable[tuple[int, int]],
     amps: Iterable[tuple[int, str]],
@@ -64,7 +66,7 @@ def _parse_raft(name: str) -> str | None:
     return name.partition("_")[0] if "_" in name else None
 
 
-def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Finding]:
+def _merge_by_raft(findings: Sequence[DetectedChange], channels: Channels) -> list[DetectedChange]:
     """Merge findings that half of a raft's detectors share at the same time."""
     names = {row.detector: row.detector_name for row in channels.rows}
     raft_sizes: dict[str, int] = {}
@@ -73,12 +75,12 @@ def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Find
         if raft:
             raft_sizes[raft] = raft_sizes.get(raft, 0) + 1
     merged_findings = [finding for finding in findings if finding.scope != "detector"]
-    by_raft: dict[str, list[Finding]] = {}
+    by_raft: dict[str, list[DetectedChange]] = {}
     for finding in findings:
         if finding.scope == "detector":
             by_raft.setdefault(_parse_raft(names.get(finding.detector or 0, "")) or "", []).append(finding)
     for raft, raft_findings in by_raft.items():
-        for cluster in clusters(raft_findings):
+        for cluster in cluster_findings(raft_findings):
             detectors = {finding.detector for finding in cluster if finding.detector is not None}
             if not raft or len(detectors) < max(MIN_RAFT_DETECTORS, raft_sizes[raft] // 2):
                 merged_findings += cluster
@@ -90,7 +92,7 @@ def _merge_by_raft(findings: Sequence[Finding], channels: Channels) -> list[Find
     return sorted(merged_findings, key=lambda finding: -finding.significance)
 
 
-def _convert_sizes(finding: Finding, scale: Scale) -> dict[str, float | None]:
+def _convert_sizes(finding: DetectedChange, scale: Scale) -> dict[str, float | None]:
     """Return the size, its error and the slope in the metric's unit, and the size as a fraction of the level."""
     if scale is Scale.RATIO:
         relative = float(np.expm1(finding.size))
@@ -113,8 +115,8 @@ def _convert_sizes(finding: Finding, scale: Scale) -> dict[str, float | None]:
 
 
 def _make_alarm(
-    finding: Finding,
-    series: SeriesNumbers,
+    finding: DetectedChange,
+    series: SeriesArrays,
     channels: Channels,
     columns: NDArray[np.int64],
     days: NDArray[np.int64],
@@ -153,7 +155,7 @@ def _make_alarm(
         amp=channel.amp if channel is not None else None,
         kind=finding.kind,
         state=AlarmState.OVER if is_resolved_outlier else AlarmState.OPEN,
-        over_reason="a single bad number; those after it are as before" if is_resolved_outlier else "",
+        over_reason="a single outlier; later values are back to normal" if is_resolved_outlier else "",
         onset_day=day_obs_of_ordinal(finding.onset),
         onset_error_days=finding.onset_error,
         exposure=int(series.exposures[min(first_exposure_index, len(series.exposures) - 1)]),

@@ -31,7 +31,7 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True)
-class Finding:
+class DetectedChange:
     """A change and its origin."""
 
     scope: str
@@ -60,19 +60,19 @@ class Finding:
     """The detectors of a shared change."""
 
 
-def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding]:
+def merge_shared_findings(findings: list[DetectedChange], decomposition: Decomposition) -> list[DetectedChange]:
     """Merge findings that half of a detector's amps, or a quarter of the detectors, have at the same time."""
-    channel_counts = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
+    channel_counts = np.bincount(decomposition.detector_indices, minlength=len(decomposition.detectors))
     n_channels_by_detector = dict(zip(decomposition.detectors.tolist(), channel_counts.tolist(), strict=True))
-    camera_findings: list[Finding] = [finding for finding in findings if finding.scope == "camera"]
+    camera_findings: list[DetectedChange] = [finding for finding in findings if finding.scope == "camera"]
     detector_findings = [finding for finding in findings if finding.scope == "detector"]
-    amp_findings_by_detector: dict[int, list[Finding]] = {}
+    amp_findings_by_detector: dict[int, list[DetectedChange]] = {}
     for finding in findings:
         if finding.scope == "amp" and finding.detector is not None:
             amp_findings_by_detector.setdefault(finding.detector, []).append(finding)
-    unmerged_amps: list[Finding] = []
+    unmerged_amps: list[DetectedChange] = []
     for detector, amp_findings in amp_findings_by_detector.items():
-        for cluster in clusters(amp_findings):
+        for cluster in cluster_findings(amp_findings):
             covering_detector_findings = [
                 finding
                 for finding in detector_findings
@@ -87,8 +87,8 @@ def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding
                 )
             else:
                 unmerged_amps += cluster
-    unmerged: list[Finding] = []
-    for cluster in clusters(detector_findings):
+    unmerged: list[DetectedChange] = []
+    for cluster in cluster_findings(detector_findings):
         detectors = {finding.detector for finding in cluster if finding.detector is not None}
         if len(detectors) < max(4, len(decomposition.detectors) // 4):
             unmerged += cluster
@@ -99,8 +99,8 @@ def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding
                 cluster, "camera", detector=None, n_channels=sum(n_channels_by_detector[d] for d in detectors)
             )
             camera_findings.append(replace(shared, detectors=tuple(sorted(detectors))))
-    n_camera_channels = len(decomposition.group)
-    for cluster in clusters(unmerged_amps):
+    n_camera_channels = len(decomposition.detector_indices)
+    for cluster in cluster_findings(unmerged_amps):
         channels = {finding.channel for finding in cluster}
         if len(channels) < max(8, 0.15 * n_camera_channels) or len({finding.detector for finding in cluster}) < 4:
             unmerged += cluster
@@ -122,13 +122,13 @@ def merge(findings: list[Finding], decomposition: Decomposition) -> list[Finding
     return findings_with_counts
 
 
-def _same_time(a: Finding, b: Finding) -> bool:
+def _same_time(a: DetectedChange, b: DetectedChange) -> bool:
     if a.row != b.row:
         return False
     return abs(a.onset - b.onset) <= max(SAME_TIME_DAYS, a.onset_error, b.onset_error)
 
 
-def clusters(findings: Iterable[Finding]) -> list[list[Finding]]:
+def cluster_findings(findings: Iterable[DetectedChange]) -> list[list[DetectedChange]]:
     """Group findings by kind, sign and time."""
     ordered = sorted(
         findings,
@@ -139,18 +139,20 @@ def clusters(findings: Iterable[Finding]) -> list[list[Finding]]:
             finding.onset,
         ),
     )
-    clusters: list[list[Finding]] = []
+    cluster_findings: list[list[DetectedChange]] = []
     for finding in ordered:
-        last = clusters[-1][-1] if clusters else None
+        last = cluster_findings[-1][-1] if cluster_findings else None
         alike = last is not None and last.kind == finding.kind and (last.size > 0.0) == (finding.size > 0.0)
         if last is not None and alike and last.row == finding.row and finding.onset - last.onset <= SAME_TIME_DAYS:
-            clusters[-1].append(finding)
+            cluster_findings[-1].append(finding)
         else:
-            clusters.append([finding])
-    return clusters
+            cluster_findings.append([finding])
+    return cluster_findings
 
 
-def merge_cluster(cluster: list[Finding], scope: str, *, detector: int | None, n_channels: int) -> Finding:
+def merge_cluster(
+    cluster: list[DetectedChange], scope: str, *, detector: int | None, n_channels: int
+) -> DetectedChange:
     """Return one finding for a whole cluster, with the median date and size."""
     best = max(cluster, key=lambda finding: finding.significance)
     return replace(

@@ -6,12 +6,12 @@ from datetime import datetime
 import numpy as np
 
 from payloads.trend.channels import Channel
-from payloads.trend.models import SeriesHistory, SeriesNumbers
+from payloads.trend.models import SeriesArrays, SeriesHistory
 from rapid.definitions.metrics import find_unit
 
 
 def make_detector_history(
-    series: SeriesNumbers, channels: Sequence[Channel], *, first_column: int, times: Sequence[datetime | None]
+    series: SeriesArrays, channels: Sequence[Channel], *, first_column: int, times: Sequence[datetime | None]
 ) -> SeriesHistory | None:
     """Return the history of a detector, or None if nothing was measured.
 

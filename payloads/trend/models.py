@@ -84,7 +84,7 @@ class SeriesKey(FrozenModel):
         return f"{self.metric} ({description}{kind})"
 
 
-class SeriesFacts(SeriesKey):
+class SeriesSummary(SeriesKey):
     """A series with its length and date range."""
 
     unit: str = ""
@@ -277,7 +277,7 @@ class TrendEvents(BaseModel):
 
 
 @dataclass(frozen=True)
-class SeriesNumbers:
+class SeriesArrays:
     """The values of one series for a whole camera, as arrays."""
 
     series: int
@@ -309,10 +309,10 @@ __all__ = [
     "Kind",
     "Scale",
     "Scope",
-    "SeriesFacts",
+    "SeriesArrays",
     "SeriesHistory",
     "SeriesKey",
-    "SeriesNumbers",
+    "SeriesSummary",
     "TrendEvents",
     "day_obs_of",
     "day_obs_of_ordinal",

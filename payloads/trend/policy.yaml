@@ -1,5 +1,5 @@
-# How trends of calibration numbers are compared, and which changes cause an alarm.
-# The first entry that matches a number (and the image type, if given) counts; those of a site's own file come first.
+# How trends of calibration metrics are compared, and which changes cause an alarm.
+# The first entry that matches a metric (and the image type, if given) applies; a site's own entries come first.
 #   scale       ratio: as a fraction of the level; difference: in its own unit; count: as the square root
 #   min_change  smallest change for an alarm: a fraction of the level for ratio, the unit for difference,
 #               twice the difference of the square roots for count (1.0 is one standard deviation of a Poisson count)

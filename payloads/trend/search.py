@@ -10,15 +10,14 @@ from payloads.trend.change_points import (
     MIN_BASELINE_VALUES,
     MIN_VALUES_FOR_LARGE_STEP,
     Change,
-    Shape,
+    ChangeShape,
     evaluate_changes,
     find_changes,
     refit_growth_onset,
 )
-from payloads.trend.decompose import Decomposition, Level, Scale, decompose, transform_to_scale
+from payloads.trend.decompose import Decomposition, Scale, SeriesComponent, decompose_series, transform_to_scale
 from payloads.trend.findings import SAME_TIME_DAYS as SAME_TIME_DAYS
-from payloads.trend.findings import Finding, Kind, merge
-from payloads.trend.findings import clusters as clusters
+from payloads.trend.findings import DetectedChange, Kind, merge_shared_findings
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -100,9 +99,9 @@ def compute_daily_medians(
     return out, unique
 
 
-def search(
+def search_for_changes(
     metric_values: MetricValues, scale: Scale, config: SearchConfig, *, from_day: int | None = None
-) -> list[Finding]:
+) -> list[DetectedChange]:
     """Search for changes.
 
     Parameters
@@ -120,25 +119,25 @@ def search(
     values, base = transform_to_scale(metric_values.values, scale)
     by_day, days = compute_daily_medians(values, metric_values.days)
     first_outlier_day = int(days[0]) if from_day is None else from_day
-    decomposition = decompose(by_day, base, metric_values.detectors, scale)
-    findings: list[Finding] = []
-    for level in decomposition.levels:
+    decomposition = decompose_series(by_day, base, metric_values.detectors, scale)
+    findings: list[DetectedChange] = []
+    for level in decomposition.components:
         findings += _LevelSearch(level, decomposition, days, scale, config).run(first_outlier_day)
     findings += _find_missing_channels(metric_values, days, decomposition, first_outlier_day)
     findings += _find_outlier_exposures(metric_values, values, base, scale, config, first_outlier_day)
-    merged = merge(findings, decomposition)
+    merged = merge_shared_findings(findings, decomposition)
     return sorted(merged, key=lambda finding: -finding.significance)
 
 
 @dataclass
 class _LevelSearch:
-    level: Level
+    level: SeriesComponent
     decomposition: Decomposition
     days: NDArray[np.int64]
     scale: Scale
     config: SearchConfig
 
-    def run(self, first_outlier_day: int) -> list[Finding]:
+    def run(self, first_outlier_day: int) -> list[DetectedChange]:
         cleaned, sigma, wander = kernels.clean_columns(np.ascontiguousarray(self.level.values))
         noise, white_noise = self._estimate_noise(sigma, wander)
         times = self.days.astype(np.float64)
@@ -146,7 +145,7 @@ class _LevelSearch:
         threshold = min(self.config.step_sigma, self.config.drift_sigma)
         with np.errstate(invalid="ignore"):
             candidate_columns = np.flatnonzero(np.maximum(step, slope) > threshold * noise)
-        findings: list[Finding] = []
+        findings: list[DetectedChange] = []
         changes_by_column: dict[int, list[Change]] = {}
         for column in candidate_columns:
             changes = find_changes(
@@ -181,9 +180,13 @@ class _LevelSearch:
         factor = np.fmax(np.fmax(1.0, common_wander), SERIES_WANDER_WEIGHT * wander)
         return sigma * factor, sigma
 
-    def _classify_change(self, column: int, change: Change) -> Finding:
-        kind = Kind.STEP if change.shape is Shape.STEP else Kind.DRIFT
-        if self.scale is Scale.RATIO and change.shape is Shape.STEP and change.before + change.size < DEAD_THRESHOLD:
+    def _classify_change(self, column: int, change: Change) -> DetectedChange:
+        kind = Kind.STEP if change.shape is ChangeShape.STEP else Kind.DRIFT
+        if (
+            self.scale is Scale.RATIO
+            and change.shape is ChangeShape.STEP
+            and change.before + change.size < DEAD_THRESHOLD
+        ):
             kind = Kind.DEAD
         elif self.scale is Scale.COUNT and kind is Kind.DRIFT and change.size > 0.0:
             kind = Kind.GROWTH
@@ -199,15 +202,15 @@ class _LevelSearch:
             slope=change.slope,
         )
 
-    def _make_finding(self, column: int, kind: Kind, **fields: float | None) -> Finding:
-        owner, name = int(self.level.owners[column]), self.level.name
+    def _make_finding(self, column: int, kind: Kind, **fields: float | None) -> DetectedChange:
+        owner, name = int(self.level.origin_indices[column]), self.level.name
         detector: int | None = None
         if name == "detector":
             detector = int(self.decomposition.detectors[owner])
         elif name == "amp":
-            detector = int(self.decomposition.detectors[self.decomposition.group[owner]])
+            detector = int(self.decomposition.detectors[self.decomposition.detector_indices[owner]])
         base = float(self.level.base[column])
-        finding = Finding(
+        finding = DetectedChange(
             scope=name,
             kind=kind,
             detector=detector,
@@ -219,7 +222,7 @@ class _LevelSearch:
 
     def _find_outlier_days(
         self, first_outlier_day: int, sigma: NDArray[np.float64], changes_by_column: dict[int, list[Change]]
-    ) -> list[Finding]:
+    ) -> list[DetectedChange]:
         """Return days with a value far from those of the days around them."""
         residual = self.level.values
         if changes_by_column:
@@ -261,7 +264,7 @@ def _find_outlier_exposures(
     scale: Scale,
     config: SearchConfig,
     first_outlier_day: int,
-) -> list[Finding]:
+) -> list[DetectedChange]:
     """Return exposures that differ from the others of their day, for days with enough exposures."""
     unique_days, first, count = np.unique(metric_values.days, return_index=True, return_counts=True)
     full_days = np.flatnonzero(count >= MIN_EXPOSURES_PER_DAY)
@@ -278,10 +281,10 @@ def _find_outlier_exposures(
     )
     if len(rows) < MIN_VALUES_FOR_SCATTER:
         return []
-    decomposition = decompose(deviations, base, metric_values.detectors, Scale.DIFFERENCE)
-    findings: list[Finding] = []
+    decomposition = decompose_series(deviations, base, metric_values.detectors, Scale.DIFFERENCE)
+    findings: list[DetectedChange] = []
     days = metric_values.days[rows]
-    for level in decomposition.levels:
+    for level in decomposition.components:
         spread = _spread_within_days(level.values, int(count[full_days].min()))
         searcher = _LevelSearch(level, decomposition, days, scale, config)
         _, sigma = searcher._estimate_noise(spread, np.full(len(spread), np.nan))
@@ -330,23 +333,25 @@ def _spread_within_days(deviations: NDArray[np.float64], n_in_day: int) -> NDArr
 
 def _find_missing_channels(
     metric_values: MetricValues, days: NDArray[np.int64], decomposition: Decomposition, first_outlier_day: int
-) -> list[Finding]:
+) -> list[DetectedChange]:
     """Return channels that were measured before, but not in the last two days or more, though their detector was."""
     measured, _ = compute_daily_medians(np.where(np.isfinite(metric_values.values), 1.0, 0.0), metric_values.days)
     has_value = measured > 0.0
     n_days = len(days)
     if n_days < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP:
         return []
-    sizes = np.bincount(decomposition.group, minlength=len(decomposition.detectors))
+    sizes = np.bincount(decomposition.detector_indices, minlength=len(decomposition.detectors))
     is_detector_measured = (
-        np.stack([np.bincount(decomposition.group, weights=row, minlength=len(sizes)) for row in has_value])
+        np.stack([np.bincount(decomposition.detector_indices, weights=row, minlength=len(sizes)) for row in has_value])
         >= 0.5 * sizes
     )
     detector_has_values = is_detector_measured[
-        :, decomposition.group
+        :, decomposition.detector_indices
     ]  # shape (n_days, n_channels): days on which the detector has values
     findings = []
-    for channel in np.flatnonzero(~has_value[-1] & detector_has_values[-1] & (sizes[decomposition.group] >= 2)):
+    for channel in np.flatnonzero(
+        ~has_value[-1] & detector_has_values[-1] & (sizes[decomposition.detector_indices] >= 2)
+    ):
         rows = np.flatnonzero(detector_has_values[:, channel])
         good = np.flatnonzero(has_value[rows, channel])
         if not len(good):
@@ -364,10 +369,10 @@ def _find_missing_channels(
         if days[-1] < first_outlier_day:
             continue
         findings.append(
-            Finding(
+            DetectedChange(
                 scope="amp",
                 kind=Kind.MISSING,
-                detector=int(decomposition.detectors[decomposition.group[channel]]),
+                detector=int(decomposition.detectors[decomposition.detector_indices[channel]]),
                 channel=int(channel),
                 onset=onset,
                 onset_error=0.5,

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from pydantic import Field
 
-from payloads.verdict.features.models import CATALOGUE, Estimate, Features, RegionKind, StoredRecord
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord
 
 MAD_TO_SIGMA = 1.4826
 PRIOR_DECAY = 2.0
@@ -24,7 +24,7 @@ SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0
 """The scatter of n values is multiplied by 1 + inflation / (n + 2). The seeing needs more, because it varies slowly."""
 MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
 """Maximum weight of an earlier night, in exposures, and the number of earlier nights that are used."""
-MIN_EXPOSURES = 3
+MIN_BASELINE_EXPOSURES = 3
 """With fewer exposures than this in a filter and readout mode, the baseline uses all filters and readout modes."""
 CLEAR_WIDTH_MAG = 0.06
 """Width of the range of zero points within which exposures count as equally clear [mag]."""
@@ -81,7 +81,7 @@ def _make_psf_reader(name: str) -> Callable[[Features], float | None]:
 def _log_undiagnosed_fwhm(features: Features, *, at_zenith: bool) -> float | None:
     budget = features.psf.budget if features.psf else None
     factor = features.setup.zenith_factor if at_zenith else 1.0
-    return None if budget is None else _log_if_positive(budget.undiagnosed * factor)
+    return None if budget is None else _log_if_positive(budget.undiagnosed_fwhm * factor)
 
 
 def _make_blur_fraction_reader(name: str) -> Callable[[Features], float | None]:
@@ -113,7 +113,7 @@ def _log_sky_excess(features: Features) -> float | None:
     )
 
 
-class Quantity(Enum):
+class BaselineQuantity(Enum):
     """The features that have a baseline. The members' names are stored in the baselines, and must not change.
 
     ``REMAINDER`` is the FWHM without its diagnosed contributions. ``MOTION``, ``TILT`` and ``ABERRATIONS`` are fractions
@@ -167,7 +167,7 @@ class NightBaselines(StoredRecord):
 
 
 @dataclass(frozen=True)
-class History:
+class ExposureHistory:
     """The earlier measurements of one camera.
 
     Attributes
@@ -186,7 +186,7 @@ class History:
     same_field: Sequence[Features] = ()
 
     @classmethod
-    def from_records(cls, earlier: Sequence[Features], features: Features) -> "History":
+    def from_records(cls, earlier: Sequence[Features], features: Features) -> "ExposureHistory":
         """Return the history of an exposure from the records of all exposures before it, oldest first."""
         nights = []
         for day_obs, group in groupby(earlier, key=lambda record: record.day_obs):
@@ -215,7 +215,7 @@ def summarise_night(records: Sequence[Features], configuration: tuple[str, str])
     """Return the baselines of one configuration from the records of a night."""
     comparable = select_comparable(records, configuration)
     quantities = {}
-    for quantity in Quantity:
+    for quantity in BaselineQuantity:
         if values := _read_values(quantity, comparable):
             quantities[quantity.name] = Baseline(
                 value=statistics.median(values), scatter=_measure_scatter(values), n=len(values)
@@ -225,7 +225,9 @@ def summarise_night(records: Sequence[Features], configuration: tuple[str, str])
         day_obs=records[0].day_obs,
         configuration=configuration,
         quantities=quantities,
-        clear_dimming=find_clear_level([item.dimming_mag for item in photometry if item and item.system == CATALOGUE]),
+        clear_dimming=find_clear_level(
+            [item.dimming_mag for item in photometry if item and item.system == CATALOGUE_SYSTEM]
+        ),
         faulty_amplifiers=find_usually_faulty(records),
     )
 
@@ -261,7 +263,9 @@ def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
     return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
 
 
-def learn_long_term_baseline(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+def learn_long_term_baseline(
+    quantity: BaselineQuantity, features: Features, history: ExposureHistory
+) -> Baseline | None:
     """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
     spec = quantity.value
     for configuration in (features.setup.configuration, None):
@@ -274,7 +278,7 @@ def learn_long_term_baseline(quantity: Quantity, features: Features, history: Hi
             for night_baseline in night_baselines[-N_RECENT_NIGHTS:]
         ]
         weighted_values = [value for value, _, weight in samples for _ in range(weight)]
-        if configuration is not None and len(weighted_values) < MIN_EXPOSURES:
+        if configuration is not None and len(weighted_values) < MIN_BASELINE_EXPOSURES:
             continue
         if weighted_values:
             scatter_within_nights = math.sqrt(
@@ -283,7 +287,7 @@ def learn_long_term_baseline(quantity: Quantity, features: Features, history: Hi
             scatter = math.hypot(_measure_scatter(weighted_values), scatter_within_nights)
             # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
             n_effective = len(weighted_values) if configuration is not None else 1
-            is_from_other_filters = configuration is None and len(weighted_values) >= MIN_EXPOSURES
+            is_from_other_filters = configuration is None and len(weighted_values) >= MIN_BASELINE_EXPOSURES
             prior_scatter = spec.filter_scatter if is_from_other_filters and spec.filter_scatter else spec.prior_scatter
             return _blend_with_prior(
                 spec, statistics.median(weighted_values), scatter, len(weighted_values), n_effective, prior_scatter
@@ -291,10 +295,10 @@ def learn_long_term_baseline(quantity: Quantity, features: Features, history: Hi
     return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
 
 
-def learn_tonight_baseline(quantity: Quantity, features: Features, history: History) -> Baseline | None:
+def learn_tonight_baseline(quantity: BaselineQuantity, features: Features, history: ExposureHistory) -> Baseline | None:
     """Return the baseline from this night alone. For the night's first exposures, recent nights are used too."""
     values = _read_values(quantity, select_comparable(history.tonight, features.setup.configuration))
-    if len(values) < MIN_EXPOSURES:
+    if len(values) < MIN_BASELINE_EXPOSURES:
         return learn_long_term_baseline(quantity, features, history)
     spec = quantity.value
     return _blend_with_prior(
@@ -325,13 +329,13 @@ def _blend_with_prior(
     return Baseline(value=min(value, spec.maximum), scatter=max(math.sqrt(variance), spec.min_scatter), n=n)
 
 
-def _read_values(quantity: Quantity, records: Iterable[Features]) -> list[float]:
+def _read_values(quantity: BaselineQuantity, records: Iterable[Features]) -> list[float]:
     return [value for record in records if (value := quantity.value.read(record)) is not None]
 
 
 def _measure_scatter(values: Sequence[float]) -> float:
     """Return a robust standard deviation of values in time order; 0 for fewer than three."""
-    if len(values) < MIN_EXPOSURES:
+    if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
     median_value = statistics.median(values)
     median_step = statistics.median(abs(second - first) for first, second in pairwise(values))

@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple, Self
 
-from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.grades import Judgement, LimitedQuantity
 
-FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE = Require
+FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE = LimitedQuantity
 BAD = Judgement.BAD
 
 ACTION_CALL_SUPPORT = "Repeat the exposure. If it fails again, call camera support."
@@ -40,7 +40,7 @@ class Message(NamedTuple):
     text: str
     action: str = ""
     grade: Judgement | None = None
-    explains: tuple[Require, ...] = ()
+    explains: tuple[LimitedQuantity, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -69,7 +69,7 @@ class CauseSpec:
     title: str
     meaning: str
     messages: dict[str, Message] = field(default_factory=dict)
-    explains: tuple[Require, ...] = ()
+    explains: tuple[LimitedQuantity, ...] = ()
     suppressed_by: tuple[str, ...] = ()
     is_actionable: bool = False
     is_always_reported: bool = False

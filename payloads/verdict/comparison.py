@@ -8,18 +8,18 @@ from functools import cached_property
 from typing import NamedTuple
 
 from payloads.verdict.baselines import (
-    MIN_EXPOSURES,
+    MIN_BASELINE_EXPOSURES,
     Baseline,
-    History,
-    Quantity,
+    BaselineQuantity,
+    ExposureHistory,
     find_clear_level,
     learn_long_term_baseline,
     learn_tonight_baseline,
     select_comparable,
 )
-from payloads.verdict.features.models import CATALOGUE, BlurBudget, Estimate, Features, Region, RegionKind
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, BlurBudget, Estimate, Features, Region, RegionKind
 from payloads.verdict.optics import has_optical_design
-from payloads.verdict.requirements import Purpose, Require, Requirement, Requirements
+from payloads.verdict.requirements import LimitedQuantity, Requirement, RequirementContext, Requirements
 from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
 
 MIN_RING_OR_TRAIL_FRACTION = 0.5
@@ -72,21 +72,21 @@ class Deviation:
         return self.value - self.baseline.value
 
 
-class StructureChange(NamedTuple):
+class BackgroundStructureChange(NamedTuple):
     """Whether a part of the background has become brighter, or darker, than the rest."""
 
     is_brighter: bool
     is_darker: bool
 
 
-class Comparison:
+class BaselineComparison:
     """The features of one exposure, together with their baselines and the requirements that apply to it."""
 
-    def __init__(self, features: Features, history: History, requirements: Requirements) -> None:
+    def __init__(self, features: Features, history: ExposureHistory, requirements: Requirements) -> None:
         self.features, self.history, self.setup = features, history, features.setup
         self.thresholds = requirements.thresholds
         setup = features.setup
-        purpose = Purpose(
+        purpose = RequirementContext(
             camera=setup.camera,
             image_type=setup.image_type,
             band=setup.band,
@@ -94,14 +94,16 @@ class Comparison:
             program=setup.program,
             pixel_arcsec=setup.pixel_arcsec,
         )
-        self.requirements: dict[Require, Requirement] = requirements.select(purpose, exposure_limits=setup.limits)
-        self._baselines: dict[Quantity, Baseline | None] = {}
+        self.requirements: dict[LimitedQuantity, Requirement] = requirements.select(
+            purpose, exposure_limits=setup.limits
+        )
+        self._baselines: dict[BaselineQuantity, Baseline | None] = {}
 
-    def long_term_baseline(self, quantity: Quantity) -> Baseline | None:
+    def long_term_baseline(self, quantity: BaselineQuantity) -> Baseline | None:
         """Return the baseline of a quantity for this telescope and filter, over several nights."""
         return learn_long_term_baseline(quantity, self.features, self.history)
 
-    def deviation(self, quantity: Quantity, *, error: float = 0.0) -> Deviation | None:
+    def deviation(self, quantity: BaselineQuantity, *, error: float = 0.0) -> Deviation | None:
         """Return how a quantity differs from this night's baseline; None if either is unknown.
 
         Parameters
@@ -123,23 +125,23 @@ class Comparison:
         return excess > self.thresholds.significance * error
 
     @cached_property
-    def comparable_tonight(self) -> list[Features]:
+    def comparable_exposures_tonight(self) -> list[Features]:
         """The earlier exposures of this night in the same filter and readout mode, oldest first."""
         return select_comparable(self.history.tonight, self.setup.configuration)
 
     @cached_property
-    def recent_repeats(self) -> list[Features]:
-        """The `comparable_tonight` exposures of the last half hour with the same pointing, exposure time and calibs.
+    def recent_identical_exposures(self) -> list[Features]:
+        """The `comparable_exposures_tonight` exposures of the last half hour with the same pointing, exposure time and calibs.
 
         Exposures whose stars were clearly fainter than in this one are left out.
         """
         begin = self.setup.begin
         return [
             record
-            for record in self.comparable_tonight
+            for record in self.comparable_exposures_tonight
             if (begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= MAX_REPEAT_INTERVAL)
             and self.setup.has_same_pointing(record.setup)
-            and self.setup.has_similar_time(record.setup, max_ratio=1.05)
+            and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
             and self.setup.corrections == record.setup.corrections
             and not _has_fainter_stars(record, self.features)
         ]
@@ -152,24 +154,24 @@ class Comparison:
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
         if kind is RegionKind.STREAK:
             return True
-        deviation = self.deviation(Quantity[kind.name], error=region.loss.error)
+        deviation = self.deviation(BaselineQuantity[kind.name], error=region.loss.error)
         if deviation is None or not deviation.is_significant or deviation.excess < 0:
             return False
         if region.loss.error and deviation.excess < self.thresholds.min_loss:
             return False  # A loss that is measured on stars varies with the seeing, so a small one is not reported.
         if kind is RegionKind.BLURRED:  # Unknown optics may always be blurred at the edge, so a baseline is needed.
             return deviation.baseline.n > 0 or has_optical_design(self.setup.camera)
-        change = self.structure_change
+        change = self.background_structure_change
         if kind is RegionKind.SHADOW:  # The sky around an extended target looks like a shadow, but does not change.
             return change is None or change.is_darker
         if kind is RegionKind.GLOW:
             # In a new field, extra light may be the target itself, unless it is too large and the dark sky is known.
             is_large = region.loss.value > MAX_TARGET_LOSS and len(region.detectors) > MAX_TARGET_DETECTORS
-            return is_large and self.sky_ratio is not None if change is None else change.is_brighter
+            return is_large and self.sky_over_dark_sky is not None if change is None else change.is_brighter
         return True
 
     @cached_property
-    def structure_change(self) -> StructureChange | None:
+    def background_structure_change(self) -> BackgroundStructureChange | None:
         """How the unevenness of the background differs from earlier exposures of the field; None without any.
 
         The unevenness of the earlier exposures is attributed to an extended target, which scales with the exposure time,
@@ -178,7 +180,7 @@ class Comparison:
         structure = self.features.background.structure if self.features.background else None
         earlier_structures = [
             (record.background.structure, (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0))
-            for record in (*self.history.same_field, *self.comparable_tonight)
+            for record in (*self.history.same_field, *self.comparable_exposures_tonight)
             if record.background and record.background.structure and record.psf
             if self.setup.has_same_pointing(record.setup) and not _has_fainter_stars(record, self.features)
         ]
@@ -190,7 +192,7 @@ class Comparison:
             for earlier_structure, time_ratio in earlier_structures
         )
         deficit = statistics.median_low(earlier_structure.deficit for earlier_structure, _ in earlier_structures)
-        return StructureChange(
+        return BackgroundStructureChange(
             is_brighter=structure.excess_e > MIN_UNEVENNESS_GROWTH * expected_e,
             is_darker=structure.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT,
         )
@@ -209,26 +211,30 @@ class Comparison:
         """The earlier exposures of this target if all of them were as defocused as this one; otherwise empty."""
         size = _ring_diameter(self.features)
         series = [
-            record for record in self.comparable_tonight if self.setup.has_same_pointing(record.setup) and record.psf
+            record
+            for record in self.comparable_exposures_tonight
+            if self.setup.has_same_pointing(record.setup) and record.psf
         ]
         sizes = [diameter for record in series if (diameter := _ring_diameter(record))]
-        if size is None or len(sizes) < max(MIN_EXPOSURES, 0.7 * len(series)):
+        if size is None or len(sizes) < max(MIN_BASELINE_EXPOSURES, 0.7 * len(series)):
             return []
         return series if abs(math.log(size / statistics.median(sizes))) < math.log(MAX_STEADY_DIAMETER_RATIO) else []
 
     @cached_property
-    def clear_level(self) -> Baseline | None:
+    def clear_sky_dimming_mag(self) -> Baseline | None:
         """The value of `Photometry.dimming_mag` that this exposure would have under a clear sky; None if it is unknown."""
         photometry = self.features.photometry
         if photometry is None:
             return None
-        records = self.comparable_tonight if photometry.system == CATALOGUE else self.history.same_field
+        records = (
+            self.comparable_exposures_tonight if photometry.system == CATALOGUE_SYSTEM else self.history.same_field
+        )
         values = [
             record.photometry.dimming_mag
             for record in records
             if record.photometry and record.photometry.system == photometry.system and not _has_many_lost_pixels(record)
         ]
-        if photometry.system == CATALOGUE:
+        if photometry.system == CATALOGUE_SYSTEM:
             return self._learn_throughput(values)
         level = find_clear_level(values)
         return None if level is None else _with_clear_scatter(level)
@@ -241,7 +247,7 @@ class Comparison:
         centre = established.value if established is not None and established.n > 1 else 0.0
         values = [
             *tonight,
-            *(Estimate(value=level.value) for level in levels for _ in range(min(level.n, MIN_EXPOSURES))),
+            *(Estimate(value=level.value) for level in levels for _ in range(min(level.n, MIN_BASELINE_EXPOSURES))),
         ]
         level = find_clear_level([value for value in values if abs(value.value - centre) <= MAX_THROUGHPUT_OFFSET_MAG])
         return Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG) if level is None else _with_clear_scatter(level)
@@ -249,14 +255,14 @@ class Comparison:
     @cached_property
     def extinction(self) -> Estimate | None:
         """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined."""
-        photometry, level = self.features.photometry, self.clear_level
+        photometry, level = self.features.photometry, self.clear_sky_dimming_mag
         if photometry is None or level is None:
             return None
         value = photometry.dimming_mag.value - level.value
         error = math.hypot(
             photometry.dimming_mag.error, level.scatter, self._airmass_error(level), self._seeing_error(level)
         )
-        if photometry.system != CATALOGUE and value < -NEW_CLEAREST_MAG:
+        if photometry.system != CATALOGUE_SYSTEM and value < -NEW_CLEAREST_MAG:
             return None
         if error > MAX_DIMMING_ERROR_MAG and not self.is_significant(abs(value), error):
             return None
@@ -266,7 +272,7 @@ class Comparison:
         """Return the earlier exposures that define a clear sky."""
         return [
             record
-            for record in self.history.same_field or self.comparable_tonight
+            for record in self.history.same_field or self.comparable_exposures_tonight
             if record.photometry and record.photometry.dimming_mag.value <= level.value + 2 * level.scatter
         ]
 
@@ -277,7 +283,7 @@ class Comparison:
         """
         psf, photometry = self.features.psf, self.features.photometry
         clear_fwhms = [record.psf.fwhm_arcsec.value for record in self._select_clear_exposures(level) if record.psf]
-        if psf is None or photometry is None or photometry.system == CATALOGUE or not clear_fwhms:
+        if psf is None or photometry is None or photometry.system == CATALOGUE_SYSTEM or not clear_fwhms:
             return 0.0
         change = math.log(psf.fwhm_arcsec.value / statistics.median(clear_fwhms))
         return change * (SHARPER_ERROR_MAG if change < 0 else WIDER_ERROR_MAG)
@@ -295,26 +301,26 @@ class Comparison:
         return per_airmass * min(abs(hours), 1.5) / 3.0
 
     @cached_property
-    def sky_ratio(self) -> float | None:
+    def sky_over_dark_sky(self) -> float | None:
         """The background relative to a dark sky; None if the level of a dark sky is not known for this camera."""
         sky = self.features.background
         return sky.level_e / sky.dark_level_e if sky and sky.dark_level_e else None
 
     @cached_property
-    def sky_ratio_tonight(self) -> float | None:
+    def sky_over_tonights_quartile(self) -> float | None:
         """The background relative to the lower quartile of this night's exposures with the same exposure time."""
         sky = self.features.background
         levels = sorted(
             record.background.level_e
-            for record in self.comparable_tonight
-            if record.background and record.psf and self.setup.has_similar_time(record.setup, max_ratio=1.05)
+            for record in self.comparable_exposures_tonight
+            if record.background and record.psf and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
         )
         lower_quartile_e = levels[len(levels) // 4] if levels else 0.0
         # A background below the read noise says nothing about the sky.
         return sky.level_e / lower_quartile_e if sky and lower_quartile_e > max(sky.noise_e or 0.0, 1.0) else None
 
     @cached_property
-    def known_faults(self) -> frozenset[str]:
+    def known_faulty_amplifiers(self) -> frozenset[str]:
         """The amplifiers whose fault is not new: it was present in the previous night.
 
         Without an earlier night, these are the amplifiers that were faulty in all of this night's first exposures.
@@ -342,12 +348,14 @@ class Comparison:
         if fault == "dead" or not self.features.electronics.is_nominal_guessed:
             return names
         earlier_faults = [
-            getattr(record.electronics, fault) for record in self.comparable_tonight[:MIN_EXPOSURES_FOR_KNOWN_FAULT]
+            getattr(record.electronics, fault)
+            for record in self.comparable_exposures_tonight[:MIN_EXPOSURES_FOR_KNOWN_FAULT]
         ]
         return tuple(
             name
             for name in names
-            if len(earlier_faults) >= MIN_EXPOSURES and not any(name in faulty_names for faulty_names in earlier_faults)
+            if len(earlier_faults) >= MIN_BASELINE_EXPOSURES
+            and not any(name in faulty_names for faulty_names in earlier_faults)
         )
 
 

@@ -5,7 +5,7 @@ from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
-from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
@@ -37,7 +37,7 @@ def decide_verdict(
     """
     checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
     failed_checks = [check for check in checks if check.judgement.is_miss]
-    unmeasured_fwhm = next((entry for entry in unmeasured if entry.code == Require.IMAGE_QUALITY), None)
+    unmeasured_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
     grades = [check.judgement for check in failed_checks] + [cause.grade for cause in causes if cause.grade is not None]
     judgement = max([Judgement.CANNOT_TELL if unmeasured_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
     explanations = [find_explanation(check, causes) for check in failed_checks]
@@ -73,17 +73,19 @@ def _rank_check(check: Check) -> tuple[bool, bool, float]:
 
 def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
     """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set."""
-    quantity, value = Require(check.requirement), check.value or 0.0
-    zenith_to_delivered = fwhm_arcsec / value if quantity is Require.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
+    quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
+    zenith_to_delivered = (
+        fwhm_arcsec / value if quantity is LimitedQuantity.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
+    )
 
     def format_value(number: float) -> str:
-        if quantity is Require.IMAGE_QUALITY:
+        if quantity is LimitedQuantity.IMAGE_QUALITY:
             return format_arcsec(number)
-        if quantity is Require.SKY:
+        if quantity is LimitedQuantity.SKY:
             return f"{format_ratio(number)} times dark"
         # A value that misses its limit narrowly must not be shown as equal to it.
         is_close = abs(value - check.limit) < 0.01
-        if quantity is Require.ELLIPTICITY:
+        if quantity is LimitedQuantity.ELLIPTICITY:
             return f"{number:.{3 if is_close else 2}f}"
         return f"{100 * number:.1f} %" if is_close else format_percent(number)
 
@@ -98,11 +100,15 @@ def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
         comparison = f"general limit {format_value(check.limit)}"
     else:
         comparison = f"usually {format_value(check.baseline * zenith_to_delivered)} on this telescope"
-    return f"{'FWHM' if quantity is Require.IMAGE_QUALITY else quantity.label} {format_value(value * zenith_to_delivered)} ({comparison})."
+    return f"{'FWHM' if quantity is LimitedQuantity.IMAGE_QUALITY else quantity.label} {format_value(value * zenith_to_delivered)} ({comparison})."
 
 
 def regrade_with_limits(
-    verdict: Verdict, limits: Mapping[Require, float], *, fwhm_arcsec: float | None, zenith_arcsec: float | None = None
+    verdict: Verdict,
+    limits: Mapping[LimitedQuantity, float],
+    *,
+    fwhm_arcsec: float | None,
+    zenith_arcsec: float | None = None,
 ) -> Verdict:
     """Return the verdict on the same exposure with the limits of a request.
 
@@ -113,16 +119,16 @@ def regrade_with_limits(
     """
     if not limits or not verdict.checks:
         return verdict
-    checks = {Require(check.requirement): check for check in verdict.checks}
+    checks = {LimitedQuantity(check.requirement): check for check in verdict.checks}
     # Seeing is significant only relative to a limit on the FWHM, so a new limit resets its significance.
     causes = [
         cause.model_copy(update={"is_significant": False})
-        if cause.kind is CauseKind.ATMOSPHERE and Require.IMAGE_QUALITY in limits
+        if cause.kind is CauseKind.ATMOSPHERE and LimitedQuantity.IMAGE_QUALITY in limits
         else cause
         for cause in verdict.causes
     ]
     for name, limit in limits.items():
-        unchecked = (zenith_arcsec or fwhm_arcsec) if name is Require.IMAGE_QUALITY else None
+        unchecked = (zenith_arcsec or fwhm_arcsec) if name is LimitedQuantity.IMAGE_QUALITY else None
         value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)
         checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
     decided = decide_verdict(checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured)

@@ -1,13 +1,13 @@
 """Step 4 of the verdict: test for the symptoms of each cause, and drop the causes that another one explains."""
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.grades import Judgement
 from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.signatures import SIGNATURE_TESTS, Finding
 
 
-def diagnose(comparison: Comparison) -> list[Cause]:
+def diagnose(comparison: BaselineComparison) -> list[Cause]:
     """Return the causes that the features of an exposure show, in the order of `CauseKind`."""
     causes = [
         _make_cause(kind, finding, min_loss=comparison.thresholds.min_loss)
@@ -37,7 +37,7 @@ def _make_cause(kind: CauseKind, finding: Finding, *, min_loss: float) -> Cause:
     if loss is not None:
         error = round(100 * finding.loss_error, 1) or None
         evidence.append(Evidence(what="Effective exposure time lost", value=round(100 * loss), error=error, unit="%"))
-    template_values = {"place": f" {finding.place}" if finding.place else ""} | finding.values
+    template_values = {"place": f" {finding.field_location}" if finding.field_location else ""} | finding.values
     return Cause(
         kind=kind,
         variant=variant,
@@ -49,7 +49,7 @@ def _make_cause(kind: CauseKind, finding: Finding, *, min_loss: float) -> Cause:
         evidence=tuple(evidence),
         cost=loss,
         cost_error=round(finding.loss_error, 3),
-        place=finding.place,
+        place=finding.field_location,
         components=finding.components,
         is_significant=message.grade is not None or (finding.is_significant and has_reportable_loss),
         grade=message.grade,

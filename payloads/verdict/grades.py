@@ -35,7 +35,7 @@ class Judgement(StrEnum):
         return self in {Judgement.USABLE, Judgement.BAD}
 
 
-class Require(StrEnum):
+class LimitedQuantity(StrEnum):
     """The measured quantities on which a limit (a requirement) can be set.
 
     ``IMAGE_QUALITY`` is the FWHM at the zenith, ``SKY`` the sky background, and ``USABLE`` the usable area.
@@ -65,12 +65,12 @@ class Require(StrEnum):
     @property
     def is_upper(self) -> bool:
         """Whether its limit is a maximum."""
-        return self in {Require.IMAGE_QUALITY, Require.ELLIPTICITY, Require.SKY}
+        return self in {LimitedQuantity.IMAGE_QUALITY, LimitedQuantity.ELLIPTICITY, LimitedQuantity.SKY}
 
     @property
     def is_fraction(self) -> bool:
         """Whether its values are between 0 and 1."""
-        return self in {Require.ELLIPTICITY, Require.TRANSPARENCY, Require.USABLE}
+        return self in {LimitedQuantity.ELLIPTICITY, LimitedQuantity.TRANSPARENCY, LimitedQuantity.USABLE}
 
     def check_limit(self, limit: float) -> float:
         """Return the limit unchanged if it is valid for this quantity.
@@ -82,7 +82,7 @@ class Require(StrEnum):
 
         Examples
         --------
-        >>> Require.USABLE.check_limit(95)
+        >>> LimitedQuantity.USABLE.check_limit(95)
         Traceback (most recent call last):
         ValueError: must be a fraction up to 1, not 95
         """
@@ -92,13 +92,21 @@ class Require(StrEnum):
 
 
 _DESCRIPTIONS = {
-    Require.IMAGE_QUALITY: (
+    LimitedQuantity.IMAGE_QUALITY: (
         "FWHM at the zenith",
         "″",
         "The FWHM of stars, converted to the zenith and 500 nm so that one limit applies to all exposures.",
     ),
-    Require.ELLIPTICITY: ("Ellipticity", "", "The elongation of stars, (a² − b²) / (a² + b²). Zero means round."),
-    Require.TRANSPARENCY: ("Transparency", "", "The flux of stars as a fraction of their flux under a clear sky."),
-    Require.SKY: ("Sky background", "×", "The sky background relative to a dark sky."),
-    Require.USABLE: ("Usable area", "", "The fraction of the field that was read out and has usable data."),
+    LimitedQuantity.ELLIPTICITY: (
+        "Ellipticity",
+        "",
+        "The elongation of stars, (a² − b²) / (a² + b²). Zero means round.",
+    ),
+    LimitedQuantity.TRANSPARENCY: (
+        "Transparency",
+        "",
+        "The flux of stars as a fraction of their flux under a clear sky.",
+    ),
+    LimitedQuantity.SKY: ("Sky background", "×", "The sky background relative to a dark sky."),
+    LimitedQuantity.USABLE: ("Usable area", "", "The fraction of the field that was read out and has usable data."),
 }

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from payloads.verdict.baselines import History
+from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.calibrations import judge_unverified, judge_verification
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.decide import decide_verdict
 from payloads.verdict.diagnose import diagnose
 from payloads.verdict.features.extract import extract_features
@@ -19,9 +19,9 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 
 
-def judge_features(features: Features, history: History, requirements: Requirements | None = None) -> Verdict:
+def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
     """Return the verdict on an exposure of the sky from its features and those of the exposures before it."""
-    comparison = Comparison(features, history, requirements or load_requirements())
+    comparison = BaselineComparison(features, history, requirements or load_requirements())
     causes, checks, unmeasured = diagnose(comparison), check_limits(comparison), list_unmeasured(comparison)
     if any(cause.grade is not None and cause.kind.spec.voids_measurements for cause in causes):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
@@ -33,10 +33,10 @@ def judge_features(features: Features, history: History, requirements: Requireme
 def judge_records(records: Sequence[Features], requirements: Requirements | None = None) -> Iterator[Verdict]:
     """Judge stored features again, each against those before it. The records are of one camera, oldest first."""
     for index, features in enumerate(records):
-        yield judge_features(features, History.from_records(records[:index], features), requirements)
+        yield judge_features(features, ExposureHistory.from_records(records[:index], features), requirements)
 
 
-def has_features(summary: SummaryLike, camera: Camera) -> bool:
+def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:
     """Return whether a summary has science images of the sky, which are judged by their features."""
     has_science = not summary.detectors or bool(camera.science_ids & summary.detectors.keys())
     return has_science and "verify_outcome" not in summary.metrics and is_on_sky(summary.image_type, summary.info)
@@ -65,13 +65,13 @@ def judge(
     Verdict or None
         None for a summary of wavefront sensors or guiders alone, because they are only a part of the exposure.
     """
-    if has_features(summary, camera):
+    if is_judged_by_features(summary, camera):
         requirements = requirements or load_requirements()
         science_results = select_science(summary, camera, rows)
         features = extract_features(
             summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
         )
-        return judge_features(features, History(), requirements)
+        return judge_features(features, ExposureHistory(), requirements)
     if summary.detectors and not camera.science_ids & summary.detectors.keys():
         return None
     if "verify_outcome" in summary.metrics:

@@ -8,9 +8,9 @@ limit is generous, because it marks what any observer would reject and not what 
 import math
 import statistics
 
-from payloads.verdict.baselines import Baseline, Quantity
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison
-from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.baselines import Baseline, BaselineQuantity
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
+from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 
@@ -34,7 +34,7 @@ def measure_miss_factor(value: float, limit: float, *, is_upper: bool) -> float:
 
 
 def make_check(
-    name: Require,
+    name: LimitedQuantity,
     value: float | None,
     limit: float,
     source: str,
@@ -49,7 +49,7 @@ def make_check(
 
     Examples
     --------
-    >>> [make_check(Require.SKY, value, 8.0, "").judgement.value for value in (7.0, 8.5, 9.0, None)]
+    >>> [make_check(LimitedQuantity.SKY, value, 8.0, "").judgement.value for value in (7.0, 8.5, 9.0, None)]
     ['good', 'usable', 'bad', 'cannot_tell']
     """
     judgement = Judgement.CANNOT_TELL
@@ -71,20 +71,25 @@ def make_check(
     )
 
 
-def check_limits(comparison: Comparison) -> list[Check]:
+def check_limits(comparison: BaselineComparison) -> list[Check]:
     """Return the checks of all requirements that apply to an exposure."""
     checks = (
         _check_fwhm(comparison),
         _check_ellipticity(comparison),
         _check_transparency(comparison),
         _check_sky(comparison),
-        _check_configured_limit(comparison, Require.USABLE, _measure_usable_area(comparison)),
+        _check_configured_limit(comparison, LimitedQuantity.USABLE, _measure_usable_area(comparison)),
     )
     return [check for check in checks if check is not None]
 
 
 def _check_configured_limit(
-    comparison: Comparison, name: Require, value: float | None, *, baseline: float | None = None, min_limit: float = 0.0
+    comparison: BaselineComparison,
+    name: LimitedQuantity,
+    value: float | None,
+    *,
+    baseline: float | None = None,
+    min_limit: float = 0.0,
 ) -> Check | None:
     requirement = comparison.requirements.get(name)
     if requirement is None or requirement.limit is None:
@@ -101,11 +106,11 @@ def _describe_baseline(usual: Baseline) -> str:
     return LEARNED_LIMIT_REASON.format(n=usual.n) if usual.n else NO_BASELINE_REASON
 
 
-def _check_fwhm(comparison: Comparison) -> Check | None:
+def _check_fwhm(comparison: BaselineComparison) -> Check | None:
     """Return the check of the FWHM. A learned limit is derived from the delivered FWHM, then converted to the zenith."""
-    psf, zenith_factor, name = comparison.features.psf, comparison.setup.zenith_factor, Require.IMAGE_QUALITY
+    psf, zenith_factor, name = comparison.features.psf, comparison.setup.zenith_factor, LimitedQuantity.IMAGE_QUALITY
     value = None if psf is None else psf.fwhm_arcsec.value * zenith_factor
-    usual = comparison.long_term_baseline(Quantity.LOG_FWHM)
+    usual = comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
     if usual is not None and (series := comparison.equally_defocused_series):
         defocused_fwhm = statistics.median(record.psf.fwhm_arcsec.value for record in series if record.psf)
         usual = usual.model_copy(update={"value": math.log(defocused_fwhm), "n": len(series)})
@@ -116,7 +121,7 @@ def _check_fwhm(comparison: Comparison) -> Check | None:
         return None
     error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
     ratio = _clip(math.exp(comparison.thresholds.significance * max(usual.scatter, error)), GOOD_FWHM_RATIO)
-    airmasses = [record.setup.airmass for record in comparison.comparable_tonight if record.setup.airmass]
+    airmasses = [record.setup.airmass for record in comparison.comparable_exposures_tonight if record.setup.airmass]
     if comparison.setup.airmass and airmasses:
         seeing_growth = (comparison.setup.airmass / statistics.median(airmasses)) ** 0.6
         ratio = min(ratio * max(seeing_growth, 1.0), MAX_GOOD_FWHM_RATIO)
@@ -126,11 +131,11 @@ def _check_fwhm(comparison: Comparison) -> Check | None:
     )
 
 
-def _check_ellipticity(comparison: Comparison) -> Check | None:
-    psf, name = comparison.features.psf, Require.ELLIPTICITY
-    measured, usual = psf.ellipticity if psf else None, comparison.long_term_baseline(Quantity.ELLIPTICITY)
+def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
+    psf, name = comparison.features.psf, LimitedQuantity.ELLIPTICITY
+    measured, usual = psf.ellipticity if psf else None, comparison.long_term_baseline(BaselineQuantity.ELLIPTICITY)
     value = None if measured is None else measured.value
-    is_learned = usual is not None and usual.n > 0 and usual.value < Quantity.ELLIPTICITY.value.maximum
+    is_learned = usual is not None and usual.n > 0 and usual.value < BaselineQuantity.ELLIPTICITY.value.maximum
     baseline = usual.value if usual is not None and is_learned else None
     if name in comparison.requirements:
         return _check_configured_limit(comparison, name, value, baseline=baseline)
@@ -150,29 +155,31 @@ def _check_ellipticity(comparison: Comparison) -> Check | None:
     return make_check(name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit)
 
 
-def _check_transparency(comparison: Comparison) -> Check | None:
+def _check_transparency(comparison: BaselineComparison) -> Check | None:
     extinction = comparison.extinction
     value = None if extinction is None else 10.0 ** (-0.4 * extinction.value)
-    return _check_configured_limit(comparison, Require.TRANSPARENCY, value, baseline=None if value is None else 1.0)
+    return _check_configured_limit(
+        comparison, LimitedQuantity.TRANSPARENCY, value, baseline=None if value is None else 1.0
+    )
 
 
-def _check_sky(comparison: Comparison) -> Check | None:
+def _check_sky(comparison: BaselineComparison) -> Check | None:
     requirement, sky, ratio = (
-        comparison.requirements.get(Require.SKY),
+        comparison.requirements.get(LimitedQuantity.SKY),
         comparison.features.background,
-        comparison.sky_ratio,
+        comparison.sky_over_dark_sky,
     )
     if requirement is None or requirement.moon_margin is None:
         return _check_configured_limit(
-            comparison, Require.SKY, comparison.sky_ratio_tonight if ratio is None else ratio
+            comparison, LimitedQuantity.SKY, comparison.sky_over_tonights_quartile if ratio is None else ratio
         )
     if sky is None or ratio is None:
         return None
     moonlit_limit = requirement.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)
-    return _check_configured_limit(comparison, Require.SKY, ratio, min_limit=moonlit_limit)
+    return _check_configured_limit(comparison, LimitedQuantity.SKY, ratio, min_limit=moonlit_limit)
 
 
-def _measure_usable_area(comparison: Comparison) -> float | None:
+def _measure_usable_area(comparison: BaselineComparison) -> float | None:
     """Return the fraction of the expected field that is usable; None if no detector was expected."""
     electronics = comparison.features.electronics
     if not electronics.n_expected:
@@ -186,22 +193,28 @@ def _measure_usable_area(comparison: Comparison) -> float | None:
     )
 
 
-def list_unmeasured(comparison: Comparison) -> list[NotMeasured]:
+def list_unmeasured(comparison: BaselineComparison) -> list[NotMeasured]:
     """Return the quantities that were not measured, each with the reason."""
     features, electronics = comparison.features, comparison.features.electronics
     unmeasured = []
     if electronics.n_pending:
         reason = f"{electronics.n_pending} of {electronics.n_expected} have no result yet"
         unmeasured.append(NotMeasured(code=UnmeasuredCode.PENDING_DETECTORS, what="Remaining CCDs", why=reason))
-    fwhm_limit = comparison.requirements.get(Require.IMAGE_QUALITY)
+    fwhm_limit = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
     needs_fwhm = fwhm_limit is None or fwhm_limit.limit is not None
     if features.psf is None and needs_fwhm:
-        unmeasured.append(NotMeasured(code=Require.IMAGE_QUALITY, what="FWHM", why=_explain_missing_psf(comparison)))
-    if features.psf is not None and fwhm_limit is None and comparison.long_term_baseline(Quantity.LOG_FWHM) is None:
+        unmeasured.append(
+            NotMeasured(code=LimitedQuantity.IMAGE_QUALITY, what="FWHM", why=_explain_missing_psf(comparison))
+        )
+    if (
+        features.psf is not None
+        and fwhm_limit is None
+        and comparison.long_term_baseline(BaselineQuantity.LOG_FWHM) is None
+    ):
         unmeasured.append(
             NotMeasured(code="baseline", what="Usual FWHM", why="this telescope has no earlier exposures yet")
         )
-    transparency_limit = comparison.requirements.get(Require.TRANSPARENCY)
+    transparency_limit = comparison.requirements.get(LimitedQuantity.TRANSPARENCY)
     if comparison.extinction is None and transparency_limit is not None and transparency_limit.limit is not None:
         unmeasured.append(
             NotMeasured(code=UnmeasuredCode.TRANSPARENCY, what="Transparency", why=_explain_missing_flux(comparison))
@@ -212,7 +225,7 @@ def list_unmeasured(comparison: Comparison) -> list[NotMeasured]:
     return unmeasured
 
 
-def _explain_missing_psf(comparison: Comparison) -> str:
+def _explain_missing_psf(comparison: BaselineComparison) -> str:
     sources = comparison.features.sources
     if sources is None:
         return (
@@ -223,8 +236,8 @@ def _explain_missing_psf(comparison: Comparison) -> str:
     return "too few stars are bright enough" if sources.n_sources else "no stars were detected"
 
 
-def _explain_missing_flux(comparison: Comparison) -> str:
-    photometry, level = comparison.features.photometry, comparison.clear_level
+def _explain_missing_flux(comparison: BaselineComparison) -> str:
+    photometry, level = comparison.features.photometry, comparison.clear_sky_dimming_mag
     if photometry is not None and level is not None and photometry.dimming_mag.value > level.value:
         return "the comparison with the clear exposures is too uncertain"
     return comparison.features.no_photometry_reason

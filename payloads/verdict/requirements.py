@@ -12,14 +12,14 @@ from typing import Annotated, Any
 
 from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator
 
-from payloads.verdict.grades import Require
+from payloads.verdict.grades import LimitedQuantity
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 
-__all__ = ["Purpose", "Require", "Requirement", "Requirements", "load_requirements"]
+__all__ = ["LimitedQuantity", "Requirement", "RequirementContext", "Requirements", "load_requirements"]
 
 PACKAGED_FILE = Path(__file__).parent / "data" / "requirements.yaml"
 MAX_FILE_BYTES = 1024 * 1024
@@ -30,7 +30,7 @@ FILE_CONTEXT = "file"
 class Requirement(FiniteFrozenModel):
     """One entry: a limit, the exposures it is for, and the reason."""
 
-    require: Require
+    require: LimitedQuantity
     limit: float | None = Field(gt=0, description="None for no requirement.")
     min_px: float | None = Field(
         default=None,
@@ -57,7 +57,7 @@ class Requirement(FiniteFrozenModel):
         name = info.data.get("require") if info.context == FILE_CONTEXT else None
         return limit if limit is None or name is None else name.check_limit(limit)
 
-    def applies_to(self, purpose: "Purpose") -> bool:
+    def applies_to(self, purpose: "RequirementContext") -> bool:
         """Return whether the requirement applies to an exposure."""
         return (
             (not self.cameras or purpose.camera in self.cameras)
@@ -82,7 +82,7 @@ class Requirement(FiniteFrozenModel):
         return program, image_type, is_from_site, band, camera, index
 
 
-class Purpose(FiniteFrozenModel):
+class RequirementContext(FiniteFrozenModel):
     """The properties of an exposure that decide which requirements apply to it."""
 
     camera: str
@@ -125,8 +125,8 @@ class Requirements(FiniteFrozenModel):
         return merged
 
     def select_with_limits(
-        self, purpose: Purpose, *, exposure_limits: Mapping[str, Any] | None = None
-    ) -> dict[Require, Requirement]:
+        self, purpose: RequirementContext, *, exposure_limits: Mapping[str, Any] | None = None
+    ) -> dict[LimitedQuantity, Requirement]:
         """Return the requirements for an exposure that have a limit. The parameters are those of `select`."""
         return {
             name: entry
@@ -135,8 +135,8 @@ class Requirements(FiniteFrozenModel):
         }
 
     def select(
-        self, purpose: Purpose, *, exposure_limits: Mapping[str, Any] | None = None
-    ) -> dict[Require, Requirement]:
+        self, purpose: RequirementContext, *, exposure_limits: Mapping[str, Any] | None = None
+    ) -> dict[LimitedQuantity, Requirement]:
         """Return the entries for an exposure, including those that remove a requirement.
 
         Parameters
@@ -144,16 +144,16 @@ class Requirements(FiniteFrozenModel):
         exposure_limits
             Limits from the exposure's header or request, by name. Unknown names and impossible limits are ignored.
         """
-        best: dict[Require, tuple[Any, Requirement]] = {}
+        best: dict[LimitedQuantity, tuple[Any, Requirement]] = {}
         for index, entry in enumerate(self.requirements):
             rank = entry.rank(index, is_from_site=index >= self._n_packaged)
             if entry.applies_to(purpose) and (entry.require not in best or rank > best[entry.require][0]):
                 best[entry.require] = (rank, entry)
         chosen = {name: entry.for_pixel_size(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
         for name, limit in (exposure_limits or {}).items():
-            if name in set(Require) and _is_valid_limit(Require(name), limit):
-                chosen[Require(name)] = Requirement(
-                    require=Require(name),
+            if name in set(LimitedQuantity) and _is_valid_limit(LimitedQuantity(name), limit):
+                chosen[LimitedQuantity(name)] = Requirement(
+                    require=LimitedQuantity(name),
                     limit=float(limit),
                     reason="The exposure asked for it.",
                     source="its header or request",
@@ -162,7 +162,7 @@ class Requirements(FiniteFrozenModel):
         return chosen
 
 
-def _is_valid_limit(name: Require, limit: object) -> bool:
+def _is_valid_limit(name: LimitedQuantity, limit: object) -> bool:
     if isinstance(limit, bool) or not isinstance(limit, int | float):
         return False
     return limit > 0 and not (name.is_fraction and limit > 1.0)

@@ -21,7 +21,7 @@ from typing import Any
 from pydantic import Field, model_validator
 
 from payloads.verdict import stored_form
-from payloads.verdict.grades import Judgement, Require
+from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.models import Cause
 from rapid.documents import FrozenModel
 
@@ -29,8 +29,8 @@ __all__ = [
     "Check",
     "ExposureVerdict",
     "Judgement",
+    "LimitedQuantity",
     "NotMeasured",
-    "Require",
     "UnmeasuredCode",
     "Verdict",
     "find_explanation",

@@ -378,12 +378,12 @@ AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Statistic]]] = {
         "CHI2": _amp_metric("chi2_per_dof", "the fit has no value"),
     },
     "linearity": {
-        "RESIDUAL": _amp_metric("residual_max_percent", "there is no ramp of light to fit"),
-        "CORRECTION": _amp_metric("correction_max_percent", "there is no ramp of light to fit"),
+        "RESIDUAL": _amp_metric("residual_max_percent", "there are no flats of increasing level to fit"),
+        "CORRECTION": _amp_metric("correction_max_percent", "there are no flats of increasing level to fit"),
     },
     "crosstalk": {
-        "RESIDUAL": _amp_metric("n_residual", "no bright pixels faced this amp"),
-        "COEFFICIENT": _amp_metric("coefficient_max", "no bright pixels faced this amp"),
+        "RESIDUAL": _amp_metric("n_residual", "no other amp had bright pixels at the matching positions"),
+        "COEFFICIENT": _amp_metric("coefficient_max", "no other amp had bright pixels at the matching positions"),
     },
     "defects": {
         "FRACTION": _amp_metric("defect_fraction"),

@@ -94,7 +94,7 @@ class Threshold(FrozenModel):
                 raise ValueError(f"kinds: {kind!r} is none of {', '.join(CALIB_KINDS)}")
         for interval in (self.warn, self.error):
             if interval and not all(math.isfinite(end) for end in (interval.low, interval.high) if end is not None):
-                raise ValueError("warn, error: an end is not a finite number; leave it out for no limit")
+                raise ValueError("warn, error: a bound is not a finite number; leave it out for no limit")
         if self.warn is None and self.error is None:
             raise ValueError("needs a band: warn, error, or both")
         for end in ("low", "high"):

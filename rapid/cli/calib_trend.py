@@ -17,7 +17,7 @@ from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from payloads.trend.models import Alarm, SeriesFacts, SeriesHistory
+    from payloads.trend.models import Alarm, SeriesHistory, SeriesSummary
     from rapid.definitions.camera.models import Camera
 
 EXIT_ALARMS_OPEN = 3
@@ -219,7 +219,7 @@ def trend(
     _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json)
 
 
-def _format_metrics(all_series: "Sequence[SeriesFacts]") -> list[str]:
+def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
     """Return a line for each metric, with the days and the image types for which it was measured."""
     lines = []
     for metric, series_group in groupby(all_series, lambda series: series.metric):

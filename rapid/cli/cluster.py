@@ -346,14 +346,14 @@ def plan(
     from dataclasses import asdict
 
     from rapid.definitions.patterns.pattern import parse_pattern
-    from replay.simulated.cluster_plan import Demand, Nodes, plan_cluster
+    from replay.simulated.cluster_plan import ClusterLoad, Nodes, plan_cluster
     from replay.simulated.job_costs import load_costs
 
     camera_definition = Stores(camera).camera
     n_detectors = len(parse_pattern(pattern).detectors(camera_definition))
     costs = load_costs(pipeline, costs_from, camera_definition)
     cluster_plan = plan_cluster(
-        Demand(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival),
+        ClusterLoad(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival),
         costs,
         Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover),
         latency_s=latency,

@@ -66,7 +66,7 @@ def build(
     The exposures need calibrated images, which the pipeline step keep_calibrated stores. A new version supersedes an
     existing template, and the old version is kept. The exit status is 1 if no template was made.
     """
-    from payloads.difference.align import align
+    from payloads.difference.align import align_images
     from payloads.difference.build import build_templates
     from payloads.difference.inputs import find_inputs
     from payloads.difference.store import make_store
@@ -94,7 +94,7 @@ def build(
     rejected_images = list(inputs.left_out)
     reports: list[TileReport] = []
     for band_name in sorted(inputs.by_band):
-        aligned, unaligned = align(inputs.by_band[band_name])
+        aligned, unaligned = align_images(inputs.by_band[band_name])
         rejected_images += unaligned
         for report in build_templates(
             aligned, store, band=band_name, min_exposures=min_exposures, max_exposures=max_exposures

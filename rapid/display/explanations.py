@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import Judgement, Require, Verdict
+from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.display.models import Explanation
 
 SHUTTER_EXPLANATION = Explanation(
@@ -18,7 +18,7 @@ verdicts report a shutter fault as lost flux."""
 def explanations() -> dict[str, Explanation]:
     """Return the explanations of all causes and requirements, by their names."""
     causes = [Explanation(kind=kind.value, title=kind.spec.title, meaning=kind.spec.meaning) for kind in CauseKind]
-    requirements = [Explanation(kind=name.value, title=name.label, meaning=name.meaning) for name in Require]
+    requirements = [Explanation(kind=name.value, title=name.label, meaning=name.meaning) for name in LimitedQuantity]
     return {explanation.kind: explanation for explanation in (*causes, *requirements, SHUTTER_EXPLANATION)}
 
 

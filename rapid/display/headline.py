@@ -14,7 +14,7 @@ from pydantic import Field, model_validator
 
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import UNCHECKED, Check, Judgement, Require, Verdict
+from payloads.verdict.verdict import UNCHECKED, Check, Judgement, LimitedQuantity, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.documents import FrozenModel
@@ -231,13 +231,13 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
     )
 
 
-_LIMIT_SUFFIXES = {Require.IMAGE_QUALITY: " at the zenith", Require.SKY: " a dark sky"}
+_LIMIT_SUFFIXES = {LimitedQuantity.IMAGE_QUALITY: " at the zenith", LimitedQuantity.SKY: " a dark sky"}
 """Text after a limit and its unit. The sky background's unit is a factor, as in "limit 2× a dark sky"."""
 
 
 def _describe_missed_requirement(check: Check) -> MissedRequirement:
     limit = f"limit {check.limit:.3g}{check.unit}"
-    name = Require(check.requirement)
+    name = LimitedQuantity(check.requirement)
     return MissedRequirement(
         requirement=name.value, mark=HeadlineStatus(check.judgement.value), text=limit + _LIMIT_SUFFIXES.get(name, "")
     )

@@ -9,7 +9,14 @@ import structlog
 from numpy.typing import NDArray
 
 from payloads.array_pool import ArrayPool
-from payloads.focal_plane.binned_images import CELL_PX, FluxScale, bin_further, flux_scale, read_binned, subtract_sky
+from payloads.focal_plane.binned_images import (
+    SKY_CELL_PX,
+    FluxScale,
+    bin_further,
+    flux_scale,
+    read_binned,
+    subtract_sky,
+)
 from payloads.focal_plane.mosaic import BINNING, choose_overview_binning, draw_mosaic, mosaic_shape
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
@@ -68,7 +75,9 @@ def add_mosaics(
             {result.detector: result.metrics for result in detector_results}, exposure_time_s=exposure_time_s
         )
         for detector, image in images.items():
-            subtract_sky(image, factor=flux.factors.get(detector, 1.0), out=image, cell_px=CELL_PX * BINNING // binning)
+            subtract_sky(
+                image, factor=flux.factors.get(detector, 1.0), out=image, cell_px=SKY_CELL_PX * BINNING // binning
+            )
         draw("mosaic_calibrated", flux)
     summary.timings["mosaic_s"] = time.perf_counter() - start - summary.timings["load_s"]
 

@@ -21,8 +21,8 @@ import structlog
 
 from payloads.focal_plane.movie import (
     CAPTION_HEIGHT_PX,
+    MAX_FRAME_SIDE_PX,
     MAX_FRAMES,
-    SIDE_PX,
     FrameStore,
     MovieInfo,
     choose_frame_rate,
@@ -214,8 +214,8 @@ class PlotMaker:
         info = MovieInfo(
             frames_per_s=frames_per_s,
             exposures=list(exposure_by_key.values()),
-            width=SIDE_PX,
-            height=SIDE_PX + CAPTION_HEIGHT_PX,
+            width=MAX_FRAME_SIDE_PX,
+            height=MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
         )
         return {
             "movie": self._put_night_product(task, "movie", "mp4", movie, "video/mp4"),

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 
 from payloads.focus.joint_documents import JointReport
-from payloads.focus.observatory_frame import find_site_detector, intrinsic_um, rotate_to_optical_axes
+from payloads.focus.observatory_frame import find_site_detector, intrinsic_zernikes_um, rotate_to_optical_axes
 from payloads.measured import Metric, as_finite_float
 from rapid.definitions.camera.models import Camera
 
@@ -56,7 +56,7 @@ def zernikes_by_detector(report: JointReport, camera: Camera, *, rotator_deg: fl
     """Return the columns ``z4``, ``z5``, ... [um]: fitted deviation plus intrinsic wavefront, in the axes of the optics."""
     columns = {}
     for site in report.sites:
-        total_um = np.array(site.zernikes_um) + intrinsic_um(report, site)
+        total_um = np.array(site.zernikes_um) + intrinsic_zernikes_um(report, site)
         rotated_um = rotate_to_optical_axes(report.noll, total_um, rotator_deg=rotator_deg).tolist()
         columns[find_site_detector(camera, site).id] = {
             f"z{j}": z for j, z in zip(report.noll, rotated_um, strict=True)

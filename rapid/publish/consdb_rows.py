@@ -13,7 +13,7 @@ from pydantic import Field
 
 from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import physical_rotator_deg
-from payloads.focus.optics import OPTICS
+from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
@@ -262,7 +262,7 @@ def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], pro
 
     Without the angle, the Zernikes cannot be rotated or sent.
     """
-    if summary.camera not in OPTICS:
+    if summary.camera not in OPTICS_BY_CAMERA:
         return
     camera = load_camera(summary.camera)
     rotator_deg = physical_rotator_deg(summary.info, camera)

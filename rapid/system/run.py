@@ -324,10 +324,10 @@ def _preload_summary_libraries() -> None:
     import scipy.spatial
     import scipy.special  # noqa: F401 - to match stars with an earlier exposure
 
-    from payloads.focal_plane.kernels import prepare as load_numba_kernels
+    from payloads.focal_plane.kernels import load_kernels
 
     cv2.setNumThreads(1)  # idle OpenCV threads would spin on the workers' cores
-    load_numba_kernels()
+    load_kernels()
 
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:

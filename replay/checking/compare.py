@@ -143,7 +143,7 @@ class CheckReport:
 
     expected: Recording
     actual: Recording
-    has_numbers: bool = True
+    has_compared_metrics: bool = True
     """Whether metrics were compared."""
 
     unused: tuple[str, ...] = ()
@@ -158,7 +158,7 @@ class CheckReport:
     invariants: dict[str, list[str]] = field(default_factory=dict)
 
     @property
-    def has_budget(self) -> bool:
+    def can_compare_latencies(self) -> bool:
         """Whether the speed of both machines is known, so that latencies can be compared."""
         return self.expected.manifest.loop_s is not None and self.actual.manifest.loop_s is not None
 
@@ -181,7 +181,7 @@ Batch = tuple[int, str, str]
 T = TypeVar("T", RecordedSummary, ResultTable)
 
 
-def check(expected: Recording, actual: Recording, tolerances: Tolerances | None = None) -> CheckReport:
+def compare_recordings(expected: Recording, actual: Recording, tolerances: Tolerances | None = None) -> CheckReport:
     """Compare a night with the expected one.
 
     Raises
@@ -200,7 +200,10 @@ def check(expected: Recording, actual: Recording, tolerances: Tolerances | None 
     # If the replay's pixels differ from the recorded ones, metrics differ too: compare them only with explicit tolerances.
     compares_metrics = tolerances is not None or expected.manifest.is_exact
     report = CheckReport(
-        expected, actual, has_numbers=compares_metrics, unused=_find_unused_tolerances(expected, effective_tolerances)
+        expected,
+        actual,
+        has_compared_metrics=compares_metrics,
+        unused=_find_unused_tolerances(expected, effective_tolerances),
     )
     pairs = pair_requests(expected.events, actual.events)
     report.runs = comparable_runs(pairs)
@@ -360,7 +363,7 @@ def _compare_values(
     recorded_metrics: Mapping[str, Scalar],
     replayed_metrics: Mapping[str, Scalar],
 ) -> None:
-    for metric, expected in recorded_metrics.items() if report.has_numbers else ():
+    for metric, expected in recorded_metrics.items() if report.has_compared_metrics else ():
         tolerance = tolerances.for_metric(metric)
         if tolerance is None:
             continue

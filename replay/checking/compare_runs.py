@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from rapid.errors import ConfigurationError
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
-from replay.checking.compare import CheckReport, Tolerances, check
+from replay.checking.compare import CheckReport, Tolerances, compare_recordings
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
 from replay.recording.outcome import read_outcome
 
@@ -50,7 +50,7 @@ def compare_runs(
     pipelines = {(table.exposure, table.pipeline) for table in tables if table.run == after}
     pipelines |= {(summary.exposure, summary.pipeline) for summary in summaries if summary.run == after}
     effective_tolerances = tolerances or Tolerances()
-    return check(
+    return compare_recordings(
         _as_recording(camera, before, tables, summaries, pipelines),
         _as_recording(camera, after, tables, summaries, pipelines),
         effective_tolerances.model_copy(update={"latency": None}),

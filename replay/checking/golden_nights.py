@@ -22,7 +22,7 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError
 from rapid.system.camera import load_and_register_camera
 from replay.checking.compare import Tolerances
-from replay.playing.faults import AWAIT, Await, fault_event, parse_fault
+from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
 from replay.playing.system import replay_night
 from replay.recording.events import EVENT, NightEvent
 from replay.recording.files import read_recording, write_recording
@@ -108,7 +108,7 @@ def _parse_event(fields: dict[str, Any]) -> NightEvent:
     at_s = float(fields["at_s"])
     if "fault" in fields:
         return fault_event(at_s, parse_fault(fields["fault"]))
-    if fields.get("kind") == AWAIT:
+    if fields.get("kind") == AWAIT_KIND:
         return fault_event(at_s, Await.model_validate({k: v for k, v in fields.items() if k != "at_s"}))
     return EVENT.validate_python(fields)
 

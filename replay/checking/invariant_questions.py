@@ -16,7 +16,7 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.invariants import PROMPT_RUN, RawStateChecker, truncate_problems
-from replay.recording.delivered import Delivered
+from replay.recording.delivered import DeliveryLog
 
 MAX_START_DELAY_MS = 15_000
 """Time for which an older exposure's job may still start after a newer exposure was enqueued [ms, broker's clock].
@@ -67,7 +67,7 @@ def check_invariants(
     *,
     camera: str,
     state_checker: RawStateChecker,
-    delivered: Delivered,
+    delivered: DeliveryLog,
     results: ResultsStore,
     history: JobHistory,
     redis_url: str,
@@ -89,7 +89,7 @@ def check_invariants(
     """
     versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
-        "I1": [*state_checker.unsettled(), *state_checker.unaccounted()],
+        "I1": [*state_checker.find_unfinished(), *state_checker.find_state_violations()],
         "I2": (
             f"{job} was started again after it had finished"
             for job, after_ms in history.redone
@@ -103,7 +103,7 @@ def check_invariants(
         "I5": find_late_starts(history),
         "I6": unknown_keys(redis_url, camera),
         "I8": (
-            f"{batch} was posted as new once more"
+            f"{batch} was enqueued as a new batch a second time"
             for batch, after_ms in history.reposted
             if after_ms > data_loss_window_ms
         ),
@@ -142,7 +142,7 @@ def find_late_starts(history: JobHistory) -> Iterator[str]:
                 ):
                     yield (
                         f"{batch} detector {detector} was started {waited_ms / 1000:.1f} s after the newer {newer_batch} "
-                        "was posted, of which jobs waited"
+                        "was enqueued and had jobs waiting"
                     )
                     break
 

@@ -24,7 +24,7 @@ from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from replay.recording.delivered import Delivered
+from replay.recording.delivered import DeliveryLog
 
 FINAL_DETECTOR_STATES = frozenset(
     {
@@ -126,7 +126,7 @@ class RawStateChecker:
     def __init__(
         self,
         camera: str,
-        delivered: Delivered,
+        delivered: DeliveryLog,
         results: ResultsStore,
         products: DirectoryStore,
         board: JobQueue,
@@ -185,7 +185,7 @@ class RawStateChecker:
                         exposure_states.add(pipeline, status.state.value, [detector])
         return final_states
 
-    def unsettled(self) -> Iterator[str]:
+    def find_unfinished(self) -> Iterator[str]:
         """Yield what is still unfinished. This check is quick and can be repeated."""
         final_states = self.read_states()
         for exposure_id, raws in self._delivered.raws.items():
@@ -208,7 +208,7 @@ class RawStateChecker:
             if queue.current or queue.backlog:
                 yield f"pool {queue.pool} has {queue.current} + {queue.backlog} queued"
 
-    def unaccounted(self) -> Iterator[str]:
+    def find_state_violations(self) -> Iterator[str]:
         """Yield violations of the rule that every raw has exactly one final state, and the right one (I1, I3)."""
         final_states = self.read_states()
         n_failed = 0

@@ -38,10 +38,10 @@ svg .dot { fill: var(--dot); fill-opacity: .6; } svg .out { fill: var(--bad); }
 
 
 _PIXEL_DIFFERENCE_REASONS = {
-    PixelKind.SEED: "a replay simulates its pixels anew, which are not the recorded ones",
+    PixelKind.SEED: "a replay simulates new pixels, which differ from the original ones",
     PixelKind.BINNED: "only binned pixels were recorded",
     PixelKind.STAMPS: "only cutouts of the brightest sources were recorded",
-    PixelKind.RICE: "a replay has other pixels than were recorded",
+    PixelKind.RICE: "the replayed pixels differ from the recorded ones",
 }
 
 
@@ -77,7 +77,7 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
 
 def _format_result_line(report: CheckReport) -> str:
     if report.is_good:
-        return "the replay is as it should be"
+        return "the replay matches the recording"
     counts = ", ".join(f"{n} {name}" for name, n in report.count().items())
     n = len(report.findings)
     return f"{n} {'finding' if n == 1 else 'findings'}: {counts}"
@@ -88,10 +88,10 @@ def _describe_scope(report: CheckReport) -> str:
     exposures = {summary.exposure for summary in report.expected.summaries}
     title = f"{manifest.title}: " if manifest.title else ""
     values = f"{report.n_values} values compared"
-    if not report.has_numbers:
-        values = f"no values compared: {_PIXEL_DIFFERENCE_REASONS[manifest.pixels]} (with -t tolerances they are)"
-    if report.latencies and not report.has_budget:
-        values += "; latencies not compared: no loop was measured beside them"
+    if not report.has_compared_metrics:
+        values = f"no values compared: {_PIXEL_DIFFERENCE_REASONS[manifest.pixels]} (give tolerances with -t to compare them)"
+    if report.latencies and not report.can_compare_latencies:
+        values += "; latencies not compared: the speed of the machine was not measured"
     if report.unused:
         values += f"; no metric is called {', '.join(report.unused)}, as the tolerances say"
     return f"{title}{manifest.camera}, {len(exposures)} exposures, {values}"
@@ -279,7 +279,7 @@ def _metric_plot(difference: MetricDifferences) -> str:
         for sign in (-1, 1)
     )
     return (
-        f"<figure><figcaption>{html.escape(difference.metric)}: difference over what is allowed</figcaption>"
+        f"<figure><figcaption>{html.escape(difference.metric)}: difference divided by the tolerance</figcaption>"
         f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{html.escape(difference.metric)}">'
         f'<line class="axis" x1="{MARGIN}" x2="{WIDTH}" y1="{middle}" y2="{middle}"/>{limits}'
         f'<text x="2" y="{middle + 3}">0</text>{_axis_labels(y_limit, middle, scale)}{dots}</svg></figure>'
@@ -326,7 +326,7 @@ def _latency_plot(report: CheckReport) -> str:
         for index, (name, recorded, replayed) in enumerate(points)
     )
     return (
-        f"<figure><figcaption>From the last raw to the summary [{unit}]; open: then, filled: now</figcaption>"
+        f"<figure><figcaption>From the last raw to the summary [{unit}]; open circles: recorded, filled circles: replayed</figcaption>"
         f'<svg viewBox="0 0 {width} {height}" role="img" aria-label="latency">'
         f'<line class="axis" x1="45" x2="{width}" y1="{y(0):.1f}" y2="{y(0):.1f}"/>'
         f'<text x="2" y="{y(top / 1.1) + 3:.1f}">{top / 1.1:.3g}</text><text x="2" y="{y(0) + 3:.1f}">0</text>'

@@ -64,7 +64,7 @@ def report(
 
 
 def _compare(expected: Path, actual: Path, tolerances: Path | None) -> "CheckReport":
-    from replay.checking.compare import check as compare
+    from replay.checking.compare import compare_recordings as compare
     from replay.checking.compare import load_tolerances
     from replay.recording.files import read_recording
 
@@ -91,7 +91,7 @@ def _write(path: Path, text: str) -> None:
 def _serialize(report: "CheckReport") -> dict[str, object]:
     return {
         "is_good": report.is_good,
-        "has_numbers": report.has_numbers,
+        "has_numbers": report.has_compared_metrics,
         "n_values": report.n_values,
         "counts": report.count(),
         "invariants": report.invariants,

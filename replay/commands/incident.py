@@ -38,7 +38,7 @@ def incident(
     from replay.commands.record import find_truth_folder
     from replay.recording.incident import record_incident
     from replay.recording.models import PixelKind
-    from replay.recording.recorder import save
+    from replay.recording.recorder import save_recording
 
     overrides = {"camera": camera, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, **overrides)
@@ -56,7 +56,7 @@ def incident(
             alone=alone,
         )
         recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
-        recording = save(
+        recording = save_recording(
             recording,
             notes,
             camera_definition,

@@ -98,7 +98,9 @@ def play(
             raise ConfigurationError(
                 "loops", "--system plays a night only once, because the system does not process an exposure again"
             )
-        options = SystemOptions(n_workers=workers, straight=straight, raws=_validate_bucket_option(to, notify, redis))
+        options = SystemOptions(
+            n_workers=workers, has_in_process_head=straight, raws=_validate_bucket_option(to, notify, redis)
+        )
         _play_in_system(night, system, clock, options, out=out, seed=seed, max_gap_s=max_gap, control=control)
         return
     for name, value in (("direct", straight), ("out", out), ("workers", workers)):
@@ -241,7 +243,7 @@ def _play_with_controls(player: "Player", clock: "NightClock", control: Path) ->
     print(f"{progress.n_raws} raws delivered{rounds}, {progress.n_done} of {progress.n_steps} steps")
     if player.progress.late_s > LATE_WARNING_S:
         print(
-            f"rapid: up to {player.progress.late_s:.0f} s late, because raws are rendered or taken too slowly; "
+            f"rapid: up to {player.progress.late_s:.0f} s late, because raws are rendered or accepted too slowly; "
             "use a lower --speed, or --threads",
             file=sys.stderr,
         )
@@ -375,7 +377,7 @@ def _print_incident(night: "Recording", replayed: "Recording") -> None:
 
 def ctl(
     command: Annotated[list[str], typer.Argument(help="pause, resume, seek S, step [N], speed X, status or stop.")],
-    control: Annotated[Path, typer.Option(help="Socket of the playing night.")] = DEFAULT_SOCKET,
+    control: Annotated[Path, typer.Option(help="Control socket of the running replay.")] = DEFAULT_SOCKET,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
 ) -> None:
     """Control a playing night.

@@ -56,7 +56,7 @@ def record(
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings
-    from replay.recording.recorder import Recorder, read_stored_arrivals, save
+    from replay.recording.recorder import Recorder, read_stored_arrivals, save_recording
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, **overrides)
@@ -80,7 +80,7 @@ def record(
         if no_results:
             recording.results, recording.summaries = [], []
         recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
-        save(recording, notes, camera_definition, out, pixels=pixels, binning=binning, overwrite=overwrite)
+        save_recording(recording, notes, camera_definition, out, pixels=pixels, binning=binning, overwrite=overwrite)
     finally:
         store.close()
     size = (

@@ -6,14 +6,14 @@ cadence_s: 34
 stars_per_detector: 400
 best_focus_mm: 0.030
 blocks:
-  # At once something to look at, with what every detector knows of itself; the calibs come next.
+  # Start with a science exposure, processed without calibs, so that there is something to look at.
   # Two exposures are enough for a calib.
   - {kind: science, n: 1, physical_filter: r_03, seeing_arcsec: 0.88, field: FIRST_LIGHT, ra_deg: 52.0}
   - {kind: bias, n: 2}
   - {kind: dark, n: 2, exposure_time_s: 30}
   - {kind: flat, n: 2, physical_filter: r_03, level_e: 20000}
   - {kind: science, n: 2, physical_filter: r_03, seeing_arcsec: 0.82, field: DEEP_F12}
-  # The donuts' wavefronts take longest. They are computed beside the following exposures.
+  # The donuts' wavefronts take longest. They are computed while the following exposures are processed.
   - {kind: donut_pair, physical_filter: r_03, seeing_arcsec: 0.85}
   - kind: focus_sweep
     positions_mm: [-0.050, -0.010, 0.030, 0.070, 0.110]

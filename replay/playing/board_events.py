@@ -31,7 +31,7 @@ class Milestone(NamedTuple):
 
 
 @dataclass
-class BoardHistory:
+class QueueEventHistory:
     """The history of jobs and exposures, collected from the job queue's events."""
 
     kinds: Counter[str] = field(default_factory=Counter)
@@ -91,7 +91,7 @@ class BoardHistory:
             self.milestones |= {Milestone(name, event.exposure_id, scope) for scope in (pipeline, "")}
 
 
-class BoardFollower:
+class QueueEventFollower:
     """Follows the event stream in a thread of its own.
 
     Parameters
@@ -103,7 +103,7 @@ class BoardFollower:
     """
 
     def __init__(self, url: str, instrument: str, *, on_event: Callable[[Event], None] = lambda _event: None) -> None:
-        self.history = BoardHistory()
+        self.history = QueueEventHistory()
         self._on_event = on_event
         self._board = JobQueue(url, instrument, outage_s=600.0)
         self._last_event_id = "0"

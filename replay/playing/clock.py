@@ -34,12 +34,12 @@ class WaitResult:
 
     Attributes
     ----------
-    sought_s
+    seek_target_s
         The target of a seek [s of the night], if one has happened. The player must then look up its next event again.
     """
 
     stopped: bool = False
-    sought_s: float | None = None
+    seek_target_s: float | None = None
 
 
 class NightClock:
@@ -134,8 +134,8 @@ class NightClock:
                 if self._state is ClockState.STOPPED:
                     return WaitResult(stopped=True)
                 if self._seek_target_s is not None:
-                    sought_s, self._seek_target_s = self._seek_target_s, None
-                    return WaitResult(sought_s=sought_s)
+                    seek_target_s, self._seek_target_s = self._seek_target_s, None
+                    return WaitResult(seek_target_s=seek_target_s)
                 if self._state is ClockState.STEPPING and self._n_pending_steps > 0:
                     self._n_pending_steps -= 1
                     self._set_position(max(at_s, self._anchor_night_s))

@@ -156,7 +156,7 @@ def send_command(path: Path, line: str) -> dict[str, object]:
                 data += chunk
         response: dict[str, object] = json.loads(data)
     except (OSError, ValueError) as error:
-        raise StoreError(f"no night is played at {path}: {error}") from error
+        raise StoreError(f"no replay is running at {path}: {error}") from error
     if "error" in response:
         raise ConfigurationError("command", str(response["error"]).removeprefix("command: "))
     return response

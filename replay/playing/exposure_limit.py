@@ -3,7 +3,7 @@
 import math
 import threading
 
-from replay.playing.board_events import BoardFollower
+from replay.playing.board_events import QueueEventFollower
 from replay.recording.events import RawsEvent
 from replay.recording.models import Recording
 
@@ -19,7 +19,7 @@ class ExposureLimit:
         Timeout of one wait [s]. After it, the limit is no longer enforced.
     """
 
-    def __init__(self, follower: BoardFollower, recording: Recording, *, max_open: int, stall_s: float) -> None:
+    def __init__(self, follower: QueueEventFollower, recording: Recording, *, max_open: int, stall_s: float) -> None:
         self._follower = follower
         self._n_expected_raws = _count_on_time_raws(recording)
         self._max_open = max_open

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 
 from rapid.errors import ConfigurationError
 from replay.playing.faults import (
-    AWAIT,
+    AWAIT_KIND,
     VALKEY,
     Await,
     Freeze,
@@ -41,7 +41,7 @@ def check_exposures(night: Recording) -> None:
         ):
             until = "" if fault.until_s is None else f" to {fault.until_s:g} s"
             raise ConfigurationError(
-                f"fault {fault.kind}: at_s", f"nothing that it names arrives from {from_s:g} s{until} on"
+                f"fault {fault.kind}: at_s", f"none of the raws that it selects arrives from {from_s:g} s{until} on"
             )
 
 
@@ -53,15 +53,15 @@ def _list_exposures_in_faults(night: Recording) -> Iterator[tuple[str, int]]:
         elif isinstance(fault, PowerCut) and fault.lost_since:
             yield f"fault {fault.kind}: lost_since", fault.lost_since
     for event in night.events:
-        if isinstance(event, FaultEvent) and event.fault.get("kind") == AWAIT:
-            yield f"{AWAIT}: exposure", Await.model_validate(event.fault).exposure
+        if isinstance(event, FaultEvent) and event.fault.get("kind") == AWAIT_KIND:
+            yield f"{AWAIT_KIND}: exposure", Await.model_validate(event.fault).exposure
 
 
 def _affects(fault: RawFault | PayloadFault, from_s: float, event: RawsEvent, *, uses_raw_delays: bool) -> bool:
     last_s = float("inf") if fault.until_s is None else fault.until_s
     return any(
         from_s <= event.at_s + (after_ms / 1000 if uses_raw_delays else 0.0) <= last_s
-        and fault.touches(event.exposure, detector)
+        and fault.affects_raw(event.exposure, detector)
         for detector, after_ms in zip(event.detectors, event.after_ms, strict=True)
     )
 

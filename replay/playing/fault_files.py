@@ -8,7 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.errors import ConfigurationError
-from replay.playing.faults import AWAIT, Await, fault_event, parse_fault
+from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
 from replay.recording.events import FaultEvent
 
 
@@ -40,7 +40,7 @@ def _parse_entry(entry: Any, location: str) -> FaultEvent:
     try:
         timed = _TimedFault.model_validate({str(name): value for name, value in entry.items()})
         fields = timed.model_extra or {}
-        if fields.get("kind") == AWAIT:
+        if fields.get("kind") == AWAIT_KIND:
             return fault_event(timed.at_s, Await.model_validate(fields))
         return fault_event(timed.at_s, parse_fault(fields))
     except ValidationError as error:

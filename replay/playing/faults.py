@@ -26,7 +26,7 @@ from replay.recording.events import FaultEvent, NightEvent, RawsEvent
 from replay.recording.models import Recording
 
 VALKEY = "valkey"
-AWAIT = "await"
+AWAIT_KIND = "await"
 TARGET_PATTERN = r"^(valkey|(head|worker|gather|display|publish)(-[a-z0-9-]+)?)$"
 MAX_DURATION_S = 86_400.0
 BAD_HEADER = "raw_corrupt"
@@ -157,7 +157,7 @@ class _RawFault(_Fault):
     detectors: tuple[int | str, ...] = Field(default=(), description="Names, numbers or rafts; all if empty.")
     until_s: float | None = Field(default=None, ge=0, description="Later raws are not affected [s of the night].")
 
-    def touches(self, exposure: int, detector: str) -> bool:
+    def affects_raw(self, exposure: int, detector: str) -> bool:
         """Return whether the fault affects a raw."""
         is_exposure = not self.exposures or exposure in self.exposures or exposure % 100_000 in self.exposures
         return is_exposure and (not self.detectors or detector in self.detectors)
@@ -329,7 +329,7 @@ def list_faults(recording: Recording) -> list[tuple[float, Fault]]:
     camera = recording.camera()
     faults: list[tuple[float, Fault]] = []
     for event in recording.events:
-        if not isinstance(event, FaultEvent) or event.fault.get("kind") == AWAIT:
+        if not isinstance(event, FaultEvent) or event.fault.get("kind") == AWAIT_KIND:
             continue
         fault = parse_fault(event.fault)
         if isinstance(fault, _RawFault):
@@ -354,7 +354,7 @@ def apply_raw_faults(recording: Recording) -> Recording:
     events: list[NightEvent] = []
     index = 0
     for event in recording.events:
-        if isinstance(event, FaultEvent) and event.fault.get("kind") != AWAIT:
+        if isinstance(event, FaultEvent) and event.fault.get("kind") != AWAIT_KIND:
             fault = timed_faults[index][1]
             is_selected = isinstance(fault, ProcessFault) and draw_random(seed, index, 0, "") < fault.probability
             index += 1
@@ -386,7 +386,7 @@ def _apply_to_arrival(event: RawsEvent, faults: list[tuple[float, RawFault]], se
                 for index, (from_s, fault) in enumerate(faults)
                 if from_s <= at_s
                 and (fault.until_s is None or at_s <= fault.until_s)
-                and fault.touches(event.exposure, detector)
+                and fault.affects_raw(event.exposure, detector)
                 and draw_random(seed, index, event.exposure, detector) < fault.probability
             ),
             None,

@@ -11,9 +11,9 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system.supervisor import Supervisor
 from replay.playing import processes
-from replay.playing.board_events import BoardFollower, BoardHistory, Milestone
+from replay.playing.board_events import Milestone, QueueEventFollower, QueueEventHistory
 from replay.playing.faults import (
-    AWAIT,
+    AWAIT_KIND,
     VALKEY,
     Await,
     ClockSkew,
@@ -69,7 +69,7 @@ class FaultInjector:
 
     supervisor: Supervisor
     board: JobQueue
-    follower: BoardFollower
+    follower: QueueEventFollower
     bucket: Bucket | None = None
     timeout_s: float = START_TIMEOUT_S
     condition_timeout_s: float = WAIT_TIMEOUT_S
@@ -79,7 +79,7 @@ class FaultInjector:
 
     def __call__(self, event: FaultEvent) -> None:
         """Inject the fault of an event. A failure is recorded as a problem, and the night continues."""
-        if event.fault.get("kind") == AWAIT:
+        if event.fault.get("kind") == AWAIT_KIND:
             self._await_milestone(Await.model_validate(event.fault))
             return
         fault = parse_fault(event.fault)
@@ -200,7 +200,7 @@ class FaultInjector:
             self.problems.append(f"exposure {what} was not {awaited.until} in {self.condition_timeout_s:.0f} s")
 
 
-def find_running_jobs(history: BoardHistory, worker: str) -> frozenset[tuple[str, int]]:
+def find_running_jobs(history: QueueEventHistory, worker: str) -> frozenset[tuple[str, int]]:
     """Return the jobs that a worker has started and that have not ended, by batch and detector."""
     return frozenset(
         job
@@ -209,6 +209,6 @@ def find_running_jobs(history: BoardHistory, worker: str) -> frozenset[tuple[str
     )
 
 
-def has_job(history: BoardHistory, worker: str) -> bool:
+def has_job(history: QueueEventHistory, worker: str) -> bool:
     """Whether a worker has started a job that has not ended."""
     return bool(find_running_jobs(history, worker))

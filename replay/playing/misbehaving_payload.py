@@ -54,7 +54,7 @@ class Misbehave:
         exposure, detector = frame.info.exposure_id, frame.detector.name
         for planned in self.config.faults:
             fault = planned.fault
-            if not fault.touches(exposure, detector):
+            if not fault.affects_raw(exposure, detector):
                 continue
             if draw_random(self.config.seed, planned.place, exposure, detector) >= fault.probability:
                 continue
@@ -79,7 +79,7 @@ class Misbehave:
     def _inject(self, fault: PayloadFault, exposure: int, detector: str) -> None:
         match fault.behaviour:
             case "fail":
-                raise PayloadError(f"a fault of this night: fails on {exposure} {detector}")
+                raise PayloadError(f"injected fault: the payload fails on {exposure} {detector}")
             case "die":
                 os.kill(os.getpid(), signal.SIGKILL)
             case "hang":

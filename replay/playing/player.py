@@ -16,7 +16,7 @@ from pydantic import ValidationError
 from rapid.errors import RapidError
 from replay.playing.clock import ClockState, NightClock
 from replay.playing.targets import RawTarget, SystemTarget
-from replay.recording.delivered import Delivered, Delivery
+from replay.recording.delivered import Delivery, DeliveryLog
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
@@ -31,7 +31,7 @@ from replay.recording.events import (
     VisitEvent,
 )
 from replay.recording.models import Recording
-from replay.recording.regenerate import Raw, Regenerator
+from replay.recording.regenerate import RawRegenerator, RegeneratedRaw
 
 N_PREFETCHED = 24
 """Number of raws that each thread renders in advance. A full-size CCD takes a third of a second."""
@@ -171,7 +171,7 @@ class Player:
         restore_rate: bool = True,
     ) -> None:
         self.clock = clock
-        self.delivered = Delivered()
+        self.delivered = DeliveryLog()
         self._recording = recording
         self._target = target
         self._system = system_target
@@ -186,12 +186,12 @@ class Player:
         self._on_fault = on_fault
         self._on_step = on_step
         self._restore_rate = restore_rate
-        self._sidecar_regenerator = Regenerator(recording, compress=compress)
+        self._sidecar_regenerator = RawRegenerator(recording, compress=compress)
         self._begun_exposures: set[int] = set()
         self.progress = PlayProgress(n_steps=len(self._steps), duration_s=find_end_time(recording))
         self.clock.ends_at_s = self.progress.duration_s
 
-    def run(self) -> Delivered:
+    def run(self) -> DeliveryLog:
         """Play to the end, or until the clock is stopped; return the delivered raws.
 
         Raises
@@ -232,7 +232,7 @@ class Player:
     def _play_round(self, pool: ThreadPoolExecutor) -> bool:
         """Play once; False if the clock was stopped."""
         index = 0
-        pending: deque[tuple[int, Future[Raw]]] = deque()
+        pending: deque[tuple[int, Future[RegeneratedRaw]]] = deque()
         try:
             while index < len(self._steps):
                 step = self._steps[index]
@@ -243,8 +243,8 @@ class Player:
                 wait_result = self.clock.wait_until(step.at_s)
                 if wait_result.stopped:
                     return False
-                if wait_result.sought_s is not None:
-                    index = self._find_first_step_from(wait_result.sought_s)
+                if wait_result.seek_target_s is not None:
+                    index = self._find_first_step_from(wait_result.seek_target_s)
                     _cancel_pending(pending)
                     continue
                 self._play_step(step, pending)
@@ -267,7 +267,9 @@ class Player:
     def _find_first_step_from(self, at_s: float) -> int:
         return next((index for index, step in enumerate(self._steps) if step.at_s >= at_s), len(self._steps))
 
-    def _prefetch(self, pool: ThreadPoolExecutor, pending: deque[tuple[int, Future[Raw]]], index: int) -> None:
+    def _prefetch(
+        self, pool: ThreadPoolExecutor, pending: deque[tuple[int, Future[RegeneratedRaw]]], index: int
+    ) -> None:
         """Start to render raws that are due soon, so that they are not late."""
         next_index = pending[-1][0] + 1 if pending else index
         while len(pending) < N_PREFETCHED * self._n_threads and next_index < len(self._steps):
@@ -275,13 +277,13 @@ class Player:
                 pending.append((next_index, pool.submit(self._render, self._steps[next_index])))
             next_index += 1
 
-    def _render(self, step: Step) -> Raw:
+    def _render(self, step: Step) -> RegeneratedRaw:
         if not hasattr(self._thread_local, "regenerator"):
-            self._thread_local.regenerator = Regenerator(self._recording, compress=self._compress)
-        raw: Raw = self._thread_local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
+            self._thread_local.regenerator = RawRegenerator(self._recording, compress=self._compress)
+        raw: RegeneratedRaw = self._thread_local.regenerator.raw(step.exposure, step.detector, problem=step.problem)
         return raw
 
-    def _play_step(self, step: Step, pending: deque[tuple[int, Future[Raw]]]) -> None:
+    def _play_step(self, step: Step, pending: deque[tuple[int, Future[RegeneratedRaw]]]) -> None:
         event = step.event
         if step.detector:
             self._deliver(step, pending.popleft()[1].result())
@@ -302,7 +304,7 @@ class Player:
         if isinstance(event, ControlEvent):
             system.change_control(event)
         elif isinstance(event, RequestEvent):
-            system.ask(event)
+            system.submit_request(event)
         elif isinstance(event, CancelEvent):
             system.cancel(event)
         elif isinstance(event, VisitEvent):
@@ -317,7 +319,7 @@ class Player:
             self._begun_exposures.add(exposure)
             self._may_begin(exposure)
 
-    def _deliver(self, step: Step, raw: Raw) -> None:
+    def _deliver(self, step: Step, raw: RegeneratedRaw) -> None:
         exposure = step.exposure or 0
         self._begin_exposure(exposure)
         # Record the delivery before it happens, so that the checks know of every raw that the system can have seen.
@@ -327,6 +329,6 @@ class Player:
         self.progress.n_raws += 1
 
 
-def _cancel_pending(pending: "deque[tuple[int, Future[Raw]]]") -> None:
+def _cancel_pending(pending: "deque[tuple[int, Future[RegeneratedRaw]]]") -> None:
     while pending:
         pending.pop()[1].cancel()

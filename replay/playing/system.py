@@ -32,7 +32,7 @@ from replay.checking.invariants import (
     find_pending_afterburners,
     truncate_problems,
 )
-from replay.playing.board_events import BoardFollower
+from replay.playing.board_events import QueueEventFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.clock import NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
@@ -43,9 +43,9 @@ from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.playing.player import Player, PlayProgress
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
-from replay.recording.delivered import Delivered
+from replay.recording.delivered import DeliveryLog
 from replay.recording.events import FaultEvent, RequestEvent
-from replay.recording.files import MANIFEST
+from replay.recording.files import MANIFEST_FILE
 from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import NightSystem, Recording
 from replay.recording.outcome import read_outcome
@@ -78,7 +78,7 @@ class SystemOptions:
     ----------
     raws
         Bucket for the raws, ``s3://bucket/prefix?endpoint_url=...``; if empty, a folder inside the system's folder.
-    straight
+    has_in_process_head
         The head runs in this process and gets the raws directly.
     settings
         Role settings that override the defaults and the settings of the night.
@@ -96,14 +96,15 @@ class SystemOptions:
     n_gathers: int | None = None
     with_display: bool = False
     raws: str = ""
-    straight: bool = False
+    has_in_process_head: bool = False
     settings: Mapping[str, Any] | None = None
     start_timeout_s: float = START_TIMEOUT_S
 
     def __post_init__(self) -> None:
-        if self.straight and self.raws:
+        if self.has_in_process_head and self.raws:
             raise ConfigurationError(
-                "straight", "raws for the head of this process cannot be in a bucket: use one of the options"
+                "straight",
+                "a head that runs in this process cannot read raws from a bucket: use only one of the two options",
             )
 
     def with_defaults_from(self, system: NightSystem) -> "SystemOptions":
@@ -149,7 +150,7 @@ class ReplaySystem:
         self.supervisor = Supervisor(
             self.settings,
             n_workers=self.options.n_workers or 1,
-            n_heads=0 if self.options.straight else self.options.n_heads or 1,
+            n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
             with_display=self.options.with_display,
             # Each worker serves every pool, because more processes would take longer to start than a short night lasts.
@@ -157,7 +158,7 @@ class ReplaySystem:
             backoff_s=0.1,
             max_backoff_s=1.0,
         )
-        self._direct_source = DirectSource(self.raws, self.camera) if self.options.straight else None
+        self._direct_source = DirectSource(self.raws, self.camera) if self.options.has_in_process_head else None
         self._head: HeadThread | None = None
         self.interruptions: list[Interruption] = []
         """Interruptions of gathers, which can leave plots that no summary refers to."""
@@ -176,7 +177,9 @@ class ReplaySystem:
             self.board = JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
             self.board.load()
             self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
-            self.follower = BoardFollower(self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event)
+            self.follower = QueueEventFollower(
+                self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event
+            )
             self.follower.start()
             if self._direct_source is not None:
                 self._head = self._start_head(self._direct_source)
@@ -256,7 +259,7 @@ class ReplaySystem:
                 for_s = fault.for_s if isinstance(fault, FullDisk) else 0.0
                 self.interruptions.append(Interruption(begin_s, begin_s + for_s))
 
-    def state_checker(self, delivered: Delivered) -> RawStateChecker:
+    def state_checker(self, delivered: DeliveryLog) -> RawStateChecker:
         """Return the object that compares deliveries and results."""
         return RawStateChecker(
             self.camera.name,
@@ -275,21 +278,21 @@ class ReplaySystem:
         return until_s
 
     def wait_until_settled(
-        self, delivered: Delivered, system_target: SystemTarget, *, stall_s: float = STALL_S
+        self, delivered: DeliveryLog, system_target: SystemTarget, *, stall_s: float = STALL_S
     ) -> list[str]:
         """Wait until everything is finished. If progress stalls, return what is still unfinished."""
         state_checker = self.state_checker(delivered)
 
-        def unsettled() -> Iterator[str]:
-            yield from system_target.unsettled()
-            yield from state_checker.unsettled()
+        def find_unfinished() -> Iterator[str]:
+            yield from system_target.find_unfinished()
+            yield from state_checker.find_unfinished()
             yield from find_pending_afterburners(
                 self.board, self.results, self.camera, default_pipeline_registry().pipelines
             )
 
-        if self._wait(lambda: not any(unsettled()), timeout_s=None, stall_s=stall_s):
+        if self._wait(lambda: not any(find_unfinished()), timeout_s=None, stall_s=stall_s):
             return []
-        return truncate_problems(unsettled())
+        return truncate_problems(find_unfinished())
 
     def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
         """Wait for a condition, checking it after every queue event and every second."""
@@ -310,7 +313,7 @@ class ReplaySystem:
             self.follower.wait_for_event(1.0)
 
     def outcome(
-        self, recording: Recording, delivered: Delivered, *, system_target: SystemTarget | None = None
+        self, recording: Recording, delivered: DeliveryLog, *, system_target: SystemTarget | None = None
     ) -> Recording:
         """Return the recording with the results of this system."""
         self._loop_times_s.append(measure_benchmark_s())
@@ -329,7 +332,7 @@ class ReplaySystem:
             data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
         )
-        requests = system_target.asked() if system_target is not None else {}
+        requests = system_target.get_replayed_requests() if system_target is not None else {}
         result = recording.with_manifest(
             # Use the slower of the two measurements, because other work on the machine also affects the latencies.
             loop_s=max(self._loop_times_s),
@@ -367,7 +370,7 @@ def replay_night(
     max_gap_s: float | None = None,
     stall_s: float = STALL_S,
     on_step: Callable[[PlayProgress], None] = lambda _progress: None,
-    around: Callable[["ReplaySystem", RawTarget], RawTarget] = lambda _system, target: target,
+    wrap_target: Callable[["ReplaySystem", RawTarget], RawTarget] = lambda _system, target: target,
     clock: NightClock | None = None,
 ) -> Recording:
     """Play a recording with its faults through a system of its own, and return the results as a recording.
@@ -384,7 +387,7 @@ def replay_night(
         Maximum number of exposures in progress at unlimited speed; the night's by default.
     max_gap_s
         Skip longer pauses between two events [s].
-    around
+    wrap_target
         Function that wraps the target of the raws.
     clock
         A clock with which the caller can pause or seek; by default, a new one with the speed ``rate``.
@@ -420,7 +423,7 @@ def replay_night(
         )
         player = Player(
             night,
-            around(system, system.target),
+            wrap_target(system, system.target),
             night_clock,
             system_target=system_target,
             seed=seed,
@@ -462,7 +465,9 @@ def camera_file(recording: Recording, folder: Path) -> str:
     try:
         defined_name = load_camera(str(path)).name
     except ConfigurationError as error:
-        raise ConfigurationError(f"{MANIFEST}: camera_yaml", error.message) from error
+        raise ConfigurationError(f"{MANIFEST_FILE}: camera_yaml", error.message) from error
     if defined_name != name:
-        raise ConfigurationError(f"{MANIFEST}: camera_yaml", f"defines {defined_name}, and the recording is of {name}")
+        raise ConfigurationError(
+            f"{MANIFEST_FILE}: camera_yaml", f"defines {defined_name}, and the recording is of {name}"
+        )
     return str(path)

@@ -166,7 +166,7 @@ class SystemTarget:
         reason = event.reason or "replay"
         self._control.change(event.change, by=event.by or "replay", door="replay", reason=reason)
 
-    def ask(self, event: RequestEvent) -> str:
+    def submit_request(self, event: RequestEvent) -> str:
         """Submit a request and return its new id."""
         spec = RequestSpec.model_validate_json(json.dumps(event.spec))
         replayed_id = self._requests.post(spec, by=event.by, door=event.door or "redis")
@@ -211,13 +211,13 @@ class SystemTarget:
         except ExcludedAlreadyError:
             return  # the exclusion remains from an earlier round of the same night
 
-    def unsettled(self) -> Iterator[str]:
+    def find_unfinished(self) -> Iterator[str]:
         """Yield the requests that have not ended, except those that wait for exposures and may never end."""
-        for recorded_id, record in self.asked().items():
+        for recorded_id, record in self.get_replayed_requests().items():
             if not (record.state.is_final or record.state is RequestState.WAITING):
                 yield f"request {recorded_id} is {record.state.value}"
 
-    def asked(self) -> Mapping[str, RequestRecord]:
+    def get_replayed_requests(self) -> Mapping[str, RequestRecord]:
         """Return the replayed requests by their recorded ids, without those that have expired from the job queue."""
         records: dict[str, RequestRecord] = {}
         for recorded_id, replayed_id in self.tickets.items():

@@ -108,7 +108,7 @@ def _list_bucket(url: str, camera: Camera, day_obs: int | None) -> Iterator[Reco
             yield from _make_damaged_raw(uri, inspection.problem.code, at_s)
 
 
-async def follow(url: str, *, camera: Camera, day_obs: int | None = None) -> AsyncIterator[RecordedArrival]:
+async def follow_arrivals(url: str, *, camera: Camera, day_obs: int | None = None) -> AsyncIterator[RecordedArrival]:
     """Yield the files of a raw store and then new arrivals, from the same source as the head."""
     source = open_source(url, camera=camera)
     arrivals: Any = source.arrivals()

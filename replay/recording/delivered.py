@@ -31,7 +31,7 @@ class Delivery:
 
 
 @dataclass
-class Delivered:
+class DeliveryLog:
     """All deliveries so far, by exposure and detector. The counters count the irregular deliveries of each kind."""
 
     raws: dict[int, dict[int, Delivery]] = field(default_factory=dict)

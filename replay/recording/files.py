@@ -34,11 +34,11 @@ from replay.recording.models import FORMAT, VERSION, Manifest, RecordedSummary, 
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
 
-MANIFEST = "recording.json"
+MANIFEST_FILE = "recording.json"
 NIGHTS = Path(__file__).parents[1] / "nights"
 PIXELS_FOLDER = "pixels"
 RECORDING_FILES = {
-    MANIFEST,
+    MANIFEST_FILE,
     "events.jsonl",
     "headers.txt",
     "exposures.jsonl",
@@ -117,7 +117,7 @@ def _resolve_packaged(path: Path) -> Path:
     """Resolve the name or checkout path of a packaged night. Any other path is returned unchanged."""
     packaged = NIGHTS / path.name
     is_packaged_name = path.parts[:-1] in {(), ("replay", "nights")}
-    return packaged if is_packaged_name and not path.exists() and (packaged / MANIFEST).is_file() else path
+    return packaged if is_packaged_name and not path.exists() and (packaged / MANIFEST_FILE).is_file() else path
 
 
 def _open(path: Path) -> _FileReader:
@@ -133,24 +133,24 @@ def _open(path: Path) -> _FileReader:
 
 
 def _read_manifest(files: _FileReader, path: Path) -> Manifest:
-    data = files.read(MANIFEST)
+    data = files.read(MANIFEST_FILE)
     if data is None:
-        raise ConfigurationError("recording", f"{path} contains no {MANIFEST}")
+        raise ConfigurationError("recording", f"{path} contains no {MANIFEST_FILE}")
     try:
         fields = load_json(data)
     except ValueError as error:
-        raise ConfigurationError(MANIFEST, describe_json_error(error)) from error
+        raise ConfigurationError(MANIFEST_FILE, describe_json_error(error)) from error
     if not isinstance(fields, dict) or fields.get("format") != FORMAT:
-        raise ConfigurationError(MANIFEST, f"{path} is no {FORMAT}")
+        raise ConfigurationError(MANIFEST_FILE, f"{path} is no {FORMAT}")
     version = fields.get("version")
     if isinstance(version, int) and version > VERSION:
         raise ConfigurationError(
-            f"{MANIFEST}: version", f"is {version}; this release reads up to {VERSION}: play it with a newer one"
+            f"{MANIFEST_FILE}: version", f"is {version}; this release reads up to {VERSION}: play it with a newer one"
         )
     try:
         return Manifest.model_validate(fields)
     except ValidationError as error:
-        raise ConfigurationError(MANIFEST, format_first_error(error)) from error
+        raise ConfigurationError(MANIFEST_FILE, format_first_error(error)) from error
 
 
 def _read_text(files: _FileReader, name: str) -> bytes:
@@ -220,7 +220,7 @@ def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:
     manifest = recording.manifest.model_copy(
         update={"version": VERSION, "header_order": tuple(recording.headers.order)}
     )
-    yield MANIFEST, manifest.model_dump_json(indent=1) + "\n"
+    yield MANIFEST_FILE, manifest.model_dump_json(indent=1) + "\n"
     # Add the kind explicitly, because exclude_defaults would drop it.
     yield (
         "events.jsonl",
@@ -263,7 +263,7 @@ def write_recording(
 
 def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]], *, overwrite: bool) -> None:
     if path.exists() and (not path.is_dir() or any(path.iterdir())):
-        is_recording = path.suffix == ".zip" or (path / MANIFEST).exists()
+        is_recording = path.suffix == ".zip" or (path / MANIFEST_FILE).exists()
         if not overwrite or not is_recording:
             raise ConfigurationError("recording", f"{path} already exists")
     temporary = path.with_name(f".{path.name}.part")

@@ -24,7 +24,7 @@ from rapid.stores.results.store import ResultsStore
 from replay.checking.same_requests import narrow_request
 from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, extract_day_obs, list_raw_store
 from replay.recording.dead_letters import dead_letters, serialize_errors
-from replay.recording.delivered import Delivered
+from replay.recording.delivered import DeliveryLog
 from replay.recording.events import ControlEvent, NightEvent, RawsEvent, SidecarEvent
 from replay.recording.incident_subject import IncidentSubject, parse_subject
 from replay.recording.models import (
@@ -38,8 +38,8 @@ from replay.recording.models import (
     Wait,
 )
 from replay.recording.queueing import (
+    ExposureInterval,
     JobInterval,
-    Span,
     count_workers,
     estimate_unqueued_s,
     find_busy_period_exposures,
@@ -212,7 +212,7 @@ def _measure_wait(
     }
     ends_s[exposure] = max(job.end_s for job in jobs[exposure])
     spans = {
-        exposure_id: Span(min(raw_times_s), max(raw_times_s), ends_s[exposure_id])
+        exposure_id: ExposureInterval(min(raw_times_s), max(raw_times_s), ends_s[exposure_id])
         for exposure_id, raw_times_s in arrival_times_s.items()
         if exposure_id in ends_s
     }
@@ -244,7 +244,7 @@ def measure_replayed_wait(recorded: Wait, job_results: Iterable[DetectorResult],
 
 
 def describe_replayed_incident(
-    recorded: Incident, camera: str, results: ResultsStore, delivered: Delivered, *, run: str = ""
+    recorded: Incident, camera: str, results: ResultsStore, delivered: DeliveryLog, *, run: str = ""
 ) -> Incident:
     """Return the recorded incident, updated with its result in a replay.
 
@@ -353,7 +353,7 @@ def _describe_incident(text: str, incident: Incident) -> str:
         first = incident.errors[0]
         story = f"{text} failed with {first['code']} after {first['attempts']} attempts: {first['message']}"
     else:
-        story = f"{text} as it was processed; made to look into why it took so long."
+        story = f"{text} as it was processed; recorded to investigate why it took so long."
     if (wait := incident.wait) is not None:
         noun = "exposure" if len(wait.others) == 1 else "exposures"
         workers = "worker" if wait.n_workers == 1 else "workers"

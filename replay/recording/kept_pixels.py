@@ -178,7 +178,7 @@ def _unpack(data: bytes, detector: Detector, *names: str) -> dict[str, NDArray[A
     return arrays
 
 
-def keep(kind: str, data: bytes, detector: Detector, *, binning: int) -> bytes:
+def pack_pixels_for_recording(kind: str, data: bytes, detector: Detector, *, binning: int) -> bytes:
     """Return the pixel data to store for a raw. ``kind`` is a `replay.recording.models.PixelKind` other than ``seed``."""
     structure = scan(data)
     if kind == "rice":

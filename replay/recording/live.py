@@ -11,7 +11,7 @@ from rapid.board.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from replay.recording.announced_visits import read_announcements
-from replay.recording.arrivals import follow
+from replay.recording.arrivals import follow_arrivals
 from replay.recording.recorder import CollectedNight
 
 EVENTS_TIMEOUT_S = 5.0
@@ -71,7 +71,7 @@ class LiveRecorder:
         return self.notes
 
     async def _follow_raws(self) -> None:
-        async for arrival in follow(self._raws, camera=self._camera, day_obs=self._day_obs):
+        async for arrival in follow_arrivals(self._raws, camera=self._camera, day_obs=self._day_obs):
             self.notes.add_arrival(arrival)
             self._arrived.set()
             self._on_arrival(self.notes)

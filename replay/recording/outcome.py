@@ -15,7 +15,7 @@ UNFINISHED_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, Dete
 QUERY_LIMIT = 100_000
 
 
-def rounded(value: Scalar) -> Scalar:
+def round_for_recording(value: Scalar) -> Scalar:
     """Round a number to the digits that a recording stores."""
     if isinstance(value, bool) or not isinstance(value, float):
         return value
@@ -35,7 +35,7 @@ def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
             pipeline=pipeline,
             run=run,
             detectors=tuple(row.detector for row in rows),
-            metrics={name: tuple(rounded(row.metrics.get(name)) for row in rows) for name in names},
+            metrics={name: tuple(round_for_recording(row.metrics.get(name)) for row in rows) for name in names},
         )
 
 
@@ -81,7 +81,7 @@ def condense_summaries(
             n_expected=newest.n_expected,
             is_complete=newest.is_complete,
             not_finished=_group_unfinished_by_state(newest, failed),
-            metrics={name: rounded(value) for name, value in sorted(newest.metrics.items())},
+            metrics={name: round_for_recording(value) for name, value in sorted(newest.metrics.items())},
             control=dict(newest.control),
             latency_s=latency_s,
         )

@@ -15,7 +15,7 @@ DELAY_FACTOR, DELAY_MARGIN_S = 1.5, 2.0
 
 
 @dataclass(frozen=True)
-class Span:
+class ExposureInterval:
     """The time of an exposure in the system.
 
     Attributes
@@ -64,7 +64,7 @@ def was_delayed(took_s: float, alone_s: float) -> bool:
 
 
 def find_busy_period_exposures(
-    exposure_id: int, spans: Mapping[int, Span], *, max_exposures: int = MAX_OTHER_EXPOSURES
+    exposure_id: int, spans: Mapping[int, ExposureInterval], *, max_exposures: int = MAX_OTHER_EXPOSURES
 ) -> tuple[int, ...]:
     """Return the other exposures of the busy period that contains an exposure.
 

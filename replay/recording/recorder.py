@@ -37,7 +37,7 @@ from replay.recording.events import (
     SidecarEvent,
 )
 from replay.recording.files import write_recording
-from replay.recording.kept_pixels import keep
+from replay.recording.kept_pixels import pack_pixels_for_recording
 from replay.recording.models import Manifest, PixelKind, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.regenerate import plan_exposure_from_header
@@ -394,13 +394,15 @@ def kept_pixels(
         if raw.info is None or raw.problem or raw.detector not in camera.by_name or raw.info.is_guider:
             continue
         try:
-            data = keep(kind.value, read_raw(raw.uri), camera.by_name[raw.detector], binning=binning)
+            data = pack_pixels_for_recording(
+                kind.value, read_raw(raw.uri), camera.by_name[raw.detector], binning=binning
+            )
         except RapidError as error:
             raise ConfigurationError("pixels", f"{raw.uri}: {error}") from error
         yield raw_key(camera.name, raw.info.obs_id, raw.detector), data
 
 
-def save(
+def save_recording(
     recording: Recording,
     collected: CollectedNight,
     camera: Camera,

@@ -32,7 +32,7 @@ STARS_PER_MM2 = 0.08
 
 
 @dataclass(frozen=True)
-class Raw:
+class RegeneratedRaw:
     """A raw to deliver."""
 
     key: str
@@ -91,7 +91,7 @@ def stable_hash(text: str) -> int:
     return int.from_bytes(text.encode()[-6:].rjust(6, b"\0"), "big") % (1 << 31)
 
 
-class Regenerator:
+class RawRegenerator:
     """Makes the raws of one recording; each thread needs its own object.
 
     Parameters
@@ -122,15 +122,15 @@ class Regenerator:
             )
         return planned
 
-    def sidecar(self, exposure_id: int, detectors: tuple[str, ...]) -> Raw:
+    def sidecar(self, exposure_id: int, detectors: tuple[str, ...]) -> RegeneratedRaw:
         """Return the sidecar file that lists the detectors of an exposure."""
         exposure = self.exposure(exposure_id)
         base = raw_key(self.camera.name, exposure.obs_id, "R").rsplit("/", 1)[0]
         numbers = tuple(self._detector(name).id for name in detectors)
         listed = exposure.model_copy(update={"detectors": numbers})
-        return Raw(f"{base}/{exposure.obs_id}_expectedSensors.json", expected_sensors(listed, self.camera))
+        return RegeneratedRaw(f"{base}/{exposure.obs_id}_expectedSensors.json", expected_sensors(listed, self.camera))
 
-    def raw(self, exposure_id: int, detector_name: str, *, problem: str = "") -> Raw:
+    def raw(self, exposure_id: int, detector_name: str, *, problem: str = "") -> RegeneratedRaw:
         """Return a raw.
 
         Parameters
@@ -143,7 +143,7 @@ class Regenerator:
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")
         data = self._make_fits_bytes(exposure, detector, key, must_be_stored=not problem)
-        return Raw(key, damage_raw(data, problem), is_whole=False) if problem else Raw(key, data)
+        return RegeneratedRaw(key, damage_raw(data, problem), is_whole=False) if problem else RegeneratedRaw(key, data)
 
     def _detector(self, name: str) -> Detector:
         detector = self.camera.by_name.get(name)

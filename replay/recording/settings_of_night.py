@@ -101,7 +101,7 @@ def _plan_payload_faults(recording: Recording) -> list[misbehaving_payload.Plann
             if from_s <= event.at_s and (fault.until_s is None or event.at_s <= fault.until_s)
         }
         affected = tuple(
-            sorted(number for number in exposures if fault.model_copy(update={"detectors": ()}).touches(number, ""))
+            sorted(number for number in exposures if fault.model_copy(update={"detectors": ()}).affects_raw(number, ""))
         )
         if affected:
             planned.append(

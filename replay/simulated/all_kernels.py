@@ -42,7 +42,7 @@ def compile_all_kernels(report: Callable[[str], None]) -> dict[str, float]:
         warm_up()
     durations_s["payloads"] = time.monotonic() - begin
     begin = time.monotonic()
-    kernels.prepare()
+    kernels.load_kernels()
     durations_s["summary"] = time.monotonic() - begin
     return durations_s | run_pipelines_on_raws()
 
@@ -51,7 +51,7 @@ def compile_in_reverse_order() -> None:
     """Run the kernels in a different order from `compile_all_kernels`, so that two processes share the compilation."""
     for warm_up in _list_warm_ups(report=lambda _text: None)[:0:-1]:  # the other process begins with the first
         warm_up()
-    kernels.prepare()
+    kernels.load_kernels()
     run_pipelines_on_raws()
 
 

@@ -12,13 +12,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus import zernike
-from payloads.focus.optics import OPTICS, intrinsic_zernikes_m
+from payloads.focus.optics import OPTICS_BY_CAMERA, intrinsic_zernikes_m
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import PayloadError
 from replay.simulated import kernels
 from replay.simulated.plan import PlannedExposure
-from replay.simulated.star_image import STILL, Motion
+from replay.simulated.star_image import NO_MOTION, Motion
 
 OVERSAMPLING = 4
 """Number of subpixels along the side of a detector pixel."""
@@ -71,7 +71,7 @@ def _render_star(
     seeing_arcsec: float,
     pixel_scale_arcsec: float,
     size_px: int,
-    motion: Motion = STILL,
+    motion: Motion = NO_MOTION,
     e1: float = 0.0,
     e2: float = 0.0,
 ) -> NDArray[np.float32]:
@@ -147,7 +147,7 @@ def _compute_wavefront(exposure: PlannedExposure, camera: Camera, detector: Dete
     """Return the wavefront at a detector's centre, annular Zernikes by Noll index in the focal plane's axes [um]."""
     x_deg, y_deg = (float(angle) for angle in focal_plane_to_field_angle(camera, detector.x_mm, detector.y_mm))
     terms = _paraxial_terms(camera.f_ratio)
-    if camera.name in OPTICS and exposure.physical_filter:
+    if camera.name in OPTICS_BY_CAMERA and exposure.physical_filter:
         with contextlib.suppress(PayloadError):
             terms = _radial_terms(camera.name, exposure.physical_filter[0], round(math.hypot(x_deg, y_deg), 4))
     causes = exposure.causes

@@ -17,7 +17,7 @@ STRAY_LIGHT_SCALE_DEG = 1.0
 FIELD_RADIUS_DEG = 1.75
 
 
-class Causes(FiniteFrozenModel):
+class InjectedCauses(FiniteFrozenModel):
     """The injected faults of an exposure, which its verdict should report as causes; none by default."""
 
     focus_offset_um: float = Field(
@@ -71,10 +71,12 @@ class Causes(FiniteFrozenModel):
         return bool(self.focus_offset_um or self.mirror_um or any(pairs))
 
 
-NO_CAUSES = Causes()
+NO_CAUSES = InjectedCauses()
 
 
-def transparency_at(transparency: float, causes: Causes, camera: Camera, detector: Detector, *, seed: int) -> float:
+def transparency_at(
+    transparency: float, causes: InjectedCauses, camera: Camera, detector: Detector, *, seed: int
+) -> float:
     """Return the transparency at a detector. Patchy cloud varies as a sine wave with a period of two field diameters."""
     if not causes.cloud_patchiness or transparency >= 1.0:
         return transparency
@@ -86,7 +88,7 @@ def transparency_at(transparency: float, causes: Causes, camera: Camera, detecto
     return float(transparency ** (1.0 + causes.cloud_patchiness * math.sin(0.5 * math.pi * position_along_wave)))
 
 
-def stray_light_at(causes: Causes, camera: Camera, detector: Detector) -> float:
+def stray_light_at(causes: InjectedCauses, camera: Camera, detector: Detector) -> float:
     """Return the stray light on a detector [electron/px/s]."""
     x_deg = camera.plate_scale_arcsec_per_mm / 3600.0 * detector.x_mm
     return causes.stray_light_e_s * math.exp(-(FIELD_RADIUS_DEG - x_deg) / STRAY_LIGHT_SCALE_DEG)

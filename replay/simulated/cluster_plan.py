@@ -40,7 +40,7 @@ class JobCosts(FrozenModel):
     source: str = Field(default="", description="Source of these values.")
 
 
-class Demand(FrozenModel):
+class ClusterLoad(FrozenModel):
     """The load on the cluster: the number of detectors and the exposure cadence."""
 
     detectors: int = Field(gt=0)
@@ -143,7 +143,7 @@ class ClusterPlan:
 
 
 def simulate_latency(
-    demand: Demand,
+    demand: ClusterLoad,
     costs: JobCosts,
     workers: int,
     *,
@@ -250,7 +250,7 @@ def simulate_queue(
 
 
 def plan_cluster(
-    demand: Demand,
+    demand: ClusterLoad,
     costs: JobCosts,
     nodes: Nodes,
     *,
@@ -284,7 +284,7 @@ def plan_cluster(
                 f"take {single_job_s:.1f} s; the plan has one worker per detector"
             )
     elif workers > demand.detectors:
-        advice.append(f"{workers - demand.detectors} more workers than detectors; these have no work")
+        advice.append(f"{workers - demand.detectors} more workers than detectors; the extra workers are idle")
     worker_gb = costs.memory_gb * (1 + demand.spare_processes) + WORKER_PARENT_GB
     cores = workers + sum(role.pods * role.cores for role in ROLES)
     memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in ROLES)
@@ -329,7 +329,7 @@ def _count_nodes(nodes: Nodes, workers: int, worker_gb: float, *, cores: float, 
     return max(math.ceil(workers / per_node), math.ceil(cores / usable_cores), math.ceil(memory_gb / usable_gb))
 
 
-def _advise_on_overload(demand: Demand, latency: Latency, load: float, workers: int) -> list[str]:
+def _advise_on_overload(demand: ClusterLoad, latency: Latency, load: float, workers: int) -> list[str]:
     """Return the advice if the workers do not suffice."""
     if load > workers:
         fraction = workers / load
@@ -352,7 +352,7 @@ def _advise_shedding(fraction: float) -> str:
     return f"let load shedding go to {'ccd_checkerboard' if fraction >= 0.5 else 'raft_checkerboard or fewer'}"
 
 
-def redis_mb(demand: Demand) -> float:
+def redis_mb(demand: ClusterLoad) -> float:
     """Return the memory that Redis needs [MB]. 10 MB were measured for 205 detectors, nearly all for the event stream.
 
     It grows with the number of detectors, but not with the number of exposures. The result is doubled, because a rewrite
@@ -361,7 +361,7 @@ def redis_mb(demand: Demand) -> float:
     return 2 * (5.0 + 5.0 * demand.detectors / 205)
 
 
-def _find_min_workers(demand: Demand, costs: JobCosts, target_s: float, seed: int) -> int | None:
+def _find_min_workers(demand: ClusterLoad, costs: JobCosts, target_s: float, seed: int) -> int | None:
     """Return the smallest sufficient number of workers; None if one per detector does not suffice."""
 
     def is_sufficient(workers: int) -> bool:

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.optics import OPTICS, donut_factory, intrinsic_zernikes_m
+from payloads.focus.optics import OPTICS_BY_CAMERA, donut_factory, intrinsic_zernikes_m
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.errors import PayloadError
@@ -25,7 +25,7 @@ def has_corner_donuts(exposure: PlannedExposure, camera: Camera, detector: Detec
     """Return whether a detector gets donuts: it is a wavefront sensor with known optics, and the camera is in focus."""
     if detector.purpose is not DetectorPurpose.WAVEFRONT or not detector.z_mm or exposure.defocus_mm:
         return False
-    if camera.name not in OPTICS or exposure.physical_filter is None:
+    if camera.name not in OPTICS_BY_CAMERA or exposure.physical_filter is None:
         return False
     try:
         donut_factory(camera.name, pixel_m=detector.pixel_mm * 1e-3)

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationError
 
-from payloads.focus.optics import OPTICS
+from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.definitions.camera.models import Camera
@@ -25,7 +25,7 @@ from rapid.definitions.exposure.site_fields import DayNumber
 from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
-from replay.simulated.causes import NO_CAUSES, Causes
+from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
 from replay.simulated.scene import Scene
 from replay.simulated.star_image import Turbulence
@@ -83,7 +83,7 @@ class ScienceBlock(FiniteFrozenModel):
         default_factory=dict,
         description="Detectors that are not read out, by the exposure's index in the block, from 0.",
     )
-    causes: Causes = Field(default=NO_CAUSES, description="Faults of the block's exposures.")
+    causes: InjectedCauses = Field(default=NO_CAUSES, description="Faults of the block's exposures.")
 
 
 class SweepBlock(FiniteFrozenModel):
@@ -149,7 +149,7 @@ class PlannedExposure(FiniteFrozenModel):
     zernikes_um: tuple[float, ...] = ()
     field_seed: int = 0
     stars_per_detector: int = 0
-    causes: Causes = NO_CAUSES
+    causes: InjectedCauses = NO_CAUSES
     air: Turbulence | None = None
     """The turbulence model of ray-traced stars; None for Moffat stars."""
     # Left out when absent, so that recordings without an ordinary sky keep their format.
@@ -235,7 +235,9 @@ class NightPlan(FiniteFrozenModel):
         for block_index, block in enumerate(self.blocks):
             if isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
                 begin = max(begin, sky.start if sky else day + timedelta(hours=24))  # the night begins
-            is_traced = camera.name in OPTICS or (isinstance(block, ScienceBlock) and block.causes.changes_psf)
+            is_traced = camera.name in OPTICS_BY_CAMERA or (
+                isinstance(block, ScienceBlock) and block.causes.changes_psf
+            )
             for block_values in _expand_block(block, block_index, self.seed):
                 seq_num = self.first_seq_num + len(planned)
                 progress = len(planned) / max(n_exposures - 1, 1)

@@ -32,7 +32,7 @@ from replay.simulated.truth import (
     DetectorTruth,
     detector_truth,
     make_rng,
-    vignetting,
+    vignetting_coefficients,
 )
 
 ADC_MAX = (1 << 18) - 1
@@ -382,7 +382,7 @@ class Renderer:
             stars = _add_sources(exposure, self.camera, detector, source_light)
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
         signal = self._buffers.get("signal", shape)
-        vig_a, vig_b = vignetting(self.camera)
+        vig_a, vig_b = vignetting_coefficients(self.camera)
         w_mm, h_mm = detector.focal_plane_size_mm
         kernels.expose(
             source_light,

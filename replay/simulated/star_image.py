@@ -42,7 +42,7 @@ class Motion:
     shake_arcsec: tuple[float, float] = (0.0, 0.0)
 
 
-STILL = Motion()
+NO_MOTION = Motion()
 
 
 @lru_cache(maxsize=256)
@@ -73,7 +73,7 @@ def star_image(
     pixel_scale_arcsec: float,
     size_px: int,
     air: Turbulence = Turbulence.VON_KARMAN,
-    motion: Motion = STILL,
+    motion: Motion = NO_MOTION,
     e1: float = 0.0,
     e2: float = 0.0,
 ) -> NDArray[np.float32]:

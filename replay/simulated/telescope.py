@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus import zernike
-from payloads.focus.optics import OPTICS, WAVELENGTH_M
+from payloads.focus.optics import OPTICS_BY_CAMERA, WAVELENGTH_M
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated.plan import PlannedExposure
@@ -50,7 +50,7 @@ class TelescopeState:
     mirror_um: tuple[tuple[int, float], ...] = ()
 
 
-def rays_at(exposure: PlannedExposure, camera: Camera, detector: Detector) -> Rays:
+def trace_star_rays(exposure: PlannedExposure, camera: Camera, detector: Detector) -> Rays:
     """Return the positions of a star's rays about their centroid [arcsec], shape (2, n_rays), in focal-plane axes."""
     x_deg, y_deg = (float(angle) for angle in focal_plane_to_field_angle(camera, detector.x_mm, detector.y_mm))
     causes = exposure.causes
@@ -65,14 +65,14 @@ def rays_at(exposure: PlannedExposure, camera: Camera, detector: Detector) -> Ra
         wavefront_um=tuple((j, um) for j, um in ((6, astigmatism), (7, coma_y), (8, coma_x)) if um),
         mirror_um=tuple(sorted(causes.mirror_um.items())),
     )
-    if camera.name not in OPTICS:
+    if camera.name not in OPTICS_BY_CAMERA:
         x_deg = y_deg = 0.0  # an ideal telescope is the same everywhere
     return trace_rays(state, round(x_deg, 4), round(y_deg, 4))
 
 
 @lru_cache(maxsize=1024)
 def trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> Rays:
-    """Return the positions of the rays of a star at a field angle, in the same form as `rays_at`."""
+    """Return the positions of the rays of a star at a field angle, in the same form as `trace_star_rays`."""
     optic = _build_optic(state)
     if optic is None:
         return _ideal_rays(state)
@@ -100,13 +100,13 @@ def _centre_rays(x_rad: NDArray[Any], y_rad: NDArray[Any]) -> Rays:
 @lru_cache(maxsize=64)
 def _build_optic(state: TelescopeState) -> Any | None:
     """Return the batoid model of the telescope; None if there is none."""
-    if state.camera not in OPTICS or state.band not in WAVELENGTH_M:
+    if state.camera not in OPTICS_BY_CAMERA or state.band not in WAVELENGTH_M:
         return None
     try:
         import batoid
     except ImportError:
         return None
-    prescription_file, _, camera_optic_name = OPTICS[state.camera]
+    prescription_file, _, camera_optic_name = OPTICS_BY_CAMERA[state.camera]
     shift_m = (state.focus_um + BEST_FOCUS_UM[state.camera]) * 1e-6
     optic = _load_prescription(prescription_file.format(band=state.band)).withGloballyShiftedOptic(
         camera_optic_name, [0.0, 0.0, shift_m]

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.star_image import OVERSAMPLING, Motion, Turbulence, star_image
-from replay.simulated.telescope import rays_at
+from replay.simulated.telescope import trace_star_rays
 
 STAMP_ARCSEC = 13.0
 MAX_STAMP_PX = 96
@@ -23,7 +23,7 @@ def render_psf(
     scale = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
     causes = exposure.causes
     return star_image(
-        rays_at(exposure, camera, detector),
+        trace_star_rays(exposure, camera, detector),
         seeing_arcsec=max(exposure.seeing_arcsec, 1.2 * scale),
         pixel_scale_arcsec=scale,
         size_px=size_px or min(MAX_STAMP_PX, max(16, 2 * round(STAMP_ARCSEC / scale / 2))),

@@ -115,7 +115,7 @@ def detector_truth(detector: Detector, seed: int) -> DetectorTruth:
     )
 
 
-def vignetting(camera: Camera) -> tuple[float, float]:
+def vignetting_coefficients(camera: Camera) -> tuple[float, float]:
     """Return ``a, b`` of the illumination ``1 - a r^2 - b r^4`` with r in mm from the optical axis.
 
     Falls by 2 % at half and 8 % at the full radius of the field, then steeply: the shape of a wide-field

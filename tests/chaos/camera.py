@@ -10,7 +10,7 @@ from pathlib import Path
 from astropy.io import fits
 
 from rapid.definitions.exposure.naming import parse_raw_name
-from replay.recording.delivered import Delivered, Delivery
+from replay.recording.delivered import Delivery, DeliveryLog
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan, PlannedExposure
 from tests.chaos.schedule import DeliveryFault, ExposureScenario
@@ -38,7 +38,7 @@ class ChaosCamera:
     """
 
     def __init__(self, plan: NightPlan, raws: Path, stopped: threading.Event) -> None:
-        self.delivered = Delivered()
+        self.delivered = DeliveryLog()
         self._simulator = NightSimulator(plan, directory_sink(raws), n_threads=1)
         self._exposures = {exposure.seq_num: exposure for exposure in self._simulator.exposures}
         self._detectors_by_name = self._simulator.camera.by_name

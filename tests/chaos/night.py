@@ -25,7 +25,7 @@ from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
 from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, truncate_problems
-from replay.playing.board_events import BoardFollower
+from replay.playing.board_events import QueueEventFollower
 from replay.simulated.plan import NightPlan
 from tests.chaos.camera import ChaosCamera
 from tests.chaos.faults import Injector
@@ -135,7 +135,7 @@ class ChaosNight:
         """Play the night and return its report."""
         start = time.monotonic()
         run_without_root_access(self._start)
-        follower = BoardFollower(self.supervisor.redis_url, self.camera_name, on_event=self._record_enqueue_time)
+        follower = QueueEventFollower(self.supervisor.redis_url, self.camera_name, on_event=self._record_enqueue_time)
         follower.start()
         results = open_results(self.settings.results)
         products = DirectoryStore(Path(self.settings.products))
@@ -148,7 +148,7 @@ class ChaosNight:
                 follower.wait_for_event(0.2)  # Site events start only once the system works.
             self._play_scenes(follower)
             self._wait_until_settled(state_checker, follower, results)
-            self._problems += truncate_problems(state_checker.unaccounted())
+            self._problems += truncate_problems(state_checker.find_state_violations())
             may_have_lost_writes = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.injected)
             self._problems += truncate_problems(
                 state_checker.find_batch_problems(may_have_lost_writes=may_have_lost_writes)
@@ -213,7 +213,7 @@ class ChaosNight:
                 if result.detector == detector and result.provenance.raw_sha256 != delivery.sha256:
                     yield f"exposure {exposure} detector {detector} has a result of a raw that has been replaced"
 
-    def _play_scenes(self, follower: BoardFollower) -> None:
+    def _play_scenes(self, follower: QueueEventFollower) -> None:
         """Deliver the exposure of each scene while its faults are injected."""
         for scene in self.schedule.scenes:
             camera_thread = threading.Thread(
@@ -234,7 +234,7 @@ class ChaosNight:
         self.camera.finish()
         self.injector.finish()
 
-    def _count_open_raws(self, follower: BoardFollower) -> int:
+    def _count_open_raws(self, follower: QueueEventFollower) -> int:
         """Return the number of delivered raws that are neither finished nor failed."""
         delivered = self.camera.delivered
         return delivered.n_raws - delivered.n_truncated - len(follower.history.settled)
@@ -247,7 +247,7 @@ class ChaosNight:
             self._stopped.set()
 
     def _wait_until_settled(
-        self, state_checker: RawStateChecker, follower: BoardFollower, results: ResultsStore
+        self, state_checker: RawStateChecker, follower: QueueEventFollower, results: ResultsStore
     ) -> None:
         """Wait until all work has ended. If progress stops first, record the unfinished work as problems."""
         last_progress_s, previous_n_events = time.monotonic(), -1
@@ -255,9 +255,9 @@ class ChaosNight:
             with contextlib.suppress(RapidError):
                 # The head notices repaired and replaced raws with a delay.
                 is_open = (
-                    any(state_checker.unsettled())
+                    any(state_checker.find_unfinished())
                     or any(self._find_outdated_results(results))
-                    or any(state_checker.unaccounted())
+                    or any(state_checker.find_state_violations())
                 )
                 if not (is_open or self._check_quarantine(results)):
                     return
@@ -265,7 +265,9 @@ class ChaosNight:
             if n_events != previous_n_events:
                 last_progress_s, previous_n_events = time.monotonic(), n_events
             if time.monotonic() - last_progress_s > STALL_TIMEOUT_S or self._stopped.is_set():
-                self._problems += truncate_problems([*state_checker.unsettled(), *self._find_outdated_results(results)])
+                self._problems += truncate_problems(
+                    [*state_checker.find_unfinished(), *self._find_outdated_results(results)]
+                )
                 return
             follower.wait_for_event(1.0)
 
@@ -273,7 +275,7 @@ class ChaosNight:
         if name.startswith("gather"):
             self._interruptions.append(Interruption(now_s := datetime.now(UTC).timestamp(), now_s))
 
-    def _wait_for_plots(self, state_checker: RawStateChecker, follower: BoardFollower) -> float:
+    def _wait_for_plots(self, state_checker: RawStateChecker, follower: QueueEventFollower) -> float:
         """Wait until the gather has registered its plots, and return the time up to which it must have [Unix seconds]."""
         until_s = datetime.now(UTC).timestamp()
         end_s = time.monotonic() + PLOT_TIMEOUT_S
@@ -283,7 +285,7 @@ class ChaosNight:
 
     def _report(
         self,
-        follower: BoardFollower,
+        follower: QueueEventFollower,
         board: JobQueue,
         results: ResultsStore,
         state_checker: RawStateChecker,

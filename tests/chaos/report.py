@@ -10,7 +10,7 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from replay.playing.board_events import BoardHistory
+from replay.playing.board_events import QueueEventHistory
 from tests.chaos.faults import InjectedFault
 from tests.chaos.schedule import FaultKind
 
@@ -175,7 +175,7 @@ def explain_slowest_exposures(
 
 
 def measure_recovery_times(
-    injected: list[InjectedFault], history: BoardHistory, logs: Path
+    injected: list[InjectedFault], history: QueueEventHistory, logs: Path
 ) -> dict[str, DurationStatistics]:
     """Return the recovery times after the faults.
 
@@ -209,7 +209,7 @@ def measure_recovery_times(
     }
 
 
-def _job_recoveries(injected: list[InjectedFault], history: BoardHistory) -> list[float]:
+def _job_recoveries(injected: list[InjectedFault], history: QueueEventHistory) -> list[float]:
     worker_faults = [
         (event.at.timestamp() * 1000, event.fault.target)
         for event in injected

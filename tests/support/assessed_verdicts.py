@@ -14,7 +14,7 @@ from payloads.verdict.decide import SEVERITY
 from payloads.verdict.judge import judge
 from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import CauseKind
-from payloads.verdict.requirements import Purpose, Require, load_requirements
+from payloads.verdict.requirements import LimitedQuantity, RequirementContext, load_requirements
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.gather.decide import focal_plane_metrics
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -47,7 +47,7 @@ class AssessedVerdict:
     judgement: Judgement
     accepted: set[CauseKind]
     is_near_limit: bool
-    misses: dict[Require, float] = field(default_factory=dict)
+    misses: dict[LimitedQuantity, float] = field(default_factory=dict)
 
     @property
     def main(self) -> CauseKind | None:
@@ -151,19 +151,19 @@ def _fwhm_contributions(case: FaultyExposure, limit: float) -> dict[CauseKind, f
     return added
 
 
-def _effect_sizes(case: FaultyExposure, name: Require, limit: float) -> dict[CauseKind, float]:
+def _effect_sizes(case: FaultyExposure, name: LimitedQuantity, limit: float) -> dict[CauseKind, float]:
     """Return the size of the causes that explain a missed requirement, in any unit."""
     causes, camera = case.exposure.causes, small_lsstcam()
-    if name is Require.IMAGE_QUALITY:
+    if name is LimitedQuantity.IMAGE_QUALITY:
         return _fwhm_contributions(case, limit)
-    if name is Require.ELLIPTICITY:
+    if name is LimitedQuantity.ELLIPTICITY:
         total_ellipticity = true_shape(case.exposure, every=4)[1]
         return {
             kind: total_ellipticity - true_shape(without_cause(case.exposure, kind), every=4)[1]
             for kind in case.injected
             if kind in BLURRING_CAUSES
         }
-    if name is Require.USABLE:
+    if name is LimitedQuantity.USABLE:
         return {
             CauseKind.DEAD_AMPS: float(len(causes.dead_amps)),
             CauseKind.NOISY_AMPS: float(len(causes.noisy_amps)),
@@ -180,7 +180,7 @@ def assess(case: FaultyExposure, measurements: list[DetectorMeasurements]) -> As
     verdict = judge(summary, camera, measurements)
     assert verdict is not None
     requirements = load_requirements()
-    required = requirements.select_with_limits(Purpose(camera="LSSTCam", image_type="science", band="r"))
+    required = requirements.select_with_limits(RequirementContext(camera="LSSTCam", image_type="science", band="r"))
     width, elongation = true_shape(exposure)
     zenith_fwhm = standardise_fwhm(width, airmass=summary.info["airmass"], band="r")
     causes = exposure.causes
@@ -198,16 +198,20 @@ def assess(case: FaultyExposure, measurements: list[DetectorMeasurements]) -> As
     stray = np.median([stray_light_at(causes, camera, d) for d in camera.detectors])
     sky = causes.light_factor * exposure.level_e / exposure.exposure_time_s + float(stray)
     values = {
-        Require.IMAGE_QUALITY: zenith_fwhm,
-        Require.ELLIPTICITY: elongation,
-        Require.TRANSPARENCY: float(np.median(light)),
-        Require.SKY: sky / requirements.dark_sky_e_s["LSSTCam"]["r"],
-        Require.USABLE: 1.0 - len(bad_detectors) / len(camera.detectors),
+        LimitedQuantity.IMAGE_QUALITY: zenith_fwhm,
+        LimitedQuantity.ELLIPTICITY: elongation,
+        LimitedQuantity.TRANSPARENCY: float(np.median(light)),
+        LimitedQuantity.SKY: sky / requirements.dark_sky_e_s["LSSTCam"]["r"],
+        LimitedQuantity.USABLE: 1.0 - len(bad_detectors) / len(camera.detectors),
     }
     fatal = FATAL_CAUSES.intersection(case.injected)
     # The limit on the sky follows the moon.
     limits = {name: entry.limit for name, entry in required.items()}
-    limits |= {Require(check.requirement): check.limit for check in verdict.checks if check.requirement == Require.SKY}
+    limits |= {
+        LimitedQuantity(check.requirement): check.limit
+        for check in verdict.checks
+        if check.requirement == LimitedQuantity.SKY
+    }
     grades = [make_check(name, values[name], limit, "").judgement for name, limit in limits.items()]
     judgement = Judgement.BAD if fatal else max(grades, key=SEVERITY.index)
     misses = {name: measure_miss_factor(values[name], limit, is_upper=name.is_upper) for name, limit in limits.items()}

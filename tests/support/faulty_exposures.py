@@ -11,7 +11,7 @@ from payloads.quality.stars import Stars, measure_moments
 from payloads.verdict.models import CauseKind
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera, Detector
-from replay.simulated.causes import ZERO_PAIR, Causes
+from replay.simulated.causes import ZERO_PAIR, InjectedCauses
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.star_image import OVERSAMPLING, Turbulence
 from replay.simulated.traced_stars import render_psf
@@ -216,7 +216,7 @@ def _draw_sun_and_moon(kinds: list[CauseKind], rng: np.random.Generator, *, sky_
     return min(moons, key=mismatch)
 
 
-def make_guider_metrics(causes: Causes) -> dict[str, float]:
+def make_guider_metrics(causes: InjectedCauses) -> dict[str, float]:
     """Return the metrics of the guide stars, which show both shake and drift."""
     jitter = [math.hypot(shake, GUIDE_STAR_JITTER_ARCSEC) for shake in causes.shake_arcsec]
     drift_variance = sum(length**2 for length in causes.drift_arcsec) / 12.0
@@ -228,7 +228,7 @@ def make_guider_metrics(causes: Causes) -> dict[str, float]:
     }
 
 
-def make_mount_metrics(causes: Causes, rng: np.random.Generator) -> dict[str, float]:
+def make_mount_metrics(causes: InjectedCauses, rng: np.random.Generator) -> dict[str, float]:
     """Return the metrics of the mount's encoders, which show shake but not drift."""
     time_s = np.arange(0, 30, 0.05)
     elevation_deg = 62.0

@@ -23,7 +23,7 @@ from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import primary_header
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.render import Renderer, StarTruth, catalogue
-from replay.simulated.truth import vignetting
+from replay.simulated.truth import vignetting_coefficients
 
 DATA_WIDTH, DATA_HEIGHT = 56, 224
 PRESCAN, OVERSCAN = 3, 20
@@ -112,7 +112,7 @@ class SmallField:
     def quality_of(self, exposure: PlannedExposure) -> ImageQuality:
         """Return the payload, with a reference catalogue of the field that the header names."""
         # A site measures its clear sky with its own CCDs, and no flat corrects their vignetting here.
-        a, b = vignetting(self.camera)
+        a, b = vignetting_coefficients(self.camera)
         r2 = np.median([d.x_mm**2 + d.y_mm**2 for d in self.camera.detectors if d.id in exposure.detectors])
         clear_mag = round(CLEAR_ZERO_POINT + 2.5 * float(np.log10(1.0 - a * r2 - b * r2**2)), 2)
         band, extinction_mag = "r", 0.0

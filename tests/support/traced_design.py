@@ -11,7 +11,7 @@ import galsim
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.optics import OPTICS, WAVELENGTH_M
+from payloads.focus.optics import OPTICS_BY_CAMERA, WAVELENGTH_M
 from payloads.verdict.optics import ANGLES, DATA, R_INNER_M, R_OUTER_M
 
 EVEN_TERMS = (4, 6, 8, 10, 11)
@@ -39,7 +39,7 @@ class TracedCamera:
 
     def telescope(self, band: str, shift_um: float) -> batoid.Optic:
         """Return the telescope with a shifted camera."""
-        file, _, name = OPTICS[self.camera]
+        file, _, name = OPTICS_BY_CAMERA[self.camera]
         return batoid.Optic.fromYaml(file.format(band=band)).withGloballyShiftedOptic(name, [0, 0, shift_um * 1e-6])
 
     def trace_rays(

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.area_grid import AREAS_PER_SIDE, N_AREAS, NEIGHBOURS, Array
+from payloads.quality.area_grid import ARE_AREAS_ADJACENT, AREAS_PER_SIDE, N_AREAS, Array
 from payloads.verdict.features.inputs import DetectorLike, read_column
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
@@ -46,7 +46,7 @@ STARLESS_FRACTION, MIN_STARS_ELSEWHERE = 0.25, 12
 
 
 @dataclass(frozen=True)
-class Areas:
+class AreaMeasurements:
     """Measurements in the grid areas of all CCDs with a result, of shape (n_detectors, N_AREAS); NaN where not measured.
 
     Attributes
@@ -99,7 +99,7 @@ class Areas:
         return right, up, relative_radius
 
 
-def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask) -> Areas:
+def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask) -> AreaMeasurements:
     """Return the areas of the detectors. An area without a measured value gets the value of its CCD.
 
     Parameters
@@ -132,7 +132,7 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         typical_n_stars >= MIN_STARS_ELSEWHERE
     )
     n_sources = column("n_sources", math.nan) / measured_row_fraction
-    return Areas(
+    return AreaMeasurements(
         detector=detector_ids,
         is_starless=(has_few_stars & np.isnan(metric("transparency")))[:, 0],
         psf_fwhm_arcsec=_percentile(fwhm, 50.0),
@@ -155,7 +155,7 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
 
 @dataclass(frozen=True)
 class AreaFactors:
-    """The factors of each area's effective exposure time, from 0 to 1, as arrays like those of `Areas`; exactly 1 where normal.
+    """The factors of each area's effective exposure time, from 0 to 1, as arrays like those of `AreaMeasurements`; exactly 1 where normal.
 
     Attributes
     ----------
@@ -211,7 +211,7 @@ class AreaFactors:
 
 
 def compare_areas(
-    areas: Areas, *, dark_sky_e: float | None, unvignetted_radius_deg: float | None = None
+    areas: AreaMeasurements, *, dark_sky_e: float | None, unvignetted_radius_deg: float | None = None
 ) -> AreaFactors:
     """Compare each area with the best part of the field.
 
@@ -249,7 +249,9 @@ def compare_areas(
     )
 
 
-def _compare_flux(areas: Areas, sky_e: Array, *, dark_sky_e: float | None, found: Array) -> tuple[Array, Mask]:
+def _compare_flux(
+    areas: AreaMeasurements, sky_e: Array, *, dark_sky_e: float | None, found: Array
+) -> tuple[Array, Mask]:
     """Return the flux relative to the best part of the field, and a mask of the shadowed areas."""
     star_flux_ratio = np.where(found > 0.5, areas.light, math.nan)
     star_flux_ratio = star_flux_ratio / max(_percentile(star_flux_ratio, BEST_PERCENTILE), 1e-3)
@@ -277,7 +279,7 @@ def _find_sky_dips(sky_e: Array, dark_sky_e: float | None) -> Array:
     return _keep_if_below(sky_e / np.where(ccd_sky_e > MIN_SKY_E, ccd_sky_e, math.nan), MIN_EVEN_SKY)
 
 
-def _is_ring(areas: Areas, selected: Mask) -> bool:
+def _is_ring(areas: AreaMeasurements, selected: Mask) -> bool:
     """Return whether the selected areas form a ring around the edge of the field, as vignetting does."""
     if not selected.any():
         return False
@@ -285,14 +287,14 @@ def _is_ring(areas: Areas, selected: Mask) -> bool:
     return math.hypot(right, up) < 0.3 and relative_radius > 1.1
 
 
-def _found_fraction(areas: Areas) -> Array:
+def _found_fraction(areas: AreaMeasurements) -> Array:
     """Return the fraction of the expected stars that were found around each area."""
     expected = np.where(areas.usable >= MIN_GOOD_PIXEL_FRACTION, areas.n_expected, 0.0)
     missing = np.maximum(expected - areas.n_found, 0.0)
     n_missing, n_expected = missing.sum(axis=1, keepdims=True), expected.sum(axis=1, keepdims=True)
     has_enough_missing = float(n_missing.sum()) >= MIN_MISSING_STARS
     # An area has few stars, so the missing ones are smoothed over its neighbours, preserving the total of the CCD.
-    weights = np.eye(N_AREAS) + 0.2 * NEIGHBOURS
+    weights = np.eye(N_AREAS) + 0.2 * ARE_AREAS_ADJACENT
     lost = missing @ weights / np.maximum(expected @ weights, 1e-9)
     lost *= n_missing / np.maximum(n_expected * lost.mean(axis=1, keepdims=True), 1e-9)
     return np.where(areas.is_starless[:, None], 0.0, 1.0 - has_enough_missing * np.minimum(lost, 1.0))

@@ -8,7 +8,7 @@ import numpy as np
 
 from payloads.measured import as_finite_float
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
-from payloads.verdict.features.models import Background, Estimate, Setup, Structure
+from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera
 
@@ -18,7 +18,7 @@ MIN_DETECTORS_FOR_GRADIENT = 6
 def measure_background(
     metrics: Mapping[str, Any],
     rows: Sequence[DetectorLike],
-    setup: Setup,
+    setup: ExposureSetup,
     camera: Camera,
     *,
     dark_sky_e_s: float | None,
@@ -76,13 +76,13 @@ def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | No
     return Estimate(value=round(change / median, 4), error=round(error / median, 4))
 
 
-def _measure_structure(rows: Sequence[DetectorLike]) -> Structure | None:
+def _measure_structure(rows: Sequence[DetectorLike]) -> BackgroundStructure | None:
     """Return how uneven the background is between the grid areas of all CCDs; None without a positive level."""
     levels = np.array([level for row in rows for level in row.areas.get("sky_e", ()) if level is not None])
     lower_quartile, upper_quartile = np.percentile(levels, (25, 75)) if len(levels) else (0.0, 0.0)
     if lower_quartile <= 0:
         return None
-    return Structure(
+    return BackgroundStructure(
         floor_e=round(lower_quartile, 2),
         excess_e=round(np.maximum(levels - lower_quartile, 0.0).mean(), 2),
         ceiling_e=round(upper_quartile, 2),

@@ -11,16 +11,16 @@ from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fw
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
-from payloads.verdict.features.inputs import DetectorLike, Reference, SummaryLike, finite_median
+from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike, finite_median
 from payloads.verdict.features.models import (
-    CATALOGUE,
+    CATALOGUE_SYSTEM,
     Electronics,
     Estimate,
+    ExposureSetup,
     Features,
     Photometry,
     Region,
     RegionKind,
-    Setup,
 )
 from payloads.verdict.features.photometry import (
     FluxMeasurement,
@@ -36,7 +36,7 @@ from payloads.verdict.features.psf import (
     measure_sources,
 )
 from payloads.verdict.features.regions import find_regions
-from payloads.verdict.grades import Require
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.requirements import Requirements
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
@@ -48,7 +48,7 @@ MIN_BROKEN_FRACTION = 0.5
 """Fraction of faulty amplifiers at which a whole CCD counts as unusable."""
 
 
-def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> Setup:
+def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> ExposureSetup:
     """Return how an exposure was taken."""
     header = StoredMetadata(summary.info)
     camera = camera_in_mode(camera, header.readout_mode)
@@ -59,7 +59,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
     provenance = getattr(rows[0], "provenance", None) if rows else None
     has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
-    return Setup(
+    return ExposureSetup(
         camera=camera.name,
         image_type=summary.image_type,
         begin=tai_to_utc(header.begin),
@@ -84,7 +84,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,
         corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
-        limits={name: limit for name in Require if (limit := as_finite_float(limits.get(name))) is not None},
+        limits={name: limit for name in LimitedQuantity if (limit := as_finite_float(limits.get(name))) is not None},
         header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
     )
 
@@ -96,8 +96,8 @@ def extract_features(
     requirements: Requirements,
     *,
     auxiliary: Mapping[str, Any] | None = None,
-    references: Iterable[Reference] = (),
-    other_filter: Reference | None = None,
+    references: Iterable[ReferenceExposure] = (),
+    other_filter: ReferenceExposure | None = None,
     late_detectors: frozenset[int] = frozenset(),
     is_provisional: bool = False,
 ) -> Features:
@@ -176,11 +176,16 @@ def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:
     if transparency is None:
         return FluxMeasurement((), reason="no CCD has measured it")
     dimming = Estimate(value=-2.5 * math.log10(max(transparency, 1e-3)))
-    return FluxMeasurement((), Photometry(system=CATALOGUE, dimming_mag=dimming))
+    return FluxMeasurement((), Photometry(system=CATALOGUE_SYSTEM, dimming_mag=dimming))
 
 
 def _measure_regions(
-    rows: Sequence[DetectorLike], camera: Camera, setup: Setup, electronics: Electronics, *, dark_level_e: float | None
+    rows: Sequence[DetectorLike],
+    camera: Camera,
+    setup: ExposureSetup,
+    electronics: Electronics,
+    *,
+    dark_level_e: float | None,
 ) -> tuple[dict[RegionKind, Region], float]:
     """Return the regions with a loss, and the dimming of the unaffected areas relative to the whole field [mag]."""
     if not rows:

@@ -48,7 +48,7 @@ class DetectorRow:
 
 
 @dataclass(frozen=True)
-class Reference:
+class ReferenceExposure:
     """An earlier exposure whose stars can be compared with those of a new one.
 
     Attributes

@@ -10,7 +10,7 @@ from enum import StrEnum
 
 from pydantic import BaseModel, ConfigDict, Field
 
-CATALOGUE = 0
+CATALOGUE_SYSTEM = 0
 """The value of `Photometry.system` for fluxes that were measured against the reference catalogue."""
 
 DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
@@ -62,7 +62,7 @@ class BlurBudget(StoredRecord):
     is_fit_suspect: bool = Field(default=False, description="Whether the fit is poor, or some CCDs show trails.")
 
     @property
-    def undiagnosed(self) -> float:
+    def undiagnosed_fwhm(self) -> float:
         """The FWHM without the detected contributions. Unlike `remainder`, it keeps insignificant fitted contributions."""
         blurs = (self.motion, self.focus, self.tilt, self.aberrations)
         rest2 = self.total**2 - sum(blur.value**2 for blur in blurs if blur is not None)
@@ -121,7 +121,7 @@ class FadedStars(StoredRecord):
 class Photometry(StoredRecord):
     """The flux of the stars, corrected for the extinction of a clear sky."""
 
-    system: int = Field(description="The flux reference: `CATALOGUE`, or the id of the field's first exposure.")
+    system: int = Field(description="The flux reference: `CATALOGUE_SYSTEM`, or the id of the field's first exposure.")
     dimming_mag: Estimate = Field(description="Relative to the predicted zero point, or to that first exposure.")
     best_region_mag: float = Field(default=0.0, description="Dimming of the best region, relative to `dimming_mag`.")
     range_mag: tuple[float, float] = Field(
@@ -131,7 +131,7 @@ class Photometry(StoredRecord):
     faded: FadedStars | None = Field(default=None, description="None without an earlier exposure of the field.")
 
 
-class Structure(StoredRecord):
+class BackgroundStructure(StoredRecord):
     """How uneven the background is between the areas of the field, from targets, vignetting, shadows or stray light."""
 
     floor_e: float = Field(description="Lower quartile of the areas' levels.")
@@ -150,7 +150,7 @@ class Background(StoredRecord):
     moon_altitude_deg: float | None = None
     sun_altitude_deg: float | None = None
     gradient: Estimate | None = Field(default=None, description="Change across a mosaic, as a fraction of the level.")
-    structure: Structure | None = None
+    structure: BackgroundStructure | None = None
 
 
 class RegionKind(StrEnum):
@@ -205,7 +205,7 @@ class Electronics(StoredRecord):
     )
 
 
-class Setup(StoredRecord):
+class ExposureSetup(StoredRecord):
     """How the exposure was taken, according to its header and the camera definition."""
 
     camera: str
@@ -245,12 +245,12 @@ class Setup(StoredRecord):
         """The filter and the readout mode, which select the baselines."""
         return self.physical_filter, self.readout_mode
 
-    def has_similar_time(self, other: "Setup", *, max_ratio: float = 2.0) -> bool:
+    def has_similar_exposure_time(self, other: "ExposureSetup", *, max_ratio: float = 2.0) -> bool:
         """Return whether another exposure was about equally long."""
         short, long = sorted((self.exposure_time_s or 0.0, other.exposure_time_s or 0.0))
         return long <= max_ratio * short
 
-    def has_same_pointing(self, other: "Setup") -> bool:
+    def has_same_pointing(self, other: "ExposureSetup") -> bool:
         """Return whether another exposure overlaps this one well; without coordinates, whether it has the same target."""
         if self.ra_deg is None or self.dec_deg is None or other.ra_deg is None or other.dec_deg is None:
             return self.ra_deg is None and other.ra_deg is None and self.target == other.target
@@ -268,7 +268,7 @@ class Features(StoredRecord):
 
     exposure_id: int = 0
     day_obs: int = 0
-    setup: Setup
+    setup: ExposureSetup
     electronics: Electronics
     sources: Sources | None = None
     psf: Psf | None = None

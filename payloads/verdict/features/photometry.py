@@ -12,8 +12,8 @@ from typing import Any
 import numpy as np
 
 from payloads.verdict.features.faded_stars import find_faded_stars
-from payloads.verdict.features.inputs import DetectorLike, Reference, finite_median, read_column
-from payloads.verdict.features.models import CATALOGUE, Estimate, Photometry, Psf, Setup
+from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf
 from payloads.verdict.features.reference import MIN_STARS_TO_RECOGNISE, StarComparison
 from payloads.verdict.sky_model import predict_extinction_mag
 from rapid.definitions.camera.models import Camera
@@ -81,7 +81,7 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
     if len(dimming := _read_dimming(rows)):
         error = 1.25 * CATALOGUE_STAR_ERROR_MAG / math.sqrt(max(n_matched.sum(), 1.0))
         photometry = Photometry(
-            system=CATALOGUE,
+            system=CATALOGUE_SYSTEM,
             dimming_mag=_rounded_estimate(float(np.median(dimming)), error),
             range_mag=_measure_extinction_range(rows),
         )
@@ -93,10 +93,10 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
 def measure_against_references(
     rows: Sequence[DetectorLike],
     info: Mapping[str, Any],
-    references: Iterable[Reference],
+    references: Iterable[ReferenceExposure],
     *,
     exposure_id: int,
-    setup: Setup,
+    setup: ExposureSetup,
     psf: Psf | None,
     camera: Camera,
 ) -> FluxMeasurement:
@@ -135,13 +135,17 @@ def measure_against_references(
     )
 
 
-def has_same_fluxes(rows: Sequence[DetectorLike], info: Mapping[str, Any], other: Reference, camera: Camera) -> bool:
+def has_same_fluxes(
+    rows: Sequence[DetectorLike], info: Mapping[str, Any], other: ReferenceExposure, camera: Camera
+) -> bool:
     """Return whether an exposure shows the stars of another one, each as bright as it was."""
     dimming = StarComparison(rows, info, other, camera).dimming_mag
     return len(dimming) >= MIN_STARS_TO_RECOGNISE and float(np.median(np.abs(dimming))) < SAME_FLUX_MAG
 
 
-def _tie_to_reference(dimming: Estimate, reference: Reference, setup: Setup, psf: Psf | None) -> Photometry:
+def _tie_to_reference(
+    dimming: Estimate, reference: ReferenceExposure, setup: ExposureSetup, psf: Psf | None
+) -> Photometry:
     """Return the photometry in the reference's system, without the extinction of a clear sky."""
     earlier = reference.features
     reference_photometry = earlier.photometry or Photometry(
@@ -154,12 +158,12 @@ def _tie_to_reference(dimming: Estimate, reference: Reference, setup: Setup, psf
         errors.append(APERTURE_ERROR_MAG * math.log(psf.fwhm_arcsec.value / earlier.psf.fwhm_arcsec.value))
         if psf.ellipticity is not None and earlier.psf.ellipticity is not None:
             errors.append(APERTURE_ERROR_MAG * (psf.ellipticity.value - earlier.psf.ellipticity.value))
-    if not setup.has_similar_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
+    if not setup.has_similar_exposure_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
         errors.append(SHUTTER_ERROR_MAG)
     return Photometry(system=reference_photometry.system, dimming_mag=_rounded_estimate(value, math.hypot(*errors)))
 
 
-def _expects_same_stars(setup: Setup, info: Mapping[str, Any], reference: Reference) -> bool:
+def _expects_same_stars(setup: ExposureSetup, info: Mapping[str, Any], reference: ReferenceExposure) -> bool:
     """Return whether the headers imply the same stars: the same target, depth and orientation of the camera."""
     header, reference_header, earlier = StoredMetadata(info), StoredMetadata(reference.info), reference.features.setup
     if header.rotator_angle_deg is None or reference_header.rotator_angle_deg is None:
@@ -170,7 +174,12 @@ def _expects_same_stars(setup: Setup, info: Mapping[str, Any], reference: Refere
         )
     has_known_target = setup.ra_deg is not None or bool(setup.target)
     is_same_target = has_known_target and setup.target == earlier.target and setup.has_same_pointing(earlier)
-    return is_same_target and has_same_orientation and setup.has_similar_time(earlier) and not setup.is_moving_target
+    return (
+        is_same_target
+        and has_same_orientation
+        and setup.has_similar_exposure_time(earlier)
+        and not setup.is_moving_target
+    )
 
 
 def _read_dimming(rows: Sequence[DetectorLike]) -> np.ndarray:

@@ -11,7 +11,7 @@ from payloads.measured import as_finite_float
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
 from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
-from payloads.verdict.features.models import BlurBudget, Estimate, Psf, Setup, Sources
+from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
 from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_optical_design
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
@@ -32,7 +32,7 @@ N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
 """Number of sources that `payloads.quality.telescope_motion` searches for doubles, and the maximum number of chance pairs."""
 
 
-def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup) -> Psf | None:
+def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
     """Return the median PSF, without its blur budget; None if no star was measured."""
     fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec_median"))
     if fwhm is None or fwhm <= 0:
@@ -66,7 +66,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
     )
 
 
-def measure_sources(rows: Sequence[DetectorLike], setup: Setup) -> Sources | None:
+def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup) -> Sources | None:
     """Return the counts and shapes of the sources; None if no payload has looked for stars."""
     if not any("n_psf_stars" in row.metrics for row in rows):
         return None
@@ -100,7 +100,7 @@ def find_trailed_or_doubled_detectors(rows: Sequence[DetectorLike]) -> NDArray[n
 
 
 def measure_budget(
-    psf: Psf, metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: Setup, camera: Camera
+    psf: Psf, metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup, camera: Camera
 ) -> BlurBudget:
     """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
     auxiliary = AuxiliaryMeasurements(

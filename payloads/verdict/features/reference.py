@@ -15,9 +15,9 @@ from numpy.typing import NDArray
 from payloads.astrometry.matching import Pointing, match_points, pixels_to_field_angle, project, unproject
 from payloads.measured import as_finite_float
 from payloads.quality import area_grid
-from payloads.quality.area_grid import EDGE_PX, MIN_STARS, Array
+from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, Array
 from payloads.quantiles import median
-from payloads.verdict.features.inputs import DetectorLike, DetectorRow, Reference
+from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure
 from payloads.verdict.features.models import Estimate
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -98,7 +98,7 @@ class StarComparison:
     """
 
     def __init__(
-        self, rows: Sequence[DetectorLike], info: Mapping[str, Any], reference: Reference, camera: Camera
+        self, rows: Sequence[DetectorLike], info: Mapping[str, Any], reference: ReferenceExposure, camera: Camera
     ) -> None:
         self.rows, self.reference, self.camera = rows, reference, camera
         self.pointing, self.earlier_pointing = _read_pointing(info, camera), _read_pointing(reference.info, camera)
@@ -155,7 +155,7 @@ class StarComparison:
         middle = values[np.searchsorted(np.cumsum(1.0 / errors), 0.5 * np.sum(1.0 / errors))]
         errors = errors * max(1.4826 * median(np.abs(values - middle) / errors), 1.0)
         weights = (np.abs(values - middle) < 2.5 * errors) / errors**2
-        error = math.hypot(1.1 / math.sqrt(weights.sum()), VARIABLE_STAR_ERROR_MAG * (len(values) < MIN_STARS))
+        error = math.hypot(1.1 / math.sqrt(weights.sum()), VARIABLE_STAR_ERROR_MAG * (len(values) < MIN_STARS_PER_AREA))
         return Estimate(value=float(np.average(values, weights=weights)), error=error)
 
     def estimate_dimming_by_rank(self) -> Estimate | None:
@@ -163,7 +163,7 @@ class StarComparison:
         current_mags, reference_mags = (
             np.sort(stars.mag[stars.measured]) for stars in (self.current_stars, self.reference_stars)
         )
-        if not MIN_STARS <= len(current_mags) < min(len(reference_mags) / 2, MIN_STARS_TO_RECOGNISE):
+        if not MIN_STARS_PER_AREA <= len(current_mags) < min(len(reference_mags) / 2, MIN_STARS_TO_RECOGNISE):
             return None
         dimming = median(current_mags - reference_mags[: len(current_mags)])
         return Estimate(value=dimming, error=RANKED_ERROR_MAG) if dimming > MIN_RANKED_LOSS_MAG else None
@@ -218,7 +218,7 @@ class StarComparison:
             ).reshape(-1, 2)
             agrees = area_grid.squared_distances(shifts, shifts) <= tolerance2
             voters = agrees[agrees.sum(axis=1).argmax()]
-            if voters.sum() >= max(min(MIN_STARS, n_voters), MIN_SHIFT_FRACTION * n_voters):
+            if voters.sum() >= max(min(MIN_STARS_PER_AREA, n_voters), MIN_SHIFT_FRACTION * n_voters):
                 positions = positions + shifts[voters].mean(axis=0)
                 distance2 = area_grid.squared_distances(
                     positions[reference_indices], self.current_stars.plane[current_indices]
@@ -230,7 +230,7 @@ class StarComparison:
     def _match_brightest(self) -> _Match | None:
         """Match the brightest star of a sparse field to the brightest of the reference, if it has hardly moved."""
         current_indices, reference_indices = self.current_stars.measured, self.reference_stars.measured
-        if not 0 < min(len(current_indices), len(reference_indices)) <= MIN_STARS:
+        if not 0 < min(len(current_indices), len(reference_indices)) <= MIN_STARS_PER_AREA:
             return None
         shift = self.current_stars.plane[current_indices[0]] - self.reference_stars.plane[reference_indices[0]]
         is_near = np.linalg.norm(shift) <= MAX_DRIFT_PX * self.camera.pixel_scale_arcsec
@@ -242,10 +242,10 @@ class StarComparison:
         plane = self.pointing.to_plane(*pixels_to_field_angle(self.camera, detector, *corners.T))
         to_pixels = np.linalg.lstsq(np.column_stack((plane, np.ones(4))), corners, rcond=None)[0]
         pixels = self.expected_positions @ to_pixels[:2] + to_pixels[2]
-        near = np.flatnonzero(np.abs(pixels[:, 0] - detector.width / 2) < detector.width / 2 - EDGE_PX)
+        near = np.flatnonzero(np.abs(pixels[:, 0] - detector.width / 2) < detector.width / 2 - EDGE_MARGIN_PX)
         first, last = np.reshape(measured_rows or (0, detector.height), (-1, 2)).T
         y = pixels[near, 1:]
-        inside = near[((y > first + EDGE_PX) & (y < last - EDGE_PX)).any(axis=1)]
+        inside = near[((y > first + EDGE_MARGIN_PX) & (y < last - EDGE_MARGIN_PX)).any(axis=1)]
         return inside, pixels[inside]
 
     def compare_cores(self, dimming_mag: float) -> tuple[Array, Array]:
@@ -295,7 +295,7 @@ class StarComparison:
         is_found = distance2.min(axis=1) <= max(area_grid.MATCH_RADIUS_ARCSEC, fwhm) ** 2
         brightening_mag = np.where(is_found, reference_stars.mag[expected_indices] - current_stars.mag[partner], np.nan)
         matched = brightening_mag[np.isfinite(brightening_mag)]
-        if len(matched) < MIN_STARS:
+        if len(matched) < MIN_STARS_PER_AREA:
             # If the CCD has many unmatched stars, they are not hidden by cloud. It either overlaps the reference
             # little, or the camera's geometry is inexact. No stars are then counted as expected.
             has_other_stars = (

@@ -5,8 +5,8 @@ A loss is the fraction of the effective exposure time that is lost, relative to 
 
 import numpy as np
 
-from payloads.quality.area_grid import NEIGHBOURS, Array
-from payloads.verdict.features.areas import AreaFactors, Areas, Mask
+from payloads.quality.area_grid import ARE_AREAS_ADJACENT, Array
+from payloads.verdict.features.areas import AreaFactors, AreaMeasurements, Mask
 from payloads.verdict.features.models import Estimate, Region, RegionKind
 from rapid.definitions.camera.models import Camera
 
@@ -20,7 +20,13 @@ CENTRE = "in the centre"
 
 
 def find_regions(
-    areas: Areas, factors: AreaFactors, camera: Camera, *, faulty: Array, saturated: Array, has_trails_or_doubles: Mask
+    areas: AreaMeasurements,
+    factors: AreaFactors,
+    camera: Camera,
+    *,
+    faulty: Array,
+    saturated: Array,
+    has_trails_or_doubles: Mask,
 ) -> dict[RegionKind, Region]:
     """Return the regions with a loss. Each area counts for one kind only.
 
@@ -71,10 +77,10 @@ def find_regions(
 
 
 def _dilate(mask: Mask) -> Mask:
-    return np.asarray(mask @ NEIGHBOURS)
+    return np.asarray(mask @ ARE_AREAS_ADJACENT)
 
 
-def _make_region(kind: RegionKind, loss: Array, unusable: float, areas: Areas, camera: Camera) -> Region:
+def _make_region(kind: RegionKind, loss: Array, unusable: float, areas: AreaMeasurements, camera: Camera) -> Region:
     mean_loss, n_stars = float(loss.mean()), float(areas.n_expected.sum() or np.nansum(areas.n_stars))
     is_from_stars = kind in {RegionKind.BLURRED, RegionKind.DIMMED, RegionKind.STARLESS}
     error = STAR_COUNT_SIGMA / max(n_stars, 1.0) if is_from_stars else 0.0
@@ -94,7 +100,7 @@ def _make_region(kind: RegionKind, loss: Array, unusable: float, areas: Areas, c
     )
 
 
-def _describe_position(areas: Areas, loss: Array) -> str:
+def _describe_position(areas: AreaMeasurements, loss: Array) -> str:
     """Return where a loss is in the image of the focal plane, such as "on the left"; empty if it is everywhere."""
     right, up, radius = areas.find_centroid(loss)
     if max(abs(right), abs(up)) < 0.2:

@@ -4,13 +4,13 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, MIN_EXPOSURES, Quantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, MIN_BASELINE_EXPOSURES, BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import Background, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_percent, format_ratio
 from payloads.verdict.models import Evidence
-from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
 from payloads.verdict.sky_model import predict_twilight_ratio
 
 MIN_TWILIGHT_RATIO = 3.0
@@ -31,8 +31,10 @@ SEVERE_NOISE_RATIO, MIN_DARK_NOISE_RATIO = 3.0, 1.4
 """Ratios of measured to expected noise: the one that makes an exposure bad, and the one at which darks are advised."""
 
 
-def _measure_sky_ratio(comparison: Comparison) -> float | None:
-    return comparison.sky_ratio_tonight if comparison.sky_ratio is None else comparison.sky_ratio
+def _measure_sky_ratio(comparison: BaselineComparison) -> float | None:
+    return (
+        comparison.sky_over_tonights_quartile if comparison.sky_over_dark_sky is None else comparison.sky_over_dark_sky
+    )
 
 
 def _brightness_finding(ratio: float, *evidence: Evidence) -> Finding:
@@ -45,8 +47,8 @@ def _brightness_finding(ratio: float, *evidence: Evidence) -> Finding:
     )
 
 
-@detects(CauseKind.TWILIGHT)
-def find_twilight(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.TWILIGHT)
+def find_twilight(comparison: BaselineComparison) -> Finding | None:
     """Find a bright background while the sun is high enough to cause it."""
     sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
     if sky is None or ratio is None or sky.sun_altitude_deg is None:
@@ -58,8 +60,8 @@ def find_twilight(comparison: Comparison) -> Finding | None:
     return replace(finding, is_significant=ratio / moonlit >= MIN_TWILIGHT_RATIO)
 
 
-@detects(CauseKind.MOON)
-def find_moonlight(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.MOON)
+def find_moonlight(comparison: BaselineComparison) -> Finding | None:
     """Find a background that the moon explains. Observers expect moonlight, so it is reported only for a missed limit."""
     sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
     if sky is None or ratio is None or sky.moon_ratio is None or min(sky.moon_ratio, ratio) < 1.5:
@@ -68,18 +70,18 @@ def find_moonlight(comparison: Comparison) -> Finding | None:
     return replace(finding, is_significant=False)
 
 
-def _is_lit_cloud(comparison: Comparison, ratio: float) -> bool:
+def _is_lit_cloud(comparison: BaselineComparison, ratio: float) -> bool:
     extinction = comparison.extinction
     return ratio < MAX_LIT_CLOUD_RATIO and extinction is not None and extinction.value > 2 * extinction.error
 
 
-def _find_unexplained_light(comparison: Comparison) -> Finding | None:
+def _find_unexplained_light(comparison: BaselineComparison) -> Finding | None:
     """Find a background above the prediction for a dark sky and the moon, for a camera whose dark sky is known."""
     sky = comparison.features.background
     if sky is None:
         return None
     moon_error = MOON_MODEL_ERROR * (1.0 - 1.0 / (sky.moon_ratio or 1.0))
-    deviation = comparison.deviation(Quantity.LOG_SKY_EXCESS)
+    deviation = comparison.deviation(BaselineQuantity.LOG_SKY_EXCESS)
     if deviation is None:
         return None
     # Allow for airglow, which grows with the airmass, and for twilight, which is reported as a separate cause.
@@ -91,11 +93,11 @@ def _find_unexplained_light(comparison: Comparison) -> Finding | None:
     return replace(_brightness_finding(math.exp(deviation.excess)), is_significant=is_significant)
 
 
-def _find_sudden_light(comparison: Comparison) -> Finding | None:
+def _find_sudden_light(comparison: BaselineComparison) -> Finding | None:
     """Find a background that is higher than at the same pointing minutes ago, and whose noise confirms that."""
     sky = comparison.features.background
     earlier_backgrounds = [
-        record.background for record in comparison.recent_repeats if record.background and record.psf
+        record.background for record in comparison.recent_identical_exposures if record.background and record.psf
     ]
     if (
         sky is None
@@ -140,15 +142,15 @@ def _estimate_scatter_with_prior(values: list[float], prior: float, minimum: flo
     return max(math.hypot(1.5 * measured, prior / math.sqrt(len(values))), minimum)
 
 
-@detects(CauseKind.BRIGHT_SKY)
-def find_bright_sky(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.BRIGHT_SKY)
+def find_bright_sky(comparison: BaselineComparison) -> Finding | None:
     """Find an even background that neither the sun nor the moon explains."""
     findings = filter(None, (_find_unexplained_light(comparison), _find_sudden_light(comparison)))
     return max(findings, key=lambda finding: finding.is_significant, default=None)
 
 
-@detects(CauseKind.STRAY_LIGHT)
-def find_stray_light(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.STRAY_LIGHT)
+def find_stray_light(comparison: BaselineComparison) -> Finding | None:
     """Find unexplained light that is uneven across a mosaic, or extra light in a part of the field."""
     sky, unexplained_light = comparison.features.background, _find_unexplained_light(comparison)
     gradient = sky.gradient if sky else None
@@ -160,15 +162,15 @@ def find_stray_light(comparison: Comparison) -> Finding | None:
     ):
         evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
         return replace(unexplained_light, variant="gradient", evidence=(*unexplained_light.evidence, evidence))
-    is_new = comparison.structure_change is not None
+    is_new = comparison.background_structure_change is not None
     return find_region(comparison, RegionKind.GLOW, "new" if is_new else "or_target")
 
 
-@detects(CauseKind.STREAKS)
-def find_streak(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.STREAKS)
+def find_streak(comparison: BaselineComparison) -> Finding | None:
     """Find the track of a satellite, aircraft or meteor."""
     finding = find_region(comparison, RegionKind.STREAK, "streak")
-    return finding and replace(finding, place="")
+    return finding and replace(finding, field_location="")
 
 
 def _measure_excess_variance(features: Features, earlier: Features) -> float | None:
@@ -204,16 +206,18 @@ def _noise_finding(excess: float) -> Finding:
     )
 
 
-@detects(CauseKind.EXCESS_NOISE)
-def find_excess_noise(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.EXCESS_NOISE)
+def find_excess_noise(comparison: BaselineComparison) -> Finding | None:
     """Find more noise than in the last exposures of the same field and length, such as stripes or a warm sensor."""
     features = comparison.features
     excesses = [
         value
-        for record in comparison.recent_repeats
+        for record in comparison.recent_identical_exposures
         if (value := _measure_excess_variance(features, record)) is not None
     ]
-    if not excesses or any(comparison.structure_change or ()):  # The edges of a shadow or a glow look like noise.
+    if not excesses or any(
+        comparison.background_structure_change or ()
+    ):  # The edges of a shadow or a glow look like noise.
         return None
     excess = statistics.median_low(excesses)
     if not comparison.is_significant(excess, _estimate_scatter_with_prior(excesses, NOISE_PRIOR, MIN_NOISE_SCATTER)):
@@ -223,17 +227,17 @@ def find_excess_noise(comparison: Comparison) -> Finding | None:
     )
 
 
-@detects(CauseKind.MISSING_DARK)
-def find_missing_dark(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.MISSING_DARK)
+def find_missing_dark(comparison: BaselineComparison) -> Finding | None:
     """Find that the first long exposure without a dark is noisier than shorter ones of the same field predict."""
     setup = comparison.setup
     if setup.corrections is None or "dark" in setup.corrections:
         return None
-    series = [record for record in comparison.comparable_tonight if setup.has_same_pointing(record.setup)]
+    series = [record for record in comparison.comparable_exposures_tonight if setup.has_same_pointing(record.setup)]
     if not series or any(
         (record.setup.exposure_time_s or 0.0) > 0.8 * (setup.exposure_time_s or 0.0) for record in series
     ):
         return None
-    excesses = [_measure_excess_variance(comparison.features, record) for record in series[-MIN_EXPOSURES:]]
+    excesses = [_measure_excess_variance(comparison.features, record) for record in series[-MIN_BASELINE_EXPOSURES:]]
     excess = min((value for value in excesses if value is not None), default=0.0)
     return _noise_finding(excess) if excess > 2 * math.log(MIN_DARK_NOISE_RATIO) else None

@@ -4,8 +4,8 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import Quantity
-from payloads.verdict.comparison import Comparison, Deviation
+from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.models import BlurBudget, Estimate
 from payloads.verdict.formatting import format_arcsec, format_percent
@@ -24,7 +24,9 @@ def make_blur_finding(budget: BlurBudget, blur: Estimate, *evidence: Evidence) -
     )
 
 
-def find_excess_blur(comparison: Comparison, quantity: Quantity, blur: Estimate | None) -> Finding | None:
+def find_excess_blur(
+    comparison: BaselineComparison, quantity: BaselineQuantity, blur: Estimate | None
+) -> Finding | None:
     """Return a contribution to the FWHM, with the part of its loss that is above the baseline."""
     if comparison.budget is None or blur is None:
         return None
@@ -37,21 +39,21 @@ def find_excess_blur(comparison: Comparison, quantity: Quantity, blur: Estimate 
     return replace(finding, loss=deviation.excess / (1.0 - deviation.baseline.value))
 
 
-def measure_fwhm_growth(comparison: Comparison) -> Deviation | None:
+def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:
     """Return the change of the unexplained log FWHM, as delivered or at the zenith, whichever is less significant."""
     psf = comparison.features.psf
     error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
-    delivered = comparison.deviation(Quantity.LOG_REMAINDER, error=error)
-    zenith = comparison.deviation(Quantity.LOG_ZENITH_REMAINDER, error=error)
+    delivered = comparison.deviation(BaselineQuantity.LOG_REMAINDER, error=error)
+    zenith = comparison.deviation(BaselineQuantity.LOG_ZENITH_REMAINDER, error=error)
     if delivered is None or zenith is None or comparison.budget is None:
         return None
     return min(delivered, zenith, key=lambda deviation: deviation.excess / deviation.error)
 
 
-def make_growth_finding(comparison: Comparison, growth: Deviation, *evidence: Evidence) -> Finding:
+def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:
     """Return a finding for a growth of the log FWHM. Its loss is the fraction of the PSF's area that is new."""
     loss = max(1.0 - math.exp(-2.0 * growth.excess), 0.0)
-    remainder = comparison.budget.undiagnosed if comparison.budget else 0.0
+    remainder = comparison.budget.undiagnosed_fwhm if comparison.budget else 0.0
     ratio = math.exp(growth.excess)
     return Finding(
         values={"growth": format_percent(ratio - 1.0)},
@@ -63,13 +65,15 @@ def make_growth_finding(comparison: Comparison, growth: Deviation, *evidence: Ev
     )
 
 
-def is_seeing_confirmed(comparison: Comparison) -> bool:
+def is_seeing_confirmed(comparison: BaselineComparison) -> bool:
     """Return whether a seeing monitor accounts for the unexplained FWHM, or for its growth."""
     monitor, budget = comparison.setup.monitor_arcsec, comparison.budget
     if monitor is None or budget is None:
         return False
     growth = measure_fwhm_growth(comparison)
-    earlier = [record.setup.monitor_arcsec for record in comparison.comparable_tonight if record.setup.monitor_arcsec]
+    earlier = [
+        record.setup.monitor_arcsec for record in comparison.comparable_exposures_tonight if record.setup.monitor_arcsec
+    ]
     has_grown = (
         bool(earlier) and growth is not None and math.log(monitor / statistics.median(earlier)) > growth.excess / 2
     )

@@ -1,11 +1,11 @@
 """The signatures of faults of the camera and of its data."""
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_names, format_percent
 from payloads.verdict.models import Evidence
-from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
 
 MAX_SATURATED_FRACTION = 0.5
 """Fraction of saturated pixels above which an exposure is overexposed. The brightest stars saturate a thousandth."""
@@ -13,8 +13,8 @@ MIN_NOISELESS_FRACTION = 0.9
 """Fraction of the amplifiers without read noise above which the whole readout has failed, not just a readout board."""
 
 
-@detects(CauseKind.OVEREXPOSED)
-def find_overexposure(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.OVEREXPOSED)
+def find_overexposure(comparison: BaselineComparison) -> Finding | None:
     """Find that most pixels, or those of a part of the field, are saturated."""
     saturated = comparison.features.electronics.saturated_fraction
     if saturated <= MAX_SATURATED_FRACTION:
@@ -23,8 +23,8 @@ def find_overexposure(comparison: Comparison) -> Finding | None:
     return Finding(values={"percent": format_percent(saturated)}, evidence=(evidence,))
 
 
-@detects(CauseKind.READ_OUT_FAILED)
-def find_readout_failure(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.READ_OUT_FAILED)
+def find_readout_failure(comparison: BaselineComparison) -> Finding | None:
     """Find raws without signal, a part of the field without it, or the pixels of an earlier exposure."""
     features = comparison.features
     if (noiseless_fraction := features.electronics.silent_fraction) >= MIN_NOISELESS_FRACTION and features.psf is None:
@@ -32,7 +32,7 @@ def find_readout_failure(comparison: Comparison) -> Finding | None:
             evidence=(make_evidence("Amplifiers without read noise", 100 * noiseless_fraction, unit="%", digits=0),)
         )
     if (fingerprint := _fingerprint(features)) is not None:
-        for record in comparison.comparable_tonight[-3:]:
+        for record in comparison.comparable_exposures_tonight[-3:]:
             if _fingerprint(record) == fingerprint:
                 evidence = Evidence(what="Exposure with identical measurements", value=str(record.exposure_id))
                 return Finding(variant="repeated", evidence=(evidence,))
@@ -47,9 +47,9 @@ def _fingerprint(features: Features) -> tuple[float, ...] | None:
     return sky.level_e, sky.noise_e, psf.fwhm_arcsec.value, psf.ellipticity.value
 
 
-def _find_faulty_amplifiers(comparison: Comparison, fault: str) -> Finding | None:
+def _find_faulty_amplifiers(comparison: BaselineComparison, fault: str) -> Finding | None:
     """Find the amplifiers with a fault, the new ones first. Known faults are significant only if their loss is large."""
-    names = sorted(comparison.faulty_amplifiers(fault), key=lambda name: name in comparison.known_faults)
+    names = sorted(comparison.faulty_amplifiers(fault), key=lambda name: name in comparison.known_faulty_amplifiers)
     if not names:
         return None
     fraction = len(names) / comparison.features.electronics.n_amplifiers
@@ -58,32 +58,32 @@ def _find_faulty_amplifiers(comparison: Comparison, fault: str) -> Finding | Non
         values={"n": str(len(names)), "names": format_names(names)},
         evidence=(Evidence(what="Amplifiers", value=format_names(names)),),
         loss=fraction,
-        is_significant=names[0] not in comparison.known_faults or fraction >= comparison.thresholds.min_loss,
+        is_significant=names[0] not in comparison.known_faulty_amplifiers or fraction >= comparison.thresholds.min_loss,
         size=Estimate(value=fraction),
         components=tuple(names),
     )
 
 
-@detects(CauseKind.DEAD_AMPS)
-def find_dead_amplifiers(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.DEAD_AMPS)
+def find_dead_amplifiers(comparison: BaselineComparison) -> Finding | None:
     """Find amplifiers without signal."""
     return _find_faulty_amplifiers(comparison, "dead")
 
 
-@detects(CauseKind.NOISY_AMPS)
-def find_noisy_amplifiers(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.NOISY_AMPS)
+def find_noisy_amplifiers(comparison: BaselineComparison) -> Finding | None:
     """Find amplifiers with several times the nominal read noise."""
     return _find_faulty_amplifiers(comparison, "noisy")
 
 
-@detects(CauseKind.UNSTABLE_BIAS)
-def find_unstable_amplifiers(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.UNSTABLE_BIAS)
+def find_unstable_amplifiers(comparison: BaselineComparison) -> Finding | None:
     """Find amplifiers whose bias level jumps."""
     return _find_faulty_amplifiers(comparison, "unstable")
 
 
-@detects(CauseKind.MISSING_DETECTORS)
-def find_missing_detectors(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.MISSING_DETECTORS)
+def find_missing_detectors(comparison: BaselineComparison) -> Finding | None:
     """Find expected CCDs that have no result and will get none."""
     electronics = comparison.features.electronics
     if not electronics.missing:
@@ -99,8 +99,8 @@ def find_missing_detectors(comparison: Comparison) -> Finding | None:
     )
 
 
-@detects(CauseKind.HEADER_CONFLICT)
-def find_header_conflict(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.HEADER_CONFLICT)
+def find_header_conflict(comparison: BaselineComparison) -> Finding | None:
     """Find contradictions in the header. Each is reported once a night, with the first exposure that has it."""
     conflicts = comparison.setup.header_conflicts
     if not conflicts:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import Estimate, RegionKind
 from payloads.verdict.formatting import format_names, format_percent
 from payloads.verdict.models import Evidence
@@ -25,7 +25,7 @@ class Finding:
         Whether it stands out from the normal scatter. If not, it is only reported to explain a missed limit.
     size, unit
         The size of the effect on the image.
-    place, components
+    field_location, components
         The affected part of the field, such as "on the left", and the names of the affected CCDs or amplifiers.
     """
 
@@ -37,16 +37,16 @@ class Finding:
     is_significant: bool = True
     size: Estimate | None = None
     unit: str = ""
-    place: str = ""
+    field_location: str = ""
     components: tuple[str, ...] = ()
 
 
-SignatureTest = Callable[[Comparison], Finding | None]
+SignatureTest = Callable[[BaselineComparison], Finding | None]
 
 SIGNATURE_TESTS: dict[CauseKind, SignatureTest] = {}
 
 
-def detects(kind: CauseKind) -> Callable[[SignatureTest], SignatureTest]:
+def register_signature_test(kind: CauseKind) -> Callable[[SignatureTest], SignatureTest]:
     """Return a decorator that registers the function for a cause."""
 
     def register(function: SignatureTest) -> SignatureTest:
@@ -63,7 +63,9 @@ def make_evidence(what: str, value: float, error: float | None = None, unit: str
     return Evidence(what=what, value=round(value, digits), error=round(error, digits) if error else None, unit=unit)
 
 
-def find_region(comparison: Comparison, kind: RegionKind, variant: str, *, shows_loss: bool = False) -> Finding | None:
+def find_region(
+    comparison: BaselineComparison, kind: RegionKind, variant: str, *, shows_loss: bool = False
+) -> Finding | None:
     """Return the finding for a significant loss in a part of the field; None if there is none.
 
     The template's ``percent`` is the extent of the region, or with ``shows_loss`` its loss.
@@ -81,6 +83,6 @@ def find_region(comparison: Comparison, kind: RegionKind, variant: str, *, shows
         loss=region.loss.value,
         loss_error=region.loss.error,
         size=Estimate(value=region.extent),
-        place=region.place,
+        field_location=region.place,
         components=region.detectors,
     )

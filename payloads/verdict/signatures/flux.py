@@ -4,13 +4,13 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import MIN_EXPOSURES, Quantity
+from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
-from payloads.verdict.features.models import CATALOGUE, Estimate, Features, RegionKind
+from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_arcsec, format_mag, format_percent
 from payloads.verdict.models import Evidence
-from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
 
 THICK_CLOUD_MAG = 0.4
 """Extinction above which the observer is advised to slew to a clearer field."""
@@ -40,7 +40,7 @@ MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
 """Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
 
 
-def _measure_uniform_extinction(comparison: Comparison) -> Estimate | None:
+def _measure_uniform_extinction(comparison: BaselineComparison) -> Estimate | None:
     """Return the extinction of the unaffected part of the field. Regions with a loss are reported as separate causes."""
     extinction, photometry = comparison.extinction, comparison.features.photometry
     if extinction is None or photometry is None or comparison.regions.keys() <= {RegionKind.STREAK}:
@@ -48,14 +48,16 @@ def _measure_uniform_extinction(comparison: Comparison) -> Estimate | None:
     return Estimate(value=extinction.value + photometry.best_region_mag, error=extinction.error)
 
 
-def _find_dimming(comparison: Comparison, extinction: Estimate | None, *evidence: Evidence) -> Finding | None:
+def _find_dimming(comparison: BaselineComparison, extinction: Estimate | None, *evidence: Evidence) -> Finding | None:
     if extinction is None or extinction.value <= extinction.error:
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
     relative_error = 0.4 * math.log(10.0) * extinction.error
     photometry = comparison.features.photometry
     source = (
-        "the catalogue" if photometry and photometry.system == CATALOGUE else "the clearest exposures of this field"
+        "the catalogue"
+        if photometry and photometry.system == CATALOGUE_SYSTEM
+        else "the clearest exposures of this field"
     )
     return Finding(
         values={"mag": format_mag(extinction.value)},
@@ -68,7 +70,7 @@ def _find_dimming(comparison: Comparison, extinction: Estimate | None, *evidence
     )
 
 
-def _is_patchy(comparison: Comparison) -> bool:
+def _is_patchy(comparison: BaselineComparison) -> bool:
     extinction, photometry = comparison.extinction, comparison.features.photometry
     if extinction is None or photometry is None or RegionKind.SHADOW in comparison.regions:
         return False
@@ -77,8 +79,8 @@ def _is_patchy(comparison: Comparison) -> bool:
     return is_dimmed and spread > max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value)
 
 
-@detects(CauseKind.CLOUDS)
-def find_cloud(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.CLOUDS)
+def find_cloud(comparison: BaselineComparison) -> Finding | None:
     """Find that stars are fainter than under a clear sky, evenly across the field."""
     finding = _find_dimming(comparison, _measure_uniform_extinction(comparison))
     if finding is None or finding.size is None or _is_patchy(comparison):
@@ -86,8 +88,8 @@ def find_cloud(comparison: Comparison) -> Finding | None:
     return replace(finding, variant="thick" if finding.size.value > THICK_CLOUD_MAG else "thin")
 
 
-@detects(CauseKind.PATCHY_CLOUDS)
-def find_patchy_cloud(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.PATCHY_CLOUDS)
+def find_patchy_cloud(comparison: BaselineComparison) -> Finding | None:
     """Find an extinction that varies across the field, while the background does not."""
     finding, photometry = _find_dimming(comparison, comparison.extinction), comparison.features.photometry
     if finding is None or finding.size is None or photometry is None or not _is_patchy(comparison):
@@ -96,14 +98,14 @@ def find_patchy_cloud(comparison: Comparison) -> Finding | None:
     return replace(finding, variant="field", values={"low": f"{low:.1f}", "high": f"{high:.1f} mag"})
 
 
-@detects(CauseKind.LIGHT_MISSING)
-def find_loss_of_light(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.LIGHT_MISSING)
+def find_loss_of_light(comparison: BaselineComparison) -> Finding | None:
     """Find fainter stars with new halos, or with a background that is fainter too. Cloud rarely does either."""
     extinction, psf = _measure_uniform_extinction(comparison), comparison.features.psf
     if extinction is None or not comparison.is_significant(extinction.value, extinction.error):
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
-    halo = comparison.deviation(Quantity.HALO, error=psf.halo.error) if psf and psf.halo else None
+    halo = comparison.deviation(BaselineQuantity.HALO, error=psf.halo.error) if psf and psf.halo else None
     has_even_background = comparison.regions.keys() <= {RegionKind.STREAK}  # An uneven background looks like halos.
     if (
         halo
@@ -114,31 +116,31 @@ def find_loss_of_light(comparison: Comparison) -> Finding | None:
         evidence = make_evidence("Flux in the halos, relative to the cores", halo.value, halo.error)
         finding = _find_dimming(comparison, extinction, evidence)
         return finding and replace(finding, variant="dew")
-    sky_ratio = _compare_with_clear_sky(comparison) or comparison.sky_ratio
+    sky_ratio = _compare_with_clear_sky(comparison) or comparison.sky_over_dark_sky
     if sky_ratio is None or sky_ratio >= transparency**0.7 or transparency > 0.85:
         return None
     finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky_ratio))
     return finding and replace(finding, variant="obstruction")
 
 
-def _compare_with_clear_sky(comparison: Comparison) -> float | None:
+def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
     """Return the background relative to that of the clear exposures of the same field and length."""
-    sky, level = comparison.features.background, comparison.clear_level
+    sky, level = comparison.features.background, comparison.clear_sky_dimming_mag
     levels = [
         record.background.level_e
-        for record in (*comparison.recent_repeats, *comparison.history.same_field)
+        for record in (*comparison.recent_identical_exposures, *comparison.history.same_field)
         if record.background
         and record.photometry
         and level is not None
         and record.photometry.dimming_mag.value < level.value + 3 * level.scatter
-        and comparison.setup.has_similar_time(record.setup, max_ratio=1.05)
+        and comparison.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
         and comparison.setup.corrections == record.setup.corrections
     ]
     return sky.level_e / usual if sky and levels and (usual := min(levels)) > 0 else None
 
 
-@detects(CauseKind.DARK_PART)
-def find_shadow(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.DARK_PART)
+def find_shadow(comparison: BaselineComparison) -> Finding | None:
     """Find a part of the field in which both stars and background are fainter."""
     region = comparison.regions.get(RegionKind.SHADOW)
     if region is None:
@@ -146,15 +148,15 @@ def find_shadow(comparison: Comparison) -> Finding | None:
     return find_region(comparison, RegionKind.SHADOW, "centre" if region.is_central else "edge")
 
 
-def _find_shadow_between_stars(comparison: Comparison) -> Finding | None:
+def _find_shadow_between_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that a part of the background has become darker while the rest has stayed as it was minutes ago."""
     current_structure = comparison.features.background.structure if comparison.features.background else None
-    earlier = [record.background.structure for record in comparison.recent_repeats if record.background]
+    earlier = [record.background.structure for record in comparison.recent_identical_exposures if record.background]
     structures = [structure for structure in earlier if structure is not None]
-    change = comparison.structure_change
+    change = comparison.background_structure_change
     if (
         current_structure is None
-        or len(structures) < MIN_EXPOSURES
+        or len(structures) < MIN_BASELINE_EXPOSURES
         or change is None
         or not change.is_darker
         or comparison.regions
@@ -170,8 +172,8 @@ def _find_shadow_between_stars(comparison: Comparison) -> Finding | None:
     return Finding(variant="background", evidence=(evidence,), loss=1.0 - (1.0 - deficit) ** 2)
 
 
-@detects(CauseKind.STARS_MISSING)
-def find_missing_stars(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.STARS_MISSING)
+def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
     sources = comparison.features.sources
     if (
@@ -192,26 +194,29 @@ def find_missing_stars(comparison: Comparison) -> Finding | None:
     )
 
 
-def _lacks_catalogue_stars(comparison: Comparison) -> bool:
+def _lacks_catalogue_stars(comparison: BaselineComparison) -> bool:
     """Return whether the catalogue does not match, and far fewer stars are detected than in exposures that matched it."""
     sources = comparison.features.sources
     fractions = [
         record.sources.n_star_like / record.sources.n_known
-        for record in comparison.comparable_tonight
-        if record.photometry and record.photometry.system == CATALOGUE and record.sources and record.sources.n_known
-        if comparison.setup.has_similar_time(record.setup)
+        for record in comparison.comparable_exposures_tonight
+        if record.photometry
+        and record.photometry.system == CATALOGUE_SYSTEM
+        and record.sources
+        and record.sources.n_known
+        if comparison.setup.has_similar_exposure_time(record.setup)
     ]
-    if sources is None or comparison.features.photometry is not None or len(fractions) < MIN_EXPOSURES:
+    if sources is None or comparison.features.photometry is not None or len(fractions) < MIN_BASELINE_EXPOSURES:
         return False
     n_expected = statistics.median(fractions) * sources.n_known
     return n_expected >= 3 * MIN_EXPECTED_STARS and sources.n_star_like < UNMATCHED_STAR_FRACTION * n_expected
 
 
-@detects(CauseKind.FADED_STARS)
-def find_faded_stars(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.FADED_STARS)
+def find_faded_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that some stars have faded since an earlier exposure of the field, even if they form no region."""
     faded = comparison.features.photometry.faded if comparison.features.photometry else None
-    deviation = comparison.deviation(Quantity.FADED, error=faded.loss.error) if faded else None
+    deviation = comparison.deviation(BaselineQuantity.FADED, error=faded.loss.error) if faded else None
     if faded is None or deviation is None or not deviation.is_significant or deviation.excess < 0:
         return None
     return Finding(
@@ -223,13 +228,13 @@ def find_faded_stars(comparison: Comparison) -> Finding | None:
     )
 
 
-def _count_usual_stars(comparison: Comparison) -> float | None:
+def _count_usual_stars(comparison: BaselineComparison) -> float | None:
     """Return the number of stars in this night's better exposures of the same field, filter and depth."""
     setup = comparison.setup
     counts = sorted(
         record.sources.n_stars
-        for record in comparison.comparable_tonight
-        if record.sources and setup.has_similar_time(record.setup) and setup.has_same_pointing(record.setup)
+        for record in comparison.comparable_exposures_tonight
+        if record.sources and setup.has_similar_exposure_time(record.setup) and setup.has_same_pointing(record.setup)
     )
     return counts[3 * len(counts) // 4] if counts else None
 
@@ -239,14 +244,14 @@ def _is_starless(features: Features) -> bool:
     return sources is not None and sources.n_stars < max(1.0, features.electronics.n_results / 10)
 
 
-def _has_too_few_results(comparison: Comparison) -> bool:
+def _has_too_few_results(comparison: BaselineComparison) -> bool:
     electronics = comparison.features.electronics
     return electronics.n_results < MIN_RESULT_FRACTION * (
         electronics.n_results + electronics.n_pending + len(electronics.missing)
     )
 
 
-def _expects_stars(comparison: Comparison) -> bool:
+def _expects_stars(comparison: BaselineComparison) -> bool:
     """Return whether the exposure must show stars: they are known here, or every recent field of this depth had many."""
     sources, sky, setup = comparison.features.sources, comparison.features.background, comparison.setup
     if setup.is_defocused or sources is None:
@@ -256,7 +261,9 @@ def _expects_stars(comparison: Comparison) -> bool:
     if sky is not None and sky.dark_level_e is not None and sky.dark_level_e > 30.0:
         return True  # The exposure is long enough for a dark sky to register, so stars must too.
     similar_exposures = [
-        record.sources for record in comparison.comparable_tonight if setup.has_similar_time(record.setup)
+        record.sources
+        for record in comparison.comparable_exposures_tonight
+        if setup.has_similar_exposure_time(record.setup)
     ]
     return (
         bool(similar_exposures)
@@ -264,7 +271,7 @@ def _expects_stars(comparison: Comparison) -> bool:
     )
 
 
-def _make_star_count_evidence(comparison: Comparison) -> list[Evidence]:
+def _make_star_count_evidence(comparison: BaselineComparison) -> list[Evidence]:
     sources, sky = comparison.features.sources, comparison.features.background
     evidence = [
         Evidence(what="Stars with a measured PSF", value=sources.n_stars if sources else 0),
@@ -273,8 +280,8 @@ def _make_star_count_evidence(comparison: Comparison) -> list[Evidence]:
     return evidence + ([make_evidence("Background per pixel", sky.level_e, unit="e⁻", digits=1)] if sky else [])
 
 
-@detects(CauseKind.LOOKS_LIKE_FLAT)
-def find_flat(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.LOOKS_LIKE_FLAT)
+def find_flat(comparison: BaselineComparison) -> Finding | None:
     """Find a bright, smooth image without stars, at a pointing where none were seen before."""
     sky, sources = comparison.features.background, comparison.features.sources
     if sky is None or sources is None or sources.n_stars or _count_usual_stars(comparison) or sources.n_known:
@@ -286,18 +293,22 @@ def find_flat(comparison: Comparison) -> Finding | None:
     return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_make_star_count_evidence(comparison))
 
 
-@detects(CauseKind.COVER_CLOSED)
-def find_closed_cover(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.COVER_CLOSED)
+def find_closed_cover(comparison: BaselineComparison) -> Finding | None:
     """Find an exposure without stars whose background is far below that of a dark sky, or of the last exposures."""
-    ratio = comparison.sky_ratio if comparison.sky_ratio is not None else comparison.sky_ratio_tonight
+    ratio = (
+        comparison.sky_over_dark_sky
+        if comparison.sky_over_dark_sky is not None
+        else comparison.sky_over_tonights_quartile
+    )
     if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
         return None
     is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
     return Finding(evidence=_make_star_count_evidence(comparison)) if is_dark else None
 
 
-@detects(CauseKind.NO_STARS)
-def find_no_stars(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.NO_STARS)
+def find_no_stars(comparison: BaselineComparison) -> Finding | None:
     """Find an exposure without stars although it must show some."""
     sources = comparison.features.sources
     if (
@@ -308,14 +319,16 @@ def find_no_stars(comparison: Comparison) -> Finding | None:
     ):
         return None
     earlier_source_counts = [
-        record.sources.n_sources for record in comparison.recent_repeats if record.sources and record.sources.n_stars
+        record.sources.n_sources
+        for record in comparison.recent_identical_exposures
+        if record.sources and record.sources.n_stars
     ]
     has_sources = bool(earlier_source_counts) and sources.n_sources >= 0.8 * statistics.median(earlier_source_counts)
     return Finding(variant="shapeless" if has_sources else "empty", evidence=_make_star_count_evidence(comparison))
 
 
-@detects(CauseKind.WRONG_FIELD)
-def find_pointing_error(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.WRONG_FIELD)
+def find_pointing_error(comparison: BaselineComparison) -> Finding | None:
     """Find stars that are not the known ones, or that are offset by a large fraction of the field."""
     sources = comparison.features.sources
     if sources is None:
@@ -323,7 +336,7 @@ def find_pointing_error(comparison: Comparison) -> Finding | None:
     if sources.is_recognised is False:
         # Without a catalogue, an unrecognised exposure starts a new photometric system.
         photometry = comparison.features.photometry
-        variant = "changed" if photometry is not None and photometry.system != CATALOGUE else "unknown"
+        variant = "changed" if photometry is not None and photometry.system != CATALOGUE_SYSTEM else "unknown"
         evidence = Evidence(what="Known stars that are not found", value=sources.n_known)
         return Finding(variant=variant, evidence=(evidence,))
     offset = sources.pointing_offset_arcsec or 0.0
@@ -338,8 +351,8 @@ def find_pointing_error(comparison: Comparison) -> Finding | None:
     )
 
 
-@detects(CauseKind.WRONG_FILTER)
-def find_wrong_filter(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.WRONG_FILTER)
+def find_wrong_filter(comparison: BaselineComparison) -> Finding | None:
     """Find more flux than the filter transmits, or exactly the fluxes of the previous filter."""
     photometry, extinction = comparison.features.photometry, comparison.extinction
     if photometry is not None and photometry.same_as_filter is not None:

@@ -4,13 +4,13 @@ import math
 import statistics
 from dataclasses import replace
 
-from payloads.verdict.baselines import MIN_EXPOSURES, Quantity, learn_series_baseline
+from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity, learn_series_baseline
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import Estimate, Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
-from payloads.verdict.grades import Require
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.blur_measures import (
     is_seeing_confirmed,
@@ -18,7 +18,7 @@ from payloads.verdict.signatures.blur_measures import (
     make_growth_finding,
     measure_fwhm_growth,
 )
-from payloads.verdict.signatures.finding import Finding, detects, make_evidence
+from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 
 MAX_HEXAPOD_MOVE_UM = 300.0
 """Maximum move of the hexapod that is advised. Beyond it, a sweep finds the focus in steps."""
@@ -40,8 +40,8 @@ SERIES_ERROR_FRACTION = 0.3
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
-@detects(CauseKind.FOCUS)
-def find_defocus(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.FOCUS)
+def find_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
@@ -49,7 +49,7 @@ def find_defocus(comparison: Comparison) -> Finding | None:
     return next(filter(None, (test(comparison) for test in tests)), None)
 
 
-def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
+def _find_fitted_defocus(comparison: BaselineComparison) -> Finding | None:
     budget = comparison.budget
     if budget is None or budget.focus is None or (offset := budget.focus_offset) is None:
         return None
@@ -73,7 +73,7 @@ def _find_fitted_defocus(comparison: Comparison) -> Finding | None:
     return replace(finding, variant=variant, values=finding.values | values)
 
 
-def _find_rings(comparison: Comparison) -> Finding | None:
+def _find_rings(comparison: BaselineComparison) -> Finding | None:
     sources = comparison.features.sources
     if sources is None or sources.ring_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.ring_diameter_arcsec is None:
         return None
@@ -84,14 +84,14 @@ def _find_rings(comparison: Comparison) -> Finding | None:
     )
 
 
-def _has_usual_size(comparison: Comparison) -> bool:
+def _has_usual_size(comparison: BaselineComparison) -> bool:
     """Return whether the stars are no wider than in the better exposures. Some telescopes always have flat-topped stars."""
-    psf, usual = comparison.features.psf, comparison.long_term_baseline(Quantity.LOG_FWHM)
+    psf, usual = comparison.features.psf, comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
     if psf is None or usual is None:
         return False
-    earlier = [record for record in comparison.comparable_tonight if record.psf]
+    earlier = [record for record in comparison.comparable_exposures_tonight if record.psf]
     widths = sorted(record.psf.fwhm_arcsec.value for record in earlier if record.psf)
-    if len(widths) >= MIN_EXPOSURES:
+    if len(widths) >= MIN_BASELINE_EXPOSURES:
         return psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * min(widths[len(widths) // 4], math.exp(usual.value))
     had_rings = any(record.sources and record.sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION for record in earlier)
     return not had_rings and psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * math.exp(usual.value)
@@ -108,7 +108,7 @@ def _describe_rings(fraction: float, diameter_arcsec: float, *, variant: str) ->
     )
 
 
-def _find_new_defocus(comparison: Comparison) -> Finding | None:
+def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find wider stars after a move of the focuser, or stars that are both wider and flatter.
 
     Worse seeing also widens stars, but does not flatten their profile.
@@ -120,7 +120,7 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
         return None
     if growth.is_significant and growth.excess > 0 and _has_focuser_moved(comparison):
         return replace(make_growth_finding(comparison, growth), variant="focuser")
-    kurtosis = comparison.deviation(Quantity.KURTOSIS, error=psf.kurtosis.error) if psf.kurtosis else None
+    kurtosis = comparison.deviation(BaselineQuantity.KURTOSIS, error=psf.kurtosis.error) if psf.kurtosis else None
     if kurtosis is None or psf.budget.fraction(psf.budget.motion) > MAX_ROUND_MOTION:  # Trails have flat tops too.
         return None
     # Better seeing also flattens the profile, because the optics then dominate it, but it makes stars narrower.
@@ -147,7 +147,7 @@ def _find_new_defocus(comparison: Comparison) -> Finding | None:
     )
 
 
-def _find_flattening_in_series(comparison: Comparison) -> Finding | None:
+def _find_flattening_in_series(comparison: BaselineComparison) -> Finding | None:
     """Find stars that are flatter than in the recent exposures of the same field, even if the seeing hides their growth.
 
     Better seeing also flattens the profile. It is ruled out by the exposures of the series that were at least as sharp.
@@ -157,7 +157,7 @@ def _find_flattening_in_series(comparison: Comparison) -> Finding | None:
         return None
     series = [
         (record.psf.fwhm_arcsec.value, earlier.value)
-        for record in comparison.recent_repeats
+        for record in comparison.recent_identical_exposures
         if record.psf and (earlier := _read_round_kurtosis(record.psf))
     ]
     sharper = [value for fwhm, value in series if fwhm <= psf.fwhm_arcsec.value]
@@ -191,9 +191,9 @@ def _estimate_loss_from_kurtosis(kurtosis: float, usual: float) -> float:
     return 1.0 - math.sqrt(max(1.0 + (kurtosis - usual) / usual_excess_kurtosis, 0.25))
 
 
-def _has_focuser_moved(comparison: Comparison) -> bool:
+def _has_focuser_moved(comparison: BaselineComparison) -> bool:
     """Return whether a manual focuser has left its recent position. An automatic one always moves, and is ignored."""
-    positions = [record.setup.focus_position_mm for record in comparison.comparable_tonight[-10:]]
+    positions = [record.setup.focus_position_mm for record in comparison.comparable_exposures_tonight[-10:]]
     usual_position, setup = statistics.mode(positions) if positions else None, comparison.setup
     is_manual = (
         not setup.has_hexapod and usual_position is not None and 2 * positions.count(usual_position) > len(positions)
@@ -201,13 +201,13 @@ def _has_focuser_moved(comparison: Comparison) -> bool:
     return is_manual and setup.focus_position_mm not in {None, usual_position}
 
 
-@detects(CauseKind.DELIBERATE_DEFOCUS)
-def find_deliberate_defocus(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.DELIBERATE_DEFOCUS)
+def find_deliberate_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find a series of exposures of one target that have all been equally defocused."""
     sources = comparison.features.sources
     if sources is None or sources.ring_diameter_arcsec is None or not comparison.equally_defocused_series:
         return None
-    limit = comparison.requirements.get(Require.IMAGE_QUALITY)
+    limit = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
     if limit is not None and limit.limit is not None and limit.limit < sources.ring_diameter_arcsec / 2:
         return None  # The site wants sharper stars than these.
     return _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="steady")

@@ -3,23 +3,23 @@
 import math
 from dataclasses import replace
 
-from payloads.verdict.baselines import Quantity
+from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, Comparison
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
 from payloads.verdict.features.models import MotionSource
 from payloads.verdict.features.psf import N_SOURCES_FOR_DOUBLES
 from payloads.verdict.formatting import axis_ratio, format_arcsec
-from payloads.verdict.grades import Require
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
 )
-from payloads.verdict.signatures.finding import Finding, detects, make_evidence
+from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 
 MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
 
 
-def _find_trails(comparison: Comparison) -> Finding | None:
+def _find_trails(comparison: BaselineComparison) -> Finding | None:
     sources = comparison.features.sources
     if sources is None or sources.trail_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.trail_length_arcsec is None:
         return None
@@ -33,11 +33,11 @@ def _find_trails(comparison: Comparison) -> Finding | None:
     )
 
 
-def _find_motion(comparison: Comparison, source: MotionSource) -> Finding | None:
+def _find_motion(comparison: BaselineComparison, source: MotionSource) -> Finding | None:
     budget, psf = comparison.budget, comparison.features.psf
     if budget is None or psf is None or budget.motion_source is not source:
         return None
-    finding = find_excess_blur(comparison, Quantity.MOTION, budget.motion)
+    finding = find_excess_blur(comparison, BaselineQuantity.MOTION, budget.motion)
     if finding is None or psf.ellipticity is None:
         return finding
     return replace(
@@ -47,10 +47,10 @@ def _find_motion(comparison: Comparison, source: MotionSource) -> Finding | None
     )
 
 
-@detects(CauseKind.MOVING_TARGET)
-def find_moving_target(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.MOVING_TARGET)
+def find_moving_target(comparison: BaselineComparison) -> Finding | None:
     """Find trailed stars where the header says that the telescope follows a moving target, or no shape is required."""
-    ellipticity_requirement = comparison.requirements.get(Require.ELLIPTICITY)
+    ellipticity_requirement = comparison.requirements.get(LimitedQuantity.ELLIPTICITY)
     if not comparison.setup.is_moving_target and (
         ellipticity_requirement is None
         or ellipticity_requirement.limit is not None
@@ -67,35 +67,37 @@ def find_moving_target(comparison: Comparison) -> Finding | None:
     return Finding(values={"length": format_arcsec(length)}, evidence=motion.evidence)
 
 
-@detects(CauseKind.TRACKING)
-def find_tracking_error(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.TRACKING)
+def find_tracking_error(comparison: BaselineComparison) -> Finding | None:
     """Find long trails, or an elongation that telemetry shows to be a drift."""
     return _find_trails(comparison) or _find_motion(comparison, MotionSource.DRIFT)
 
 
-@detects(CauseKind.WIND_SHAKE)
-def find_wind_shake(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.WIND_SHAKE)
+def find_wind_shake(comparison: BaselineComparison) -> Finding | None:
     """Find a motion that the encoders or the guide stars show to be shaking."""
     return _find_motion(comparison, MotionSource.SHAKE)
 
 
-@detects(CauseKind.MOTION)
-def find_elongation(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.MOTION)
+def find_elongation(comparison: BaselineComparison) -> Finding | None:
     """Find elongated stars without telemetry. An action is advised only if the last two exposures were elongated too."""
     finding = _find_motion(comparison, MotionSource.UNKNOWN)
-    deviation = comparison.deviation(Quantity.MOTION)
+    deviation = comparison.deviation(BaselineQuantity.MOTION)
     if finding is None or deviation is None:
         return finding
-    previous_motions = [Quantity.MOTION.value.read(record) or 0.0 for record in comparison.comparable_tonight[-2:]]
+    previous_motions = [
+        BaselineQuantity.MOTION.value.read(record) or 0.0 for record in comparison.comparable_exposures_tonight[-2:]
+    ]
     is_persistent = (
         len(previous_motions) == 2 and min(previous_motions) > deviation.baseline.value + deviation.excess / 2
     )
-    is_persistent &= finding.is_significant or deviation.value > Quantity.MOTION.value.maximum
+    is_persistent &= finding.is_significant or deviation.value > BaselineQuantity.MOTION.value.maximum
     return replace(finding, variant="persistent" if is_persistent else "once")
 
 
-@detects(CauseKind.DOUBLE_STARS)
-def find_double_stars(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.DOUBLE_STARS)
+def find_double_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that most stars have a companion at the same distance and direction."""
     sources = comparison.features.sources
     if sources is None or sources.double_distance_arcsec is None:

@@ -3,12 +3,12 @@
 import math
 from dataclasses import replace
 
-from payloads.verdict.baselines import Quantity
+from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import RegionKind
 from payloads.verdict.formatting import format_arcsec
-from payloads.verdict.grades import Require
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
     is_seeing_confirmed,
@@ -16,7 +16,7 @@ from payloads.verdict.signatures.blur_measures import (
     make_growth_finding,
     measure_fwhm_growth,
 )
-from payloads.verdict.signatures.finding import Finding, detects, find_region, make_evidence
+from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
 
 MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
@@ -26,21 +26,21 @@ TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
 
-@detects(CauseKind.TILT)
-def find_tilt(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.TILT)
+def find_tilt(comparison: BaselineComparison) -> Finding | None:
     """Find a tilt of the camera in the fit of the optics."""
-    return find_excess_blur(comparison, Quantity.TILT, comparison.budget.tilt if comparison.budget else None)
+    return find_excess_blur(comparison, BaselineQuantity.TILT, comparison.budget.tilt if comparison.budget else None)
 
 
-@detects(CauseKind.ABERRATIONS)
-def find_aberrations(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.ABERRATIONS)
+def find_aberrations(comparison: BaselineComparison) -> Finding | None:
     """Find astigmatism, coma and trefoil in the fit of the optics."""
     budget = comparison.budget
-    return find_excess_blur(comparison, Quantity.ABERRATIONS, budget.aberrations if budget else None)
+    return find_excess_blur(comparison, BaselineQuantity.ABERRATIONS, budget.aberrations if budget else None)
 
 
-@detects(CauseKind.ATMOSPHERE)
-def find_seeing(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.ATMOSPHERE)
+def find_seeing(comparison: BaselineComparison) -> Finding | None:
     """Find the seeing, if a fit of the optics or a seeing monitor separates it from the telescope's blur.
 
     Seeing is not a fault, so it is reported only if it explains a missed limit, or would miss one by itself.
@@ -49,8 +49,8 @@ def find_seeing(comparison: Comparison) -> Finding | None:
     if budget is None or not (budget.is_fitted or is_seeing_confirmed(comparison)):
         return None
     usual, fwhm_requirement = (
-        comparison.long_term_baseline(Quantity.LOG_REMAINDER),
-        comparison.requirements.get(Require.IMAGE_QUALITY),
+        comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER),
+        comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY),
     )
     usual_seeing = math.exp(usual.value) if usual else budget.remainder.value
     fwhm_limit = (fwhm_requirement.limit or math.inf) / setup.zenith_factor if fwhm_requirement else math.inf
@@ -63,14 +63,14 @@ def find_seeing(comparison: Comparison) -> Finding | None:
     return replace(finding, evidence=evidence, loss=loss, is_significant=budget.remainder.value > fwhm_limit)
 
 
-@detects(CauseKind.BLUR)
-def find_wide_stars(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.BLUR)
+def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     """Find stars that are wider than usual, in the whole field or in a part, for no reason that can be identified."""
     findings = (_find_wide_stars_in_whole_field(comparison), find_region(comparison, RegionKind.BLURRED, "region"))
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
-def _find_wide_stars_in_whole_field(comparison: Comparison) -> Finding | None:
+def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding | None:
     psf, growth = comparison.features.psf, measure_fwhm_growth(comparison)
     budget = psf.budget if psf else None
     if psf is None or budget is None or is_seeing_confirmed(comparison):
@@ -79,10 +79,10 @@ def _find_wide_stars_in_whole_field(comparison: Comparison) -> Finding | None:
     if growth is not None and growth.excess > 0 and (growth.is_significant or not budget.is_fitted):
         return make_growth_finding(comparison, growth, fwhm)
     if budget.is_fitted:
-        unexplained = (budget.undiagnosed**2 - budget.remainder.value**2) / budget.total**2
+        unexplained = (budget.undiagnosed_fwhm**2 - budget.remainder.value**2) / budget.total**2
         is_large = unexplained > MAX_UNEXPLAINED_FRACTION
         return Finding(variant="limit", evidence=(fwhm,), loss=unexplained) if is_large else None
-    has_limit = Require.IMAGE_QUALITY in comparison.requirements
+    has_limit = LimitedQuantity.IMAGE_QUALITY in comparison.requirements
     if (
         growth is None
         and not has_limit
@@ -90,7 +90,7 @@ def _find_wide_stars_in_whole_field(comparison: Comparison) -> Finding | None:
         and psf.fwhm_px > EXTREME_FWHM_PX
     ):
         return Finding(variant="extreme", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(fwhm,))
-    fwhm_requirement = comparison.requirements.get(Require.IMAGE_QUALITY)
+    fwhm_requirement = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
     fwhm_limit = (fwhm_requirement.limit or math.inf) / comparison.setup.zenith_factor if fwhm_requirement else math.inf
     loss = max(1.0 - (TYPICAL_FRACTION_OF_LIMIT * fwhm_limit / budget.remainder.value) ** 2, 0.0)
     return Finding(variant="limit", evidence=(fwhm,), loss=loss, is_significant=False) if loss else None

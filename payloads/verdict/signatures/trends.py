@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, Quantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import Comparison
-from payloads.verdict.features.models import CATALOGUE
+from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.features.models import CATALOGUE_SYSTEM
 from payloads.verdict.formatting import format_mag, format_percent
-from payloads.verdict.signatures.finding import Finding, detects, make_evidence
+from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 
 MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME = 12, timedelta(hours=1)
 MIN_DRIFT_RATIO = 1.35
@@ -22,8 +22,8 @@ N_NIGHTS, MIN_THROUGHPUT_DRIFT_MAG = 5, 0.1
 """Number of nights at either end that are compared, and the minimum decline of the zero point between them."""
 
 
-@detects(CauseKind.FOCUS_DRIFT)
-def find_focus_drift(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.FOCUS_DRIFT)
+def find_focus_drift(comparison: BaselineComparison) -> Finding | None:
     """Find that the FWHM has grown steadily since the start of the night, or since the last focus sweep."""
     budget, now = comparison.budget, comparison.setup.begin
     if budget is None or budget.is_fitted or now is None:
@@ -31,11 +31,11 @@ def find_focus_drift(comparison: Comparison) -> Finding | None:
     sweeps = [record.exposure_id for record in comparison.history.tonight if record.setup.is_defocused]
     points = [
         (record.setup.begin, delivered, zenith)
-        for record in (*comparison.comparable_tonight, comparison.features)
+        for record in (*comparison.comparable_exposures_tonight, comparison.features)
         if record.setup.begin is not None
         and record.exposure_id > max(sweeps, default=-1)
-        and (delivered := Quantity.LOG_REMAINDER.value.read(record)) is not None
-        and (zenith := Quantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
+        and (delivered := BaselineQuantity.LOG_REMAINDER.value.read(record)) is not None
+        and (zenith := BaselineQuantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
     ]
     if len(points) < MIN_DRIFT_EXPOSURES or now - points[0][0] < MIN_DRIFT_TIME:
         return None
@@ -65,14 +65,14 @@ def _fit_trend(hours: np.ndarray, values: np.ndarray) -> tuple[float, float]:
     )
 
 
-@detects(CauseKind.THROUGHPUT_DRIFT)
-def find_throughput_drift(comparison: Comparison) -> Finding | None:
+@register_signature_test(CauseKind.THROUGHPUT_DRIFT)
+def find_throughput_drift(comparison: BaselineComparison) -> Finding | None:
     """Find that the clear-sky zero point has declined. It is reported once a night for each filter."""
     photometry = comparison.features.photometry
     if (
         photometry is None
-        or photometry.system != CATALOGUE
-        or any(record.photometry for record in comparison.comparable_tonight)
+        or photometry.system != CATALOGUE_SYSTEM
+        or any(record.photometry for record in comparison.comparable_exposures_tonight)
     ):
         return None
     levels = [

@@ -1,12 +1,12 @@
-# Limits of the verification of calibrations. Dated: an entry holds for exposures of its day and later, until valid_to or
-# until another entry for the same test is newer. The most particular entry counts: for an amp, a detector, a kind of CCD,
-# a camera, all. A site adds its own file of this form by RAPID_THRESHOLDS; nothing here needs to be repeated there.
+# Limits for the verification of calibrations. An entry applies to exposures from its start date on, until valid_to or
+# until a newer entry for the same test replaces it. The most specific entry wins, in this order: amp, detector, CCD type,
+# camera, all cameras. A site can add a file in this format with RAPID_THRESHOLDS; it need not repeat these entries.
 #
-#   warn, error   bands {low, high}: outside of warn is unusual, outside of error has failed
-#   required      where a value that cannot be measured keeps the whole from passing (default: of masters)
-#   floor         of a test in standard errors: added to the error in quadrature
-#   overscan      only for amps with one (true) or without one (false): then offset and temperature drift unseen
-#   chance_sigma  a limit is exceeded when it is by more than so many standard errors of the value (default 3)
+#   warn, error   intervals {low, high}: a value outside warn gives a warning, and one outside error fails the test
+#   required      the subjects that cannot pass if this value cannot be measured (default: master calibs)
+#   floor         for a test whose value is in standard errors: a minimum error, added in quadrature
+#   overscan      only for amps with (true) or without (false) an overscan; without one, bias drift is not corrected
+#   chance_sigma  a value must exceed a limit by more than this many standard errors to count (default 3)
 thresholds:
   # Bias and dark
   - test: MEAN
@@ -228,7 +228,7 @@ thresholds:
     reason: "Scatter of the inputs' levels over their mean: the lamp. One exposure without light among ten is 0.33."
     valid_from: 1990-01-01
 
-  # All masters that are combined of images
+  # All master calibs that are made by combining images
   - test: LEVELS
     kinds: [bias, dark]
     scope: detector

@@ -339,6 +339,8 @@ MODULES = {
 FORMER_NAMES = {
     "payloads.analyses": {"entries_of": "rapid.base.runtime.plugins:list_entry_points"},
     "payloads.plugin": {"FixedDocument": "rapid.documents:FrozenModel"},
+    "payloads.trend.models": {"SeriesFacts": "SeriesSummary", "SeriesNumbers": "SeriesArrays"},
+    "payloads.trend.search": {"clusters": "payloads.trend.findings:cluster_findings"},
     "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.contributions:GuideStar"},
     "rapid.base.http.access": {"ErrorFacts": "ErrorDetails", "ErrorAnswer": "ErrorResponse"},
     "rapid.base.http.health": {"Health": "HealthChecks", "health_app": "make_health_app"},
@@ -545,6 +547,8 @@ FORMER_NAMES = {
     },
     "rapid.stores.trends.store": {
         "TrendFeed": "TrendUpdater",
+        "SeriesFacts": "SeriesSummary",
+        "SeriesNumbers": "SeriesArrays",
         "history_of": "make_detector_history",
         "ITEM": "ITEM_BYTES",
         "equal": "match_values",
@@ -555,7 +559,7 @@ FORMER_NAMES = {
     "rapid.system.supervisor_pipe": {"Lifeline": "SupervisorPipe"},
     "replay.checking.invariants": {"Accountant": "RawStateChecker"},
     "replay.cli": {"register": "rapid.cli.commands:add_replay_commands"},
-    "replay.playing.board_events": {"Witness": "BoardFollower", "Heard": "BoardHistory"},
+    "replay.playing.board_events": {"Witness": "QueueEventFollower", "Heard": "QueueEventHistory"},
     "replay.playing.bucket_proxy": {"S3Gate": "BucketProxy"},
     "replay.playing.direct_source": {"DoorSource": "DirectSource"},
     "replay.playing.exposure_limit": {"Turnstile": "ExposureLimit"},

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, model_validator
 
-from payloads.verdict.verdict import Require
+from payloads.verdict.verdict import LimitedQuantity
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
@@ -126,7 +126,7 @@ class RequestSpec(RequestModel):
         default=OnMissing.ANSWER,
         description="After the arrival timeout: `answer` ends the request, `process` uses what has arrived.",
     )
-    requirements: dict[Require, Annotated[float, Field(gt=0, allow_inf_nan=False)]] = Field(
+    requirements: dict[LimitedQuantity, Annotated[float, Field(gt=0, allow_inf_nan=False)]] = Field(
         default_factory=dict, description="Limits for the verdicts, instead of those of the site: {image_quality: 0.8}."
     )
     guaranteed: bool = Field(default=False, description="Process all their detectors, whatever CCD selection is set.")

@@ -132,7 +132,7 @@ class ExposureInfo(FrozenModel):
     seeing_arcsec: float | None = Field(default=None, description="Seeing monitor's value in the header.")
     requirements: dict[str, float] | None = Field(
         default=None,
-        description="Limits that the header asks for, by the names of `payloads.verdict.requirements.Require`.",
+        description="Limits that the header asks for, by the names of `payloads.verdict.requirements.LimitedQuantity`.",
     )
     temperature_c: float | None = None
     pressure_pa: float | None = None

@@ -16,8 +16,8 @@ from payloads.trend.models import (
     CalibBoundary,
     ExclusionEvent,
     NoTrendError,
-    SeriesFacts,
     SeriesHistory,
+    SeriesSummary,
 )
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
@@ -83,7 +83,7 @@ class MetricsView(BaseModel):
     """The metrics for which trends are available."""
 
     camera: str
-    series: list[SeriesFacts]
+    series: list[SeriesSummary]
 
 
 class SeriesView(BaseModel):
@@ -142,7 +142,7 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
     async def metrics() -> MetricsView:
         """Return every metric with its unit, image type, filter and exposure time, and its days."""
 
-        def read_store() -> list[SeriesFacts]:
+        def read_store() -> list[SeriesSummary]:
             store.update()  # Add the results that were stored since the last query.
             return store.metrics(camera.name)
 

@@ -8,10 +8,10 @@ import threading
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focal_plane.binned_images import CELL_PX, bin_further, read_binned, subtract_sky
+from payloads.focal_plane.binned_images import SKY_CELL_PX, bin_further, read_binned, subtract_sky
 from payloads.focal_plane.mosaic import BINNING, draw_square, mosaic_shape, to_jpeg
-from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, Level, Pyramid, PyramidInfo
-from payloads.focal_plane.stretch import BACKGROUND
+from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, Pyramid, PyramidInfo, PyramidLevel
+from payloads.focal_plane.stretch import BACKGROUND_GREY
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import NotFoundError
@@ -59,15 +59,17 @@ class Pyramids:
                 return None  # Omit this detector, as the stored levels do.
             if not key.rpartition("/")[2].startswith("mosaic_calibrated"):
                 return image
-            return subtract_sky(image, factor=info.factors.get(detector.id, 1.0), cell_px=CELL_PX * BINNING // scale)
+            return subtract_sky(
+                image, factor=info.factors.get(detector.id, 1.0), cell_px=SKY_CELL_PX * BINNING // scale
+            )
 
         corner = column * TILE_PX, row * TILE_PX
         grey_levels = draw_square(self._camera, read_image, info.stretch, corner=corner, side_px=TILE_PX, binning=scale)
-        return to_jpeg(grey_levels, quality=TILE_JPEG_QUALITY) if (grey_levels != BACKGROUND).any() else None
+        return to_jpeg(grey_levels, quality=TILE_JPEG_QUALITY) if (grey_levels != BACKGROUND_GREY).any() else None
 
-    def _finer_levels(self, stored_info: PyramidInfo) -> list[Level]:
-        levels, scale = list[Level](), BINNING
+    def _finer_levels(self, stored_info: PyramidInfo) -> list[PyramidLevel]:
+        levels, scale = list[PyramidLevel](), BINNING
         while stored_info.levels and scale < stored_info.levels[0].scale:
-            levels.append(Level.from_shape(scale, mosaic_shape(self._camera, binning=scale)))
+            levels.append(PyramidLevel.from_shape(scale, mosaic_shape(self._camera, binning=scale)))
             scale *= 2
         return levels

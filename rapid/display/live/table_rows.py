@@ -8,7 +8,7 @@ from typing import Any
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import Require
+from payloads.verdict.verdict import LimitedQuantity
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType, is_on_sky
@@ -164,7 +164,9 @@ def _add_verdict_metrics(metrics: dict[str, Scalar], summary: ExposureSummary | 
     if summary is None or summary.verdict is None:
         return metrics
     evidence = (item for cause in summary.verdict.causes if cause.kind is CauseKind.FOCUS for item in cause.evidence)
-    transparencies = (check.value for check in summary.verdict.checks if check.requirement == Require.TRANSPARENCY)
+    transparencies = (
+        check.value for check in summary.verdict.checks if check.requirement == LimitedQuantity.TRANSPARENCY
+    )
     verification_metrics: dict[str, Scalar] = {
         "star_focus_offset_um": next((item.value for item in evidence if item.unit == "µm"), None),
         "transparency_median": next(transparencies, None),

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 
 from payloads.measured import as_finite_float
 from payloads.verdict.decide import regrade_with_limits
-from payloads.verdict.verdict import Require, Verdict
+from payloads.verdict.verdict import LimitedQuantity, Verdict
 from rapid.board.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
 from rapid.head.requests.batches import RequestBatch
@@ -14,7 +14,9 @@ MAX_EXPOSURES_WITH_METRICS = 100
 """Maximum number of exposures for which an answer includes the metrics. The results store always has them."""
 
 
-def _apply_requirements(summary: ExposureSummary | None, requirements: Mapping[Require, float]) -> Verdict | None:
+def _apply_requirements(
+    summary: ExposureSummary | None, requirements: Mapping[LimitedQuantity, float]
+) -> Verdict | None:
     """Return the verdict regraded against the request's requirements, which the prompt processing did not use."""
     if summary is None or summary.verdict is None:
         return None
@@ -25,7 +27,7 @@ def _apply_requirements(summary: ExposureSummary | None, requirements: Mapping[R
 
 
 def make_exposure_answers(
-    batches: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[Require, float] | None = None
+    batches: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[LimitedQuantity, float] | None = None
 ) -> tuple[tuple[ExposureAnswer, ...], tuple[str, ...]]:
     """Return the outcome of every exposure, and a note for the requester if the metrics were omitted.
 

@@ -14,7 +14,7 @@ from astropy.io import fits
 from astropy.table import MaskedColumn, Table
 from numpy.typing import NDArray
 
-from payloads.keep.calibrated import PLANES, read_calibrated
+from payloads.keep.calibrated import PLANE_NAMES, read_calibrated
 
 
 def _read_image(data: bytes) -> Table:
@@ -26,7 +26,7 @@ def _read_image(data: bytes) -> Table:
 def _read_calibrated(data: bytes) -> Table:
     image = read_calibrated(data)
     meta = {**_header_to_meta(image.header), "mask_planes": dict(image.mask_planes)}
-    return Table({name: _to_native_byte_order(getattr(image, name)) for name in PLANES}, meta=meta)
+    return Table({name: _to_native_byte_order(getattr(image, name)) for name in PLANE_NAMES}, meta=meta)
 
 
 def _read_as_byte_column(data: bytes) -> Table:

@@ -16,7 +16,7 @@ from astropy.io import fits
 from astropy.table import QTable
 
 from payloads.focus.joint_documents import JointReport, SiteWavefront
-from payloads.focus.observatory_frame import intrinsic_um
+from payloads.focus.observatory_frame import intrinsic_zernikes_um
 from payloads.lsst_pipeline.output_run import Dataset, OutputRun, make_run_name
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.storage import FORMATTERS
@@ -45,7 +45,7 @@ STORAGE_CLASSES = {
 
 def zernike_table(report: JointReport, site: SiteWavefront) -> QTable:
     """Return the table of one field position (``site``): the single row ``average``, in nanometres and the camera's axes."""
-    deviation_um, nominal_um = np.array(site.zernikes_um), intrinsic_um(report, site)
+    deviation_um, nominal_um = np.array(site.zernikes_um), intrinsic_zernikes_um(report, site)
     table = QTable({"label": ["average"], "used": [True]})
     table.meta = {
         "cam_name": report.optics,

@@ -26,7 +26,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.calib_packing import PackedCalib, pack_calib
-from payloads.calib_pixels import BLOCK_PX, BlockPixels, CalibPixels
+from payloads.calib_pixels import VARIANCE_BLOCK_PX, BlockPixels, CalibPixels
 from rapid.definitions.exposure import fits_cards
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
 from rapid.stores.results.headers import add_provenance
@@ -75,7 +75,7 @@ def write_calib(
     scaling = {"BSCALE": calib.image.step, "BZERO": calib.image.offset} if calib.image.is_scaled else {}
     chunks = _write_image(calib.image.stored, {"EXTEND": True, **scaling, **_make_header(metadata)})
     if isinstance(calib.variance, BlockPixels):
-        extra_cards = {"BLOCKPIX": (BLOCK_PX, "side of a block [px]")}
+        extra_cards = {"BLOCKPIX": (VARIANCE_BLOCK_PX, "side of a block [px]")}
         chunks += _write_image(calib.variance.stored, extra_cards, name="BLOCKVAR")
     elif calib.variance is not None:
         chunks += _write_image(calib.variance.stored, {}, name="VARIANCE")

@@ -10,7 +10,7 @@ from pydantic import Field
 from payloads.measured import as_finite_float
 from payloads.night.exposures import begin_utc
 from payloads.night.models import ReportModel
-from payloads.verdict.verdict import Require
+from payloads.verdict.verdict import LimitedQuantity
 from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import start_of_observing_day
@@ -63,7 +63,7 @@ class Handover(ReportModel):
 def measured_transparency(summary: ExposureSummary) -> float | None:
     """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses earlier exposures."""
     checks = summary.verdict.checks if summary.verdict is not None else ()
-    from_verdict = next((check.value for check in checks if check.requirement == Require.TRANSPARENCY), None)
+    from_verdict = next((check.value for check in checks if check.requirement == LimitedQuantity.TRANSPARENCY), None)
     from_catalogue = as_finite_float(summary.metrics.get("transparency_median"))
     return from_verdict if from_catalogue is None else from_catalogue
 

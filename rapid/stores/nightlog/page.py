@@ -5,7 +5,7 @@ from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
 
-from payloads.night.chart import chart
+from payloads.night.chart import draw_svg_chart
 from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.report_models import NightReport
 
@@ -76,7 +76,7 @@ def render_report(
         Thumbnails as ``data:`` URLs by exposure id, from `rapid.stores.nightlog.thumbnails`.
     """
     charts = [
-        (series, chart(series, begin=report.efficiency.night_begin, end=report.efficiency.night_end))
+        (series, draw_svg_chart(series, begin=report.efficiency.night_begin, end=report.efficiency.night_end))
         for series in report.series
     ]
     day = str(report.day_obs)

@@ -14,8 +14,8 @@ import structlog
 from pydantic import ValidationError
 from sqlalchemy import JSON, BigInteger, Column, Float, Index, Integer, String, Table
 
-from payloads.verdict.baselines import History, NightBaselines, summarise_night
-from payloads.verdict.features.models import CATALOGUE, Features, Setup
+from payloads.verdict.baselines import ExposureHistory, NightBaselines, summarise_night
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.schema import metadata
@@ -66,7 +66,7 @@ night_baselines = Table(
 )
 
 
-def _configuration_key(setup: Setup) -> str:
+def _configuration_key(setup: ExposureSetup) -> str:
     return "|".join(setup.configuration)[:160]
 
 
@@ -136,10 +136,10 @@ class FeatureStore(SqlStore):
         records = self._read(*_in_series(exposure_features, summary), exposure_features.c.exposure == summary.exposure)
         return records[0] if records else None
 
-    def history(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> History:
+    def history(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> ExposureHistory:
         """Return the history of an exposure, given the result of `tonight`."""
         same_field: Sequence[Features] = ()
-        if features.photometry is not None and features.photometry.system not in {CATALOGUE, summary.exposure}:
+        if features.photometry is not None and features.photometry.system not in {CATALOGUE_SYSTEM, summary.exposure}:
             columns = exposure_features.c
             clearest = (
                 sa.select(columns.exposure)
@@ -152,9 +152,11 @@ class FeatureStore(SqlStore):
                 .limit(MAX_SAME_FIELD_EXPOSURES)
             )
             same_field = self._read(*_in_series(exposure_features, summary), columns.exposure.in_(clearest))
-        return History(tonight=tonight, nights=self._read_baselines(summary, features.setup), same_field=same_field)
+        return ExposureHistory(
+            tonight=tonight, nights=self._read_baselines(summary, features.setup), same_field=same_field
+        )
 
-    def deepest_of_field(self, summary: ExposureSummary, setup: Setup, *, limit: int = 8) -> list[Features]:
+    def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup, *, limit: int = 8) -> list[Features]:
         """Return the earlier exposures with the most stars at the same coordinates and in the same filter, of any night."""
         if setup.ra_deg is None or setup.dec_deg is None:
             return []
@@ -175,7 +177,7 @@ class FeatureStore(SqlStore):
         )
         return self._read(*_in_series(exposure_features, summary), columns.exposure.in_(deepest))
 
-    def _read_baselines(self, summary: ExposureSummary, setup: Setup) -> list[NightBaselines]:
+    def _read_baselines(self, summary: ExposureSummary, setup: ExposureSetup) -> list[NightBaselines]:
         """Return the baselines of many earlier nights in this configuration, and of the last few in others."""
         columns = night_baselines.c
         earlier = sa.select(cast_to_text(columns.document), columns.day_obs).where(

@@ -10,9 +10,9 @@ from pathlib import Path
 from payloads.verdict.baselines import select_comparable
 from payloads.verdict.decide import add_cause_start_time
 from payloads.verdict.features.extract import extract_features, read_setup
-from payloads.verdict.features.inputs import Reference
-from payloads.verdict.features.models import CATALOGUE, Features, Setup
-from payloads.verdict.judge import has_features, judge, judge_features, select_science
+from payloads.verdict.features.inputs import ReferenceExposure
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.judge import is_judged_by_features, judge, judge_features, select_science
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
@@ -68,7 +68,7 @@ def judge_summary(
         summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure + 1, limit=N_NEARBY_SUMMARIES
     )
     earlier = [other for other in nearby if other.exposure < summary.exposure and other.pipeline == summary.pipeline]
-    if has_features(summary, camera):
+    if is_judged_by_features(summary, camera):
         store = FeatureStore(results.engine)
         tonight, setup = store.tonight(summary), read_setup(summary, camera)
         other_pipelines = [
@@ -121,7 +121,9 @@ def judge_with_new_history(
     features = FeatureStore(results.engine).get(summary)
     # The features can be reused if the photometry is calibrated against the catalogue. If it is relative to a
     # reference exposure, the new earlier exposure may change it.
-    is_reusable = features is not None and features.photometry is not None and features.photometry.system == CATALOGUE
+    is_reusable = (
+        features is not None and features.photometry is not None and features.photometry.system == CATALOGUE_SYSTEM
+    )
     verdict = judge_summary(summary, results, requirements=requirements, features=features if is_reusable else None)
     if verdict is None or (summary.verdict is not None and verdict.text == summary.verdict.text):
         return None
@@ -172,8 +174,8 @@ def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary
 
 
 def _find_references(
-    summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
-) -> Iterator[Reference]:
+    summary: ExposureSummary, setup: ExposureSetup, tonight: Sequence[Features], results: ResultsStore
+) -> Iterator[ReferenceExposure]:
     """Yield up to two earlier exposures of the field, as photometric references.
 
     The first is the deepest one with round stars. The second is the newest, which still overlaps with this exposure
@@ -189,7 +191,7 @@ def _find_references(
         earlier_features
         for earlier_features in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
         if earlier_features.photometry is not None
-        and earlier_features.photometry.system != CATALOGUE
+        and earlier_features.photometry.system != CATALOGUE_SYSTEM
         and earlier_features.sources is not None
     ]
 
@@ -199,7 +201,7 @@ def _find_references(
         )
         return (
             setup.has_same_pointing(earlier_features.setup),
-            setup.has_similar_time(earlier_features.setup),
+            setup.has_similar_exposure_time(earlier_features.setup),
             setup.target == earlier_features.setup.target,
             (earlier_features.sources.n_star_like if earlier_features.sources else 0)
             * (1.0 - ellipticity) ** 2
@@ -216,8 +218,8 @@ def _find_references(
 
 
 def _find_same_sky_in_other_filter(
-    summary: ExposureSummary, setup: Setup, tonight: Sequence[Features], results: ResultsStore
-) -> Reference | None:
+    summary: ExposureSummary, setup: ExposureSetup, tonight: Sequence[Features], results: ResultsStore
+) -> ReferenceExposure | None:
     """Return a recent exposure of the field with a clearly different filter in its header but the same sky background.
 
     Such a pair suggests that the filter did not move.
@@ -242,8 +244,10 @@ def _find_same_sky_in_other_filter(
     return None
 
 
-def _read_reference(summary: ExposureSummary, earlier_features: Features, results: ResultsStore) -> Reference | None:
+def _read_reference(
+    summary: ExposureSummary, earlier_features: Features, results: ResultsStore
+) -> ReferenceExposure | None:
     other = results.latest_summary(
         summary.camera, earlier_features.exposure_id, pipeline=summary.pipeline, run=summary.run
     )
-    return None if other is None else Reference(earlier_features, results.results_of(other), other.info)
+    return None if other is None else ReferenceExposure(earlier_features, results.results_of(other), other.info)

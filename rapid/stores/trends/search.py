@@ -16,8 +16,8 @@ from payloads.trend.channels import Channels
 from payloads.trend.find_alarms import find_alarms, mask_excluded_values
 from payloads.trend.models import (
     Alarm,
+    SeriesArrays,
     SeriesKey,
-    SeriesNumbers,
     day_obs_of_ordinal,
     day_obs_to_date,
     days_before,
@@ -128,7 +128,7 @@ class TrendSearch:
             first = days_before(end, self._window_days)
             rows = np.flatnonzero((numbers.days >= first) & (numbers.days <= end))
             if len(rows):
-                window = SeriesNumbers(series, key, numbers.exposures[rows], numbers.days[rows], values[rows])
+                window = SeriesArrays(series, key, numbers.exposures[rows], numbers.days[rows], values[rows])
                 alarms = self.search_window(window, channels, policy, begin, now)
                 raised += self.alarms.reconcile(
                     series,
@@ -140,7 +140,7 @@ class TrendSearch:
             begin = end
         return raised
 
-    def _without_excluded(self, numbers: SeriesNumbers, channels: Channels) -> NDArray[np.float32]:
+    def _without_excluded(self, numbers: SeriesArrays, channels: Channels) -> NDArray[np.float32]:
         """Return a series' values with NaN for excluded exposures, detectors and amps, which must not cause alarms."""
         exposure_columns, exclusion_columns = exposure_exclusion.c, exclusion.c
         with self.trends.engine.connect() as connection:

@@ -17,10 +17,10 @@ from payloads.trend.models import (
     LAST_DAY,
     DriftMap,
     NoTrendError,
-    SeriesFacts,
+    SeriesArrays,
     SeriesHistory,
     SeriesKey,
-    SeriesNumbers,
+    SeriesSummary,
 )
 from rapid.definitions.metrics import find_unit
 from rapid.stores.results.sql import match_values
@@ -80,7 +80,7 @@ class TrendStore(TrendUpdater):
             for row in self._fetch(statement)
         }
 
-    def metrics(self, camera: str, *, run: str | None = "prompt") -> list[SeriesFacts]:
+    def metrics(self, camera: str, *, run: str | None = "prompt") -> list[SeriesSummary]:
         """Return every series that has values, with its range of days and its number of exposures."""
         keys = self.keys(camera, run=run)
         count_query = sa.select(
@@ -91,7 +91,7 @@ class TrendStore(TrendUpdater):
         ).group_by(_VALUES.series)
         by_series = {row.series: row for row in self._fetch(count_query)}
         return [
-            SeriesFacts(
+            SeriesSummary(
                 **key.model_dump(),
                 unit=find_unit(key.metric),
                 n_exposures=by_series[series].n,
@@ -157,7 +157,7 @@ class TrendStore(TrendUpdater):
         histories = []
         for series, key in keys.items():
             series_rows = rows.get(series, [])
-            series_numbers = SeriesNumbers(
+            series_numbers = SeriesArrays(
                 series=series,
                 key=key,
                 exposures=np.array([row.exposure for row in series_rows], np.int64),
@@ -173,7 +173,7 @@ class TrendStore(TrendUpdater):
 
     def series_values(
         self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
-    ) -> SeriesNumbers:
+    ) -> SeriesArrays:
         """Return the values of a series for the whole camera, in the order in which the exposures were taken."""
         statement = (
             sa.select(_VALUES.exposure, _VALUES.day_obs, _VALUES.packed)
@@ -181,7 +181,7 @@ class TrendStore(TrendUpdater):
             .order_by(_VALUES.day_obs, _VALUES.exposure)
         )
         rows = self._fetch(statement)
-        return SeriesNumbers(
+        return SeriesArrays(
             series=series,
             key=key,
             exposures=np.array([row.exposure for row in rows], np.int64),
@@ -191,7 +191,7 @@ class TrendStore(TrendUpdater):
 
     def numbers(
         self, series: int, key: SeriesKey, *, first_day: int = FIRST_DAY, last_day: int = LAST_DAY, n_channels: int
-    ) -> SeriesNumbers:
+    ) -> SeriesArrays:
         """Call `series_values`, by its former name."""
         return self.series_values(series, key, first_day=first_day, last_day=last_day, n_channels=n_channels)
 

@@ -1,4 +1,4 @@
-# An afternoon's flats are too dark: their verification says so, and the night goes on without.
+# An afternoon's flats are too dark: they fail verification, and the night continues without a master flat.
 title: a bad flat
 story: >
   Three biases, and three flats with the lamp almost off. The master bias is certified, the flats fail their verification and
@@ -21,7 +21,7 @@ system:
   settings: {gather_timeout_s: 60.0, regather_timeout_s: 60.0, build_calibs: true}
 events:
   - {at_s: 0.0, kind: control, change: {shedding: {enabled: false}}, by: story, reason: all detectors}
-  # The afternoon is over when its calibs are built.
+  # Wait until the afternoon's calibs are built.
   - {at_s: 80.0, kind: await, exposure: 2026112000003, until: complete, pipeline: build_bias}
   - {at_s: 14000.0, kind: await, exposure: 2026112000006, until: complete, pipeline: build_flat}
 tolerances:

@@ -1,4 +1,4 @@
-# Nothing goes wrong: what the pipelines measure is the point.
+# A night without faults, which checks the values that the pipelines measure.
 title: a clean night
 story: >
   Four images of one field under a steady sky, nine CCDs each. Every detector is measured, every summary is complete, and the

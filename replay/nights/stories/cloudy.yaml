@@ -1,4 +1,4 @@
-# The system cannot keep up and leaves gaps, says so, and fills them when there is time.
+# The system cannot keep up: it skips detectors, reports that, and processes them later.
 title: clouds, and more images than can be processed
 story: >
   Clouds come and the observers take short images faster than two workers can process. From the third on the head steps down
@@ -21,7 +21,7 @@ system:
   max_open: 1
   settings: {gather_timeout_s: 60.0, regather_timeout_s: 60.0, build_calibs: false, backlog_age_s: 36000.0}
 events:
-  # A cadence of a day is calm, one of a millisecond a rush: on any machine.
+  # On any machine, a cadence of a day means no overload, and one of a millisecond means overload.
   - {at_s: 0.0, kind: control, change: {shedding: {cadence_s: 86400, calm_exposures: 1, ladder: [ccd_checkerboard]}}, by: story, reason: calm}
   - {at_s: 70.0, kind: await, exposure: 2026112000002, until: complete}
   - {at_s: 70.0, kind: control, change: {shedding: {cadence_s: 0.001}}, by: story, reason: the rush}

@@ -1,4 +1,4 @@
-# Raws come late, twice, cut off, damaged.
+# Raws arrive late, twice, truncated or corrupted.
 title: late detectors
 story: >
   Two CCDs of the first image arrive only after its summary is out, and the picture is drawn again with them. Of the second,
@@ -27,7 +27,7 @@ events:
   - {at_s: 0.0, fault: {kind: truncate, exposures: [2], detectors: [R22_S10], mended_after_s: 5, after_quarantine: true}}
   - {at_s: 0.0, fault: {kind: corrupt, exposures: [2], detectors: [R22_S12]}}
   - {at_s: 0.0, fault: {kind: corrupt, what: everything, exposures: [3], detectors: [R22_S20]}}
-  # From here on only what is cut off is waited for: its verdict takes a while.
+  # From here on, only the truncated raw is outstanding; it takes a while to be rejected.
   - {at_s: 60.0, kind: await, exposure: 2026112000001, until: complete}
   - {at_s: 60.0, kind: control, change: {timeouts: {gather_s: 60, regather_s: 60}}, by: story, reason: patience}
 tolerances:

@@ -1,4 +1,4 @@
-# A script and an operator ask for things while images come.
+# A script and an operator submit requests while images arrive.
 title: OCS session
 story: >
   Visits are announced, one of them in vain. A script asks for the next images of a focus sweep to be told to it, and gets them; an operator changes the pattern while the

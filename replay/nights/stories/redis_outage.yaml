@@ -1,4 +1,4 @@
-# The board's server goes away in the middle of an image, and comes back having forgotten.
+# The job queue's Redis server stops during an exposure, and restarts with data lost.
 title: Redis outage
 story: >
   The server is killed while an image arrives and is away for three seconds, and the head is killed with it; later the power
@@ -22,8 +22,8 @@ events:
   - {at_s: 0.0, kind: control, change: {shedding: {enabled: false}}, by: story, reason: all detectors}
   - {at_s: 66.5, fault: {kind: outage, target: valkey, for_s: 3.0}}
   - {at_s: 66.5, fault: {kind: kill, target: head}}
-  # Its raws are all known by the time of its first result: nothing but a look at the raw store brings them back. The lead
-  # lasts longer than all this takes: that the head has to look is told by the server's restart alone.
+  # All raws have arrived before the first result, so only a rescan of the raw store can recover them. The head's
+  # leader lease outlasts the outage, so only the server's restart tells the head to rescan.
   - {at_s: 0.0, fault: {kind: payload, does: slow, for_s: 1.0, exposures: [3]}}
   - {at_s: 101.0, kind: await, exposure: 2026112000003, until: result}
   - {at_s: 101.0, fault: {kind: power_cut, lost_since: 2026112000003}}

@@ -1,4 +1,4 @@
-# Workers are killed and frozen with jobs in hand, and so are the head and the gather.
+# Workers are killed and frozen while they run jobs, and so are the head and the gather.
 title: worker massacre
 story: >
   Three images. Both workers are hit with jobs in hand: one is killed, one loses its payload process. One is frozen until its
@@ -21,17 +21,17 @@ system:
   settings: {lease_ms: 2000, gather_lease_ms: 3000, lead_ttl_s: 2.0, grace_ms: 200, gather_timeout_s: 20.0, regather_timeout_s: 40.0, drain_s: 2.0, build_calibs: false}
 events:
   - {at_s: 0.0, kind: control, change: {shedding: {enabled: false}}, by: story, reason: all detectors}
-  # Long enough to be killed in the middle.
+  # Make the job slow enough to be killed while it runs.
   - {at_s: 0.0, fault: {kind: payload, does: die, exposures: [1], detectors: [R22_S02], times: 1}}
   - {at_s: 0.0, fault: {kind: payload, does: fail, exposures: [3], detectors: [R22_S11]}}
   - {at_s: 0.0, fault: {kind: payload, does: slow, for_s: 0.5}}
   - {at_s: 34.0, fault: {kind: kill, target: worker-0, what: all, busy: true}}
   - {at_s: 34.0, fault: {kind: kill, target: worker-1, what: payload, busy: true}}
-  # What is in hand next is of the second image, and none of it fails.
+  # The next jobs belong to the second exposure, and none of them fails.
   - {at_s: 60.0, kind: await, exposure: 2026112000001, until: complete}
-  # It stands until its job was given to the other worker; then it reports what it has.
+  # The worker stays frozen until its job is reassigned; then it reports its stale result.
   - {at_s: 68.0, fault: {kind: freeze, target: worker-0, what: role, for_s: 60.0, given_away: true}}
-  # Both have reported by then, the zombie and the one that did its job.
+  # By then, both the frozen worker and the one that took over its job have reported.
   - {at_s: 99.0, kind: await, exposure: 2026112000002, until: complete}
   - {at_s: 102.0, fault: {kind: kill, target: worker-1, what: role, busy: true}}
   - {at_s: 102.0, fault: {kind: kill, target: head}}

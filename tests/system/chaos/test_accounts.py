@@ -17,7 +17,7 @@ from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, find_pending_afterburners
-from replay.recording.delivered import Delivered, Delivery
+from replay.recording.delivered import Delivery, DeliveryLog
 from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
 
@@ -35,7 +35,7 @@ class SmallNight:
         self.results = open_results(str(folder / "results.sqlite"))
         self.board = JobQueue(url, "LSSTCam")
         raws = {n: Delivery(f"/raws/{n}.fits", RAW_SHA256, is_whole=True) for n in (0, 1)}
-        self.delivered = Delivered({EXPOSURE: raws})
+        self.delivered = DeliveryLog({EXPOSURE: raws})
         self.state_checker = RawStateChecker("LSSTCam", self.delivered, self.results, self.products, self.board)
         key = BatchKey(exposure_id=EXPOSURE, pipeline="quicklook")
         self.board.post(
@@ -73,8 +73,8 @@ class SmallNight:
     def problems(self) -> list[str]:
         checker = self.state_checker
         return [
-            *checker.unsettled(),
-            *checker.unaccounted(),
+            *checker.find_unfinished(),
+            *checker.find_state_violations(),
             *checker.find_batch_problems(),
             *checker.find_summary_problems(),
             *checker.find_product_problems(),
@@ -221,9 +221,9 @@ def test_batches_that_expired_from_redis_are_looked_up_in_the_results_store(nigh
     night.board.advance_clock(7 * 86_400_000)
     night.board.tick()
     assert night.board.recent(9) == []
-    assert f"exposure {EXPOSURE} is not in the job queue" in list(night.state_checker.unsettled())
+    assert f"exposure {EXPOSURE} is not in the job queue" in list(night.state_checker.find_unfinished())
     assert list(night.state_checker.find_batch_problems()) == ["2 completions were counted, 0 detectors are finished"]
-    assert list(short_memory_checker.unsettled()) == []
+    assert list(short_memory_checker.find_unfinished()) == []
     assert list(short_memory_checker.find_batch_problems()) == []
     with redis.Redis.from_url(night.url) as client:
         client.hincrby(f"{prefix('LSSTCam')}counters", "finished", 1)

@@ -19,7 +19,7 @@ from rapid.system.cluster.rollout import choose_canary
 from rapid.system.cluster.status import make_cluster_status
 from rapid.system.elastic import read_policies
 from replay.simulated.cluster_plan import (
-    Demand,
+    ClusterLoad,
     JobCosts,
     Nodes,
     fit_costs,
@@ -284,18 +284,18 @@ def test_only_pods_of_lost_nodes_that_should_have_stopped_are_removed():
 
 def test_one_worker_per_job_finishes_after_the_last_arrival_and_one_job():
     latency = simulate_latency(
-        Demand(detectors=9, cadence_s=30, arrival_s=0), JobCosts(core_s=1.0, spread=0, fixed_s=0, gather_s=0), 9
+        ClusterLoad(detectors=9, cadence_s=30, arrival_s=0), JobCosts(core_s=1.0, spread=0, fixed_s=0, gather_s=0), 9
     )
     assert latency.p99_s == pytest.approx(1.0)
     three = simulate_latency(
-        Demand(detectors=9, cadence_s=30, arrival_s=0), JobCosts(core_s=1.0, spread=0, fixed_s=0, gather_s=0), 3
+        ClusterLoad(detectors=9, cadence_s=30, arrival_s=0), JobCosts(core_s=1.0, spread=0, fixed_s=0, gather_s=0), 3
     )
     assert three.p50_s == pytest.approx(3.0)
     assert three.busy == pytest.approx(0.1)
 
 
 def test_the_plan_has_the_fewest_sufficient_workers():
-    demand, costs = Demand(detectors=189, cadence_s=34), JobCosts(core_s=0.31)
+    demand, costs = ClusterLoad(detectors=189, cadence_s=34), JobCosts(core_s=0.31)
     plan = plan_cluster(demand, costs, Nodes(), latency_s=6.0)
     assert plan.latency.p99_s <= 6.1
     assert plan_cluster(demand, costs, Nodes(), workers=plan.workers - 1).latency.p99_s > 5.9
@@ -303,7 +303,7 @@ def test_the_plan_has_the_fewest_sufficient_workers():
 
 
 def test_a_lost_node_raises_latencies_and_too_few_workers_shed_load():
-    demand, costs = Demand(detectors=189, cadence_s=10), JobCosts(core_s=1.0)
+    demand, costs = ClusterLoad(detectors=189, cadence_s=10), JobCosts(core_s=1.0)
     plan = plan_cluster(demand, costs, Nodes(cores=16, memory_gb=64), workers=24)
     assert (plan.nodes, plan.lost_workers) == (2, 12)
     assert plan.after_node_failure.n_late > plan.latency.n_late
@@ -320,7 +320,7 @@ def test_a_free_worker_takes_the_newest_exposure():
 
 
 def test_the_job_of_a_lost_worker_restarts_after_its_lease():
-    demand = Demand(detectors=2, cadence_s=100, arrival_s=2)
+    demand = ClusterLoad(detectors=2, cadence_s=100, arrival_s=2)
     costs = JobCosts(core_s=10.0, spread=0, fixed_s=0, gather_s=0)
     latency = simulate_latency(demand, costs, 2, n_exposures=2, lost_workers=1, nodes=Nodes(lease_s=10, failover_s=500))
     assert latency.worst_s == pytest.approx(22.0), (
@@ -334,8 +334,8 @@ def test_the_job_of_a_lost_worker_restarts_after_its_lease():
 @pytest.mark.parametrize(
     ("demand", "nodes", "advice"),
     [
-        (Demand(detectors=9, cadence_s=1, arrival_s=2), Nodes(), "with any number of workers"),
-        (Demand(detectors=9, cadence_s=30), Nodes(), "all workers are on one node"),
+        (ClusterLoad(detectors=9, cadence_s=1, arrival_s=2), Nodes(), "with any number of workers"),
+        (ClusterLoad(detectors=9, cadence_s=30), Nodes(), "all workers are on one node"),
     ],
     ids=["raws arrive too slowly", "one node"],
 )
@@ -345,7 +345,7 @@ def test_the_plan_names_problems_that_more_workers_cannot_solve(demand, nodes, a
 
 def test_a_node_too_small_for_a_worker_is_refused():
     with pytest.raises(ConfigurationError, match="a worker needs 1 core and"):
-        plan_cluster(Demand(detectors=9, cadence_s=30), JobCosts(core_s=0.3), Nodes(memory_gb=1))
+        plan_cluster(ClusterLoad(detectors=9, cadence_s=30), JobCosts(core_s=0.3), Nodes(memory_gb=1))
 
 
 def test_a_missing_results_store_is_not_created_to_read_costs(tmp_path):
@@ -356,7 +356,9 @@ def test_a_missing_results_store_is_not_created_to_read_costs(tmp_path):
 
 
 def test_an_impossible_latency_is_reported():
-    plan = plan_cluster(Demand(detectors=9, cadence_s=30, arrival_s=5), JobCosts(core_s=3.0), Nodes(), latency_s=1.0)
+    plan = plan_cluster(
+        ClusterLoad(detectors=9, cadence_s=30, arrival_s=5), JobCosts(core_s=3.0), Nodes(), latency_s=1.0
+    )
     assert "is not possible" in plan.advice[0]
 
 
@@ -379,7 +381,7 @@ def test_a_whole_exposure_takes_as_long_as_the_sum_of_its_measured_jobs():
     cpu = rng.lognormal(np.log(0.3), 0.3, 400)
     jobs = [{"cpu_s": cpu_s, "worker_s": cpu_s + 0.05 + rng.exponential(0.05)} for cpu_s in cpu]
     costs = fit_costs(JobCosts(core_s=1.0), jobs, [], source="here").model_copy(update={"gather_s": 0.0})
-    latency = simulate_latency(Demand(detectors=400, cadence_s=1000, arrival_s=0), costs, 4)
+    latency = simulate_latency(ClusterLoad(detectors=400, cadence_s=1000, arrival_s=0), costs, 4)
     assert latency.p50_s == pytest.approx(sum(job["worker_s"] for job in jobs) / 4, rel=0.03)
 
 
@@ -390,7 +392,7 @@ def test_exposures_that_are_slow_as_a_whole_widen_the_latencies_and_keep_their_m
     jobs = [{"cpu_s": 0.3, "worker_s": 0.4 * factors[exposure] * rng.lognormal(0, 0.1)} for exposure in exposures]
     costs = fit_costs(JobCosts(core_s=1.0, gather_s=0.0), jobs, [], source="here", exposures=exposures.tolist())
     assert costs.common == pytest.approx(np.std(np.log(factors), ddof=1), rel=0.05)
-    demand = Demand(detectors=100, cadence_s=1000, arrival_s=0)
+    demand = ClusterLoad(detectors=100, cadence_s=1000, arrival_s=0)
     wide = simulate_latency(demand, costs, 4, n_exposures=1000)
     assert wide.p99_s / wide.p50_s == pytest.approx(np.exp(2.33 * costs.common), rel=0.1)
     few = fit_costs(costs, jobs[:200], [], source="here", exposures=exposures[:200].tolist())

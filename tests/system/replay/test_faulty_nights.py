@@ -85,7 +85,7 @@ def bad_night(mini_camera, tmp_path_factory):
     capture = SystemCapture()
     options = SystemOptions(n_workers=2, settings=SETTINGS)
     replayed = replay_night(
-        make_science_night(4, faults), folder, options=options, stall_s=120.0, around=capture.around
+        make_science_night(4, faults), folder, options=options, stall_s=120.0, wrap_target=capture.around
     )
     results = open_results(str(folder / "data" / "results.sqlite"))
     by_exposure = {
@@ -167,7 +167,7 @@ def test_a_night_with_a_bucket_outage_is_complete(s3, mini_camera, tmp_path):
     capture = SystemCapture()
     options = SystemOptions(n_workers=1, settings=SETTINGS, raws=s3.make_bucket("night") + "&region=us-east-1")
     replayed = replay_night(
-        make_science_night(2, faults), tmp_path / "system", options=options, stall_s=120.0, around=capture.around
+        make_science_night(2, faults), tmp_path / "system", options=options, stall_s=120.0, wrap_target=capture.around
     )
     assert find_violations(replayed) == {}
     assert {summary.exposure: summary.is_complete for summary in replayed.summaries} == {FIRST: True, SECOND: True}

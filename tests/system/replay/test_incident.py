@@ -17,7 +17,7 @@ from rapid.errors import ConfigurationError, PayloadError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
-from replay.checking.compare import FindingKind, check
+from replay.checking.compare import FindingKind, compare_recordings
 from replay.cli import replay_app
 from replay.playing.system import SystemOptions, replay_night
 from replay.pytest_plugin import CAMERA_YAML, play_night
@@ -25,7 +25,7 @@ from replay.recording.events import RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.incident_subject import parse_subject
 from replay.recording.models import PixelKind
-from replay.recording.regenerate import Regenerator
+from replay.recording.regenerate import RawRegenerator
 from tests.support.light import PIPELINES
 from tests.system.replay.conftest import make_night
 
@@ -64,7 +64,7 @@ def brightest_pixels(folder):
     (folder / "pipelines" / "light.yaml").write_text(PIPELINES)
     camera = load_and_register_camera(str(folder / "MiniCam9.yaml"))
     pipeline = load_pipeline_registry([folder / "pipelines"]).get("quicklook")
-    raws = Regenerator(make_night([{"kind": "science", "n": 1, "physical_filter": "r_57"}], stars_per_detector=25))
+    raws = RawRegenerator(make_night([{"kind": "science", "n": 1, "physical_filter": "r_57"}], stars_per_detector=25))
     runner, brightest = PipelineRunner(), {}
     for name, detector in camera.by_name.items():
         raw = raws.raw(EXPOSURE, name)
@@ -128,7 +128,7 @@ def test_a_failed_job_is_replayed_and_fails_again_on_the_same_raw(broken_night, 
     (summary,) = incident.summaries
     assert summary.not_finished == {"failed": (detector,)}
     replayed = replay_night(incident, tmp_path / "system", options=SystemOptions(n_workers=1), stall_s=120.0)
-    report = check(incident, replayed)
+    report = compare_recordings(incident, replayed)
     assert report.is_good, report.findings
     assert replayed.summaries[0].not_finished == {"failed": (detector,)}
 
@@ -165,7 +165,7 @@ def test_a_slow_exposure_is_replayed_and_is_slow_again_in_the_same_step(broken_n
     now = replayed.manifest.incident.slowest[0]
     assert (now.detector, now.step) == (name, "fragile")
     assert now.step_s >= DELAY_S
-    report = check(incident, replayed)
+    report = compare_recordings(incident, replayed)
     assert report.is_good, report.findings
 
 
@@ -229,10 +229,10 @@ def test_a_failed_job_of_an_afterburner_or_a_request_fails_again(night_with_requ
     detector = detectors[pipeline == "night_fragile"]
     assert error["job_id"].endswith(f".{EXPOSURE}.{pipeline}.{detector:03d}")
     assert error["code"] == "payload_failed"
-    report = check(incident, replayed)
+    report = compare_recordings(incident, replayed)
     assert report.is_good, report.findings
     fixed = replayed.with_manifest(incident=replayed.manifest.incident.model_copy(update={"errors": []}).model_dump())
-    assert [finding.kind for finding in check(incident, fixed).findings] == [FindingKind.FAILURE]
+    assert [finding.kind for finding in compare_recordings(incident, fixed).findings] == [FindingKind.FAILURE]
 
 
 @pytest.mark.parametrize(

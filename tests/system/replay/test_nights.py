@@ -2,7 +2,7 @@
 
 import pytest
 
-from replay.checking.compare import check, load_tolerances
+from replay.checking.compare import compare_recordings, load_tolerances
 from replay.checking.golden_nights import NIGHTS, STORIES_DIR, TOLERANCES_FILE, read_story, record_story, story_names
 from replay.checking.report import render_text
 from replay.playing.system import replay_night
@@ -40,7 +40,7 @@ def test_a_night_reproduces_its_recorded_results(name, tmp_path, monkeypatch):
         monkeypatch.setenv(variable, "")
     night = read_recording(NIGHTS / name)
     replayed = replay_night(night, tmp_path / "system")
-    report = check(night, replayed, load_tolerances(NIGHTS / name / TOLERANCES_FILE))
+    report = compare_recordings(night, replayed, load_tolerances(NIGHTS / name / TOLERANCES_FILE))
     assert report.is_good, render_text(report)
     assert report.n_values > 0
     # Every invariant was checked, except I7 in nights whose faults may kill workers on purpose.

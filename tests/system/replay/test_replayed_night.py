@@ -10,13 +10,13 @@ import pytest
 
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import open_results
-from replay.checking.compare import Tolerances, check
+from replay.checking.compare import Tolerances, compare_recordings
 from replay.playing.system import SystemOptions, replay_night
 from replay.recording.events import ControlEvent, ExclusionEvent, RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording
 from replay.recording.models import PixelKind
-from replay.recording.recorder import Recorder, read_stored_arrivals, save
-from replay.recording.regenerate import Regenerator
+from replay.recording.recorder import Recorder, read_stored_arrivals, save_recording
+from replay.recording.regenerate import RawRegenerator
 from tests.system.replay.conftest import make_night
 
 DAY = 2026112000000
@@ -131,15 +131,15 @@ def test_headers_are_recorded_as_they_were(night, recorded):
 def test_the_recording_has_the_same_results_as_the_night(played, recorded):
     recording, _ = recorded
     # A recording made from the stores has no machine speed measurement, so latencies cannot be compared.
-    report = check(played, recording, Tolerances(latency=None))
+    report = compare_recordings(played, recording, Tolerances(latency=None))
     assert report.is_good, report.findings
     assert report.n_values > 30
 
 
 def test_kept_pixels_are_the_raws_themselves(recorded, mini_camera, empty_folder, tmp_path):
     recording, arrivals = recorded
-    save(recording, arrivals, mini_camera, tmp_path / "night", pixels=PixelKind.RICE)
-    regenerated = Regenerator(read_recording(tmp_path / "night"), compress=False).raw(FIRST, "R22_S11")
+    save_recording(recording, arrivals, mini_camera, tmp_path / "night", pixels=PixelKind.RICE)
+    regenerated = RawRegenerator(read_recording(tmp_path / "night"), compress=False).raw(FIRST, "R22_S11")
     raw = next((empty_folder / "raws").rglob(f"*{FIRST % 100_000:06d}_R22_S11.fits"))
     from payloads.raw.segments import SegmentReader
     from rapid.definitions.exposure.fits_header import scan
@@ -151,5 +151,5 @@ def test_kept_pixels_are_the_raws_themselves(recorded, mini_camera, empty_folder
 
 def test_a_recording_without_pixels_is_small(recorded, mini_camera, tmp_path):
     recording, arrivals = recorded
-    save(recording, arrivals, mini_camera, tmp_path / "night.zip")
+    save_recording(recording, arrivals, mini_camera, tmp_path / "night.zip")
     assert (tmp_path / "night.zip").stat().st_size < 20_000

@@ -9,7 +9,7 @@ import pytest
 
 from payloads.focal_plane.movie import (
     CAPTION_HEIGHT_PX,
-    SIDE_PX,
+    MAX_FRAME_SIDE_PX,
     FrameStore,
     choose_frame_rate,
     encode_frame,
@@ -34,8 +34,10 @@ def test_frames_are_decoded_in_order_with_their_grey_levels():
     with av.open(io.BytesIO(movie)) as container:
         shown = [frame.to_ndarray(format="gray") for frame in container.decode(video=0)]
         assert float(container.streams.video[0].average_rate) == 4.0
-    assert [frame.shape for frame in shown] == [(SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)] * len(levels)
-    actual = [int(np.median(frame[SIDE_PX // 2 - 50 : SIDE_PX // 2 + 50])) for frame in shown]
+    assert [frame.shape for frame in shown] == [(MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX, MAX_FRAME_SIDE_PX)] * len(
+        levels
+    )
+    actual = [int(np.median(frame[MAX_FRAME_SIDE_PX // 2 - 50 : MAX_FRAME_SIDE_PX // 2 + 50])) for frame in shown]
     assert np.abs(np.array(actual) - levels).max() < 12
 
 
@@ -53,7 +55,10 @@ def test_the_end_of_a_movie_has_its_last_frames():
 
 @pytest.mark.parametrize("shape", [(300, 400), (4000, 900), (2, 2), (1, 50)])
 def test_any_mosaic_fits_a_frame(shape):
-    assert make_frame(make_jpeg(100, shape), caption="r_57 — ″").shape == (SIDE_PX + CAPTION_HEIGHT_PX, SIDE_PX)
+    assert make_frame(make_jpeg(100, shape), caption="r_57 — ″").shape == (
+        MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
+        MAX_FRAME_SIDE_PX,
+    )
 
 
 @pytest.mark.parametrize("data", [b"", b"no picture", make_jpeg(10)[:40]])

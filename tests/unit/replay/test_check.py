@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.errors import ConfigurationError
-from replay.checking.compare import FindingKind, Tolerance, Tolerances, check, load_tolerances
+from replay.checking.compare import FindingKind, Tolerance, Tolerances, compare_recordings, load_tolerances
 from replay.checking.report import render_html, render_text
 from replay.cli import replay_app
 from replay.playing.machine_speed import measure_benchmark_s
@@ -88,7 +88,7 @@ def fail_request(recording: Recording):
 
 
 def test_a_night_matches_itself(night, replayed):
-    report = check(night, replayed)
+    report = compare_recordings(night, replayed)
     assert report.is_good
     assert report.n_values == 3 * (2 * 3 + 1)
 
@@ -137,7 +137,7 @@ DIFFERENCES = [
 @pytest.mark.parametrize(("alter", "kind", "message"), DIFFERENCES)
 def test_differences_are_reported(night, replayed, alter, kind, message):
     alter(replayed)
-    report = check(night, replayed)
+    report = compare_recordings(night, replayed)
     assert kind in {finding.kind for finding in report.findings}
     assert any(message in f"{finding.where} {finding.message}" for finding in report.findings if finding.kind is kind)
     assert message in re.sub(r"\s+", " ", render_text(report))
@@ -146,7 +146,7 @@ def test_differences_are_reported(night, replayed, alter, kind, message):
 def test_a_slow_machine_is_not_a_latency_finding(night, replayed):
     slow_down(replayed)
     slow = replayed.with_manifest(loop_s=0.03 * 15)  # everything takes fifteen times as long there
-    assert check(night, slow).is_good
+    assert compare_recordings(night, slow).is_good
 
 
 def test_timings_and_tolerated_differences_are_not_findings(night, replayed):
@@ -156,9 +156,9 @@ def test_timings_and_tolerated_differences_are_not_findings(night, replayed):
     tolerances = Tolerances(
         metrics={"psf_*": Tolerance(rel=0.05), "psf_fwhm*": Tolerance(rel=0.02), "n_stars": Tolerance(abs=3)}
     )
-    assert check(night, replayed, tolerances).is_good
+    assert compare_recordings(night, replayed, tolerances).is_good
     # The longest key that matches counts.
-    assert not check(
+    assert not compare_recordings(
         night,
         replayed,
         tolerances.model_copy(update={"metrics": {"psf_*": Tolerance(rel=1.0), "psf_fwhm*": Tolerance()}}),
@@ -185,7 +185,7 @@ def test_a_mistake_in_the_tolerances_names_the_field(tmp_path, text, field):
 @pytest.mark.parametrize(("factor", "label"), [(1.005, ">+1<"), (1.5, ">+5e+02<")], ids=["near", "far off"])
 def test_the_html_report_shows_how_far_a_value_deviates(night, replayed, factor, label):
     change_metric(replayed, "psf_fwhm_arcsec", (0.8 * factor, 0.9))
-    assert label in render_html(check(night, replayed))
+    assert label in render_html(compare_recordings(night, replayed))
 
 
 def test_tolerances_that_are_not_text_are_refused(tmp_path):
@@ -209,27 +209,27 @@ def test_tolerances_for_unknown_names_are_refused(night, replayed, rules, compla
     change_summary(night, control={"pattern": "all"})
     change_summary(replayed, control={"pattern": "all"})
     with pytest.raises(ConfigurationError, match=complaint):
-        check(night, replayed, Tolerances(**rules))
+        compare_recordings(night, replayed, Tolerances(**rules))
 
 
 def test_an_unused_metric_tolerance_is_reported(night, replayed):
     tolerances = Tolerances(metrics={"mine_percent": Tolerance(abs=5), "psf_*": Tolerance(rel=0.1)})
-    text = render_text(check(night, replayed, tolerances))
+    text = render_text(compare_recordings(night, replayed, tolerances))
     assert "no metric is called mine_percent, as the tolerances say" in text
 
 
 def test_nights_of_two_cameras_are_not_compared(night, replayed):
     with pytest.raises(ConfigurationError, match="camera"):
-        check(night, replayed.with_manifest(camera="LATISS"))
+        compare_recordings(night, replayed.with_manifest(camera="LATISS"))
     replayed.results, replayed.summaries = [], []
     with pytest.raises(ConfigurationError, match="no results"):
-        check(replayed, night)
+        compare_recordings(replayed, night)
 
 
 @pytest.mark.parametrize(("alter", "kind", "message"), DIFFERENCES)
 def test_the_html_report_is_self_contained_and_escapes_text(night, replayed, alter, kind, message):
     alter(replayed)
-    page = render_html(check(night, replayed))
+    page = render_html(compare_recordings(night, replayed))
     assert page.startswith("<!doctype html>")
     assert page.count("<svg") == page.count("</svg>") >= 1
     assert not re.search(r"(src|href)\s*=|https?://|<script|@import", page)
@@ -269,9 +269,9 @@ def test_requests_are_paired_regardless_of_number_format(night):
     night.events = [RequestEvent(at_s=1, request_id="1-1", spec=spec, ended="cancelled")]
     replayed = copy.deepcopy(night)
     replayed.events = [RequestEvent(at_s=2, request_id="7-7", spec=spec | {"deadline_s": 3000.0}, ended="cancelled")]
-    assert check(night, replayed).is_good
+    assert compare_recordings(night, replayed).is_good
     replayed.events = [replayed.events[0].model_copy(update={"ended": "done"})]
-    (finding,) = check(night, replayed).findings
+    (finding,) = compare_recordings(night, replayed).findings
     assert finding.kind is FindingKind.REQUEST
 
 
@@ -289,37 +289,37 @@ def with_request(recording, *, ticket, ended="done", **metrics):
 def test_request_results_are_compared_across_run_names(night):
     n_detectors = len(night.results[0].detectors)
     before = with_request(night, ticket="1-1", sky_level=(100.0,) * n_detectors)
-    assert check(before, with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)).is_good
+    assert compare_recordings(before, with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)).is_good
     brighter = with_request(night, ticket="7-7", sky_level=(100.0, *(200.0,) * (n_detectors - 1)))
-    findings = check(before, brighter).findings
+    findings = compare_recordings(before, brighter).findings
     assert {(finding.kind, finding.where.partition(" detector")[0]) for finding in findings} == {
         (FindingKind.METRIC, f"{FIRST_EXPOSURE} quicklook of request 1-1")
     }
     assert len(findings) == n_detectors - 1
     nothing = with_request(night, ticket="7-7", sky_level=(100.0,) * n_detectors)
     nothing.results.pop()
-    assert {finding.kind for finding in check(before, nothing).findings} == {FindingKind.MISSING_DETECTOR}
+    assert {finding.kind for finding in compare_recordings(before, nothing).findings} == {FindingKind.MISSING_DETECTOR}
 
 
 def test_the_progress_of_a_cancelled_request_is_not_compared(night):
     n_detectors = len(night.results[0].detectors)
     before = with_request(night, ticket="1-1", ended="cancelled", sky_level=(100.0,) * n_detectors)
     after = with_request(night, ticket="7-7", ended="cancelled", sky_level=(1.0,) * n_detectors)
-    assert check(before, after).is_good
+    assert compare_recordings(before, after).is_good
 
 
 def test_metrics_of_inexact_pixels_are_compared_only_with_explicit_tolerances(night, replayed):
     change_metric(replayed, "psf_fwhm_arcsec", (2.0, 2.0))
-    assert FindingKind.METRIC in {finding.kind for finding in check(night, replayed).findings}
+    assert FindingKind.METRIC in {finding.kind for finding in compare_recordings(night, replayed).findings}
     inexact = night.with_manifest(is_exact=False)
-    report = check(inexact, replayed)
+    report = compare_recordings(inexact, replayed)
     assert report.is_good, report.findings
-    assert not report.has_numbers
+    assert not report.has_compared_metrics
     assert "no values compared" in render_text(report)
-    assert not check(inexact, replayed, Tolerances()).is_good
+    assert not compare_recordings(inexact, replayed, Tolerances()).is_good
 
 
 def test_latencies_that_cannot_be_compared_are_reported(night, replayed):
-    report = check(night.with_manifest(loop_s=None), replayed)
+    report = compare_recordings(night.with_manifest(loop_s=None), replayed)
     assert "latencies not compared" in render_text(report)
-    assert "latencies not compared" not in render_text(check(night, replayed))
+    assert "latencies not compared" not in render_text(compare_recordings(night, replayed))

@@ -195,8 +195,8 @@ def test_an_invalid_file_is_refused_with_the_location(tmp_path, text, complaint)
 def test_a_payload_fault_affects_only_its_exposures():
     fault = parse_fault({"kind": "payload", "behaviour": "die", "exposures": [3], "times": 1})
     assert isinstance(fault, PayloadFault)
-    assert fault.touches(2026112000003, "R22_S00")
-    assert not fault.touches(2026112000004, "R22_S00")
+    assert fault.affects_raw(2026112000003, "R22_S00")
+    assert not fault.affects_raw(2026112000004, "R22_S00")
 
 
 def test_a_fault_of_an_unknown_worker_is_refused(night):

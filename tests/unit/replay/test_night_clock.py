@@ -78,7 +78,7 @@ def test_a_paused_night_resumes_at_the_same_position(manual_clock):
 def test_maximum_speed_never_waits_and_tracks_its_position():
     clock = NightClock(math.inf)
     for at_s in (1.0, 50_000.0):
-        assert clock.wait_until(at_s).sought_s is None
+        assert clock.wait_until(at_s).seek_target_s is None
         assert clock.position_s == at_s
     assert clock.queue_clock_rate == 1.0
 
@@ -94,8 +94,8 @@ def test_a_paused_night_waits_until_it_is_resumed():
 def test_each_step_lets_one_event_happen():
     clock = NightClock(1.0, stepping=True)
     clock.step(2)
-    assert clock.wait_until(1000.0).sought_s is None
-    assert clock.wait_until(2000.0).sought_s is None
+    assert clock.wait_until(1000.0).seek_target_s is None
+    assert clock.wait_until(2000.0).seek_target_s is None
     assert clock.position_s == 2000.0
     third = start_waiting(clock, 3000.0)
     clock.step()
@@ -107,7 +107,7 @@ def test_seeking_wakes_the_waiter_with_the_new_position():
     clock = NightClock(1.0)
     outcome = start_waiting(clock, 1e6)
     clock.seek(500.0)
-    assert outcome().sought_s == 500.0
+    assert outcome().seek_target_s == 500.0
     assert 500.0 <= clock.position_s < 1000.0
 
 
@@ -172,7 +172,7 @@ def test_keys_control_the_replay():
     assert (clock.state, clock.rate) == (ClockState.RUNNING, 2.0)
     handle_key(clock, "-")
     handle_key(clock, ">")
-    assert (clock.rate, clock.wait_until(1e6).sought_s) == (1.0, pytest.approx(60, abs=30))
+    assert (clock.rate, clock.wait_until(1e6).seek_target_s) == (1.0, pytest.approx(60, abs=30))
     handle_key(clock, "?")
     handle_key(clock, "q")
     assert clock.state is ClockState.STOPPED
@@ -218,7 +218,7 @@ def test_invalid_socket_input_gets_a_response_and_does_no_harm(control_socket):
 
 
 def test_a_socket_without_a_listener_is_reported(tmp_path):
-    with pytest.raises(StoreError, match="no night is played"):
+    with pytest.raises(StoreError, match="no replay is running"):
         send_command(tmp_path / "nobody.sock", "pause")
 
 

@@ -3,8 +3,8 @@
 import pytest
 
 from replay.recording.queueing import (
+    ExposureInterval,
     JobInterval,
-    Span,
     count_workers,
     estimate_unqueued_s,
     find_busy_period_exposures,
@@ -12,12 +12,12 @@ from replay.recording.queueing import (
 )
 
 SPANS = {
-    1: Span(0.0, 1.0, 9.0),  # finished before 3 arrived, but 2 waited for it
-    2: Span(5.0, 6.0, 14.0),
-    3: Span(10.0, 11.0, 30.0),  # the subject
-    4: Span(12.0, 13.0, 20.0),  # newer, and taken first
-    5: Span(31.0, 32.0, 40.0),  # came afterwards
-    0: Span(-20.0, -19.0, -10.0),  # the workers stood idle since
+    1: ExposureInterval(0.0, 1.0, 9.0),  # finished before 3 arrived, but 2 waited for it
+    2: ExposureInterval(5.0, 6.0, 14.0),
+    3: ExposureInterval(10.0, 11.0, 30.0),  # the subject
+    4: ExposureInterval(12.0, 13.0, 20.0),  # newer, and taken first
+    5: ExposureInterval(31.0, 32.0, 40.0),  # came afterwards
+    0: ExposureInterval(-20.0, -19.0, -10.0),  # the workers stood idle since
 }
 
 
@@ -60,4 +60,4 @@ def test_an_exposure_has_waited_only_if_it_took_much_longer_than_its_jobs():
 
 
 def test_the_duration_after_the_last_raw_is_never_negative():
-    assert Span(0.0, 5.0, 4.0).took_s == 0.0
+    assert ExposureInterval(0.0, 5.0, 4.0).took_s == 0.0

@@ -12,9 +12,9 @@ from rapid.errors import ConfigurationError
 from replay.playing.player import make_steps
 from replay.recording.events import ControlEvent, NoteEvent, RawsEvent
 from replay.recording.files import read_recording, write_recording
-from replay.recording.kept_pixels import keep, read_binned, read_stamps
+from replay.recording.kept_pixels import pack_pixels_for_recording, read_binned, read_stamps
 from replay.recording.models import VERSION, PixelKind, RecordedSummary, ResultTable
-from replay.recording.regenerate import Regenerator
+from replay.recording.regenerate import RawRegenerator
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import make_plan
 from replay.simulated.recording_of_plan import recording_of_plan
@@ -81,7 +81,7 @@ def test_the_same_night_gives_the_same_zip_file(recording, tmp_path):
 def test_raws_made_from_a_recording_are_those_that_were_simulated(recording, raws, tmp_path):
     write_recording(recording, tmp_path / "night.zip")
     read = read_recording(tmp_path / "night.zip")
-    regenerator = Regenerator(read)
+    regenerator = RawRegenerator(read)
     regenerated = {}
     for step in make_steps(read.events):
         if step.detector:
@@ -98,8 +98,10 @@ def test_kept_pixels_are_played_as_they_were_kept(recording, raws, tmp_path, kin
     detector = recording.camera().by_name["R22_S11"]
     key, data = next((key, data) for key, data in raws.items() if key.endswith("000002_R22_S11.fits"))
     kept = recording.with_manifest(pixels=kind, binning=4)
-    write_recording(kept, tmp_path / "night", pixels=[(key, keep(kind.value, data, detector, binning=4))])
-    regenerated = Regenerator(read_recording(tmp_path / "night")).raw(2026112000002, "R22_S11")
+    write_recording(
+        kept, tmp_path / "night", pixels=[(key, pack_pixels_for_recording(kind.value, data, detector, binning=4))]
+    )
+    regenerated = RawRegenerator(read_recording(tmp_path / "night")).raw(2026112000002, "R22_S11")
     if kind is PixelKind.RICE:
         assert regenerated.data == data
         return
@@ -115,8 +117,8 @@ def test_binned_and_stamped_pixels_keep_level_and_sources(recording, raws):
     data = next(data for key, data in raws.items() if key.endswith("000002_R22_S11.fits"))
     original = SegmentReader().read(scan(data), detector).pixels.astype(float)
     rng = np.random.default_rng(1)
-    binned = read_binned(keep("binned", data, detector, binning=4), detector, rng)
-    stamped = read_stamps(keep("stamps", data, detector, binning=4), detector, rng)
+    binned = read_binned(pack_pixels_for_recording("binned", data, detector, binning=4), detector, rng)
+    stamped = read_stamps(pack_pixels_for_recording("stamps", data, detector, binning=4), detector, rng)
     for restored in (binned, stamped):
         assert restored.shape == original.shape
         # The level of each amp to a hundredth of its noise, times a few.
@@ -210,7 +212,7 @@ def test_raws_come_in_their_order_or_shuffled_alike_for_a_seed():
 
 
 def test_a_quarantined_raw_is_damaged_again(recording):
-    regenerator = Regenerator(recording)
+    regenerator = RawRegenerator(recording)
     whole = regenerator.raw(2026112000002, "R22_S11")
     cut = regenerator.raw(2026112000002, "R22_S11", problem="raw_truncated")
     assert (whole.is_whole, cut.is_whole) == (True, False)
@@ -236,7 +238,7 @@ def test_a_raw_with_missing_data_is_refused(recording, tmp_path, file, change, c
     path = tmp_path / "night" / file
     path.write_text(change(path.read_text()))
     read = read_recording(tmp_path / "night")
-    regenerator = Regenerator(read)
+    regenerator = RawRegenerator(read)
 
     def make_all() -> None:
         for exposure in read.exposures:

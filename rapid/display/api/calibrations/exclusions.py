@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field, computed_field
 
-from payloads.expressions import MAX_LENGTH
+from payloads.expressions import MAX_EXPRESSION_LENGTH
 from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.board.dispatch.models import EventKind
@@ -66,7 +66,7 @@ class RuleRequest(NoExtraFieldsModel):
     """A request to add a rule that excludes exposures from calib builds by their metrics."""
 
     expression: str = Field(
-        min_length=1, max_length=MAX_LENGTH, description="For example: bias_mean_e > 5 and detector in R22"
+        min_length=1, max_length=MAX_EXPRESSION_LENGTH, description="For example: bias_mean_e > 5 and detector in R22"
     )
     reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH)
     first_day: Day = Field(description="First observing day to which the rule applies.")
@@ -76,7 +76,7 @@ class RuleRequest(NoExtraFieldsModel):
 class RulePreviewRequest(NoExtraFieldsModel):
     """A request to evaluate an exclusion rule without saving it."""
 
-    expression: str = Field(min_length=1, max_length=MAX_LENGTH)
+    expression: str = Field(min_length=1, max_length=MAX_EXPRESSION_LENGTH)
     first_day: Day
     last_day: Day | None = None
 

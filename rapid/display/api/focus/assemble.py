@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from payloads.focus.astigmatism import fit_astigmatism
-from payloads.focus.sweep import MIN_POINTS, FocusFit, fit_focus_sweep
+from payloads.focus.sweep import MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import as_finite_float
 from rapid.definitions.camera.headers import UNKNOWN_STEP_UM
 from rapid.definitions.exposure.models import ImageType
@@ -161,7 +161,7 @@ def _make_sweep(group: str, summaries: list[ExposureSummary]) -> FocusSweep:
     )
     measured_points = [point for point in points if point.z_mm is not None and point.fwhm_arcsec is not None]
     if fitted_summary is None:
-        sweep.note = latest_note or f"{len(measured_points)} of at least {MIN_POINTS} points measured"
+        sweep.note = latest_note or f"{len(measured_points)} of at least {MIN_SWEEP_POINTS} points measured"
         return sweep
     sweep.note = _as_text(fitted_summary.metrics.get("focus_note"))
     sweep.best_focus_mm, sweep.best_focus_error_mm = _best_focus_mm(fitted_summary)

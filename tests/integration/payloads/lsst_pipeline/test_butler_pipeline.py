@@ -204,7 +204,7 @@ def test_a_task_that_fails_after_writing_its_outputs_keeps_them_and_is_named(rep
     frame = make_frame(None)
     payload(repository, overrides={"peaks": {"fails_late": True}}).run(frame)
     assert frame.metrics["quick_summary_n"] == 2
-    assert frame.metrics["lsst_note"] == "the task peaks failed in part: RepeatableQuantumError: no match"
+    assert frame.metrics["lsst_note"] == "the task peaks partly failed: RepeatableQuantumError: no match"
 
 
 def test_a_saved_graph_runs_like_its_file(repository, tmp_path):

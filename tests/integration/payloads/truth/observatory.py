@@ -21,7 +21,7 @@ from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
-from replay.simulated.truth import NONLINEARITY, DetectorTruth, vignetting
+from replay.simulated.truth import NONLINEARITY, DetectorTruth, vignetting_coefficients
 
 CAMERA = """
 # A CCD of LSSTCam with a quarter of its rows and columns of light, and all of its overscan.
@@ -177,7 +177,7 @@ class Observatory:
 
     def shade(self) -> np.ndarray:
         """Return the vignetting: each pixel's illumination relative to the optical axis, without its own response."""
-        det, (a, b) = self.detector, vignetting(self.camera)
+        det, (a, b) = self.detector, vignetting_coefficients(self.camera)
         w_mm, h_mm = det.focal_plane_size_mm
         x = det.x_mm - w_mm / 2 + np.arange(det.width) * det.pixel_mm
         y = det.y_mm - h_mm / 2 + np.arange(det.height) * det.pixel_mm

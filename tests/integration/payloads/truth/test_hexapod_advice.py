@@ -10,7 +10,7 @@ from payloads.verdict.features.models import Estimate
 from payloads.verdict.image_quality import AuxiliaryMeasurements, make_field_shapes, separate_contributions
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.store import load_camera
-from replay.simulated.causes import Causes
+from replay.simulated.causes import InjectedCauses
 from replay.simulated.star_image import Turbulence
 from tests.support.changed_exposures import make_untouched
 from tests.support.faulty_exposures import SIGMA_TO_FWHM, true_star
@@ -30,7 +30,7 @@ def find_causes(n_ccds, air=Turbulence.KOLMOGOROV, *, has_hexapod=True, auxiliar
     """Return the significant causes for a state of the telescope."""
     camera = small_lsstcam() if n_ccds == 25 else load_camera("LSSTComCam" if n_ccds == 9 else "LSSTCam")
     exposure = make_untouched(1).exposure.model_copy(
-        update={"causes": Causes(**causes), "air": air, "seeing_arcsec": 0.7}
+        update={"causes": InjectedCauses(**causes), "air": air, "seeing_arcsec": 0.7}
     )
     detectors = [camera.by_id[number] for number in sorted(camera.science_ids)]
     stars = [true_star(exposure, camera, detector) for detector in detectors]

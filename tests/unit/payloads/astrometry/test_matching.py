@@ -12,7 +12,7 @@ from payloads.astrometry.matching import (
     match_points,
     pixels_to_field_angle,
     project,
-    solve,
+    solve_astrometry,
     unproject,
 )
 from rapid.definitions.camera.store import load_camera
@@ -102,7 +102,7 @@ def test_stars_are_matched_and_the_pointing_error_is_recovered(detector, offset,
     # A roll about the boresight shifts an outer CCD: that is part of its pointing error.
     reach = 1.2 * (np.hypot(*offset) + np.hypot(det.x_mm, det.y_mm) * 20 * np.radians(abs(roll))) + 20
     x, y, lookup, truth = make_sky(det, pointing, offset=offset, roll_deg=roll)
-    solution = solve(CAMERA, det, pointing, x, y, lookup, radius_arcsec=reach)
+    solution = solve_astrometry(CAMERA, det, pointing, x, y, lookup, radius_arcsec=reach)
     assert solution is not None
     assert solution.orientation_change == ""
     projected = project(solution.ra_deg[:80], solution.dec_deg[:80], centre_ra_deg=60, centre_dec_deg=-30)
@@ -121,7 +121,7 @@ def test_stars_are_matched_and_the_pointing_error_is_recovered(detector, offset,
 def test_a_header_with_another_meaning_of_its_angle_is_still_solved(angle, parity):
     det = CAMERA.by_id[94]
     x, y, lookup, _ = make_sky(det, Pointing(60.0, -30.0, angle, parity), offset=(5.0, 5.0))
-    solution = solve(CAMERA, det, Pointing(60.0, -30.0, 17.0, 1), x, y, lookup)
+    solution = solve_astrometry(CAMERA, det, Pointing(60.0, -30.0, 17.0, 1), x, y, lookup)
     assert solution is not None
     assert solution.orientation_change
     assert (solution.pointing.angle_deg % 360, solution.pointing.parity) == (angle % 360, parity)

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, project, unproject
-from payloads.difference.align import InputImage, align, extract_psf_stars
+from payloads.difference.align import InputImage, align_images, extract_psf_stars
 from payloads.difference.build import build_templates
 from payloads.difference.detector_wcs import fit_detector_wcs
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
@@ -180,7 +180,7 @@ def make_contribution(frame: Frame) -> InputImage:
 
 def build(folder, frames, *, band="r", **options):
     """Build templates of frames; return the reports."""
-    aligned, left_out = align([make_contribution(frame) for frame in frames])
+    aligned, left_out = align_images([make_contribution(frame) for frame in frames])
     assert left_out == []
     store = make_store(folder, scale_arcsec=SCALE_ARCSEC)
     return list(build_templates(aligned, store, band=band, **options))

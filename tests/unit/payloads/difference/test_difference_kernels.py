@@ -15,7 +15,7 @@ from payloads.difference.kernels import (
     fill_bad_pixels,
     warp,
 )
-from payloads.difference.match import convolve, decompose, gaussian, smooth
+from payloads.difference.match import convolve, gaussian, separate_kernel, smooth
 
 pytestmark = pytest.mark.timeout(900)
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
@@ -137,7 +137,7 @@ def test_convolution_agrees_with_scipy() -> None:
     image = rng.normal(size=(40, 53)).astype(np.float32)
     kernel = rng.normal(size=(9, 9)) * np.exp(-0.5 * np.add.outer(np.arange(-4, 5) ** 2, np.arange(-4, 5) ** 2) / 4.0)
     expected = signal.convolve2d(image, kernel, mode="same")
-    np.testing.assert_allclose(convolve(image, decompose(kernel)), expected, atol=2e-4 * np.abs(expected).max())
+    np.testing.assert_allclose(convolve(image, separate_kernel(kernel)), expected, atol=2e-4 * np.abs(expected).max())
     uneven = [(gaussian(1.0, 3), gaussian(2.0, 7, 1))]
     expected = signal.convolve2d(image, np.outer(*uneven[0]), mode="same")
     np.testing.assert_allclose(convolve(image, uneven), expected, atol=1e-5)

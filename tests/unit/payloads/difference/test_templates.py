@@ -9,7 +9,7 @@ from astropy.io import fits
 from astropy.wcs import WCS
 
 from payloads.astrometry.catalogue import separation_deg
-from payloads.difference.align import align
+from payloads.difference.align import align_images
 from payloads.difference.build import build_templates
 from payloads.difference.detector_wcs import find_overlapping_tiles, fit_detector_wcs, make_detector_wcs_from_pointing
 from payloads.difference.payload import DifferenceConfig, SubtractTemplate
@@ -117,7 +117,7 @@ def test_stars_that_do_not_constrain_the_sky_map_are_refused() -> None:
     with pytest.raises(PayloadError, match="only 0 stars"):
         fit_detector_wcs(CAMERA, DETECTOR, **boresight, stars=None)
     line = {"x": [1.0, 2.0, 3.0, 4.0], "y": [1.0, 2.0, 3.0, 4.0], "ra_deg": [10.0] * 4, "dec_deg": [-20.0] * 4}
-    with pytest.raises(PayloadError, match="on a line"):
+    with pytest.raises(PayloadError, match="collinear"):
         fit_detector_wcs(CAMERA, DETECTOR, **boresight, stars=line)
     rng = np.random.default_rng(3)
     noise = {"x": rng.uniform(0, 900, 9).tolist(), "y": rng.uniform(0, 900, 9).tolist()}
@@ -167,7 +167,7 @@ def test_too_few_exposures_make_no_template(frames, tmp_path) -> None:
 
 def test_an_image_with_a_wrong_pointing_is_rejected(frames) -> None:
     elsewhere = simulate_frame(make_stars(n=160, seed=77), Exposure(9))
-    aligned, left_out = align([make_contribution(frame) for frame in (*frames, elsewhere)])
+    aligned, left_out = align_images([make_contribution(frame) for frame in (*frames, elsewhere)])
     assert len(aligned) == 3
     assert [rejected.exposure_id for rejected in left_out] == [2026112000009]
 
@@ -176,7 +176,7 @@ def test_templates_of_a_mirrored_sky_are_not_used(frames, tmp_path) -> None:
     # The camera that the products belong to has the other parity than the one with which they were put on the sky.
     contributions = [replace(make_contribution(frame), product_key="LATISS/20261120/000001") for frame in frames]
     store = make_store(tmp_path / "store", scale_arcsec=0.4)
-    assert any(report.is_new for report in build_templates(align(contributions)[0], store, band="r"))
+    assert any(report.is_new for report in build_templates(align_images(contributions)[0], store, band="r"))
     assert all(record.is_mirrored for record in store.records())
     frame = subtract_from(store.directory, replace(frames[0], metrics=dict(frames[0].metrics)))
     assert frame.metrics["difference_note"] == "the templates here have a mirrored sky: build them again"

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from payloads.focal_plane.mosaic import downsample_by_two, draw_mosaic, make_mosaic, native_scale, to_jpeg
-from payloads.focal_plane.stretch import BACKGROUND, Curve, Stretch, choose_stretch
+from payloads.focal_plane.stretch import BACKGROUND_GREY, Curve, Stretch, choose_stretch
 from rapid.definitions.camera.geometry import detector_to_focal_plane, extent_mm
 from rapid.definitions.camera.store import load_camera
 
@@ -50,7 +50,7 @@ def test_every_detector_has_the_position_and_orientation_of_the_camera_geometry(
             column, row = int((float(x_mm) - x0) * scale), int((y1 - float(y_mm)) * scale)
             expected = stretch.levels(np.full((1, 1), level, np.float32))[0, 0]
             assert mosaic[row, column] == expected, f"{detector.name}: quadrant {fx}, {fy}"
-    assert (mosaic == BACKGROUND).any(), "the gaps are drawn over"
+    assert (mosaic == BACKGROUND_GREY).any(), "the gaps are drawn over"
 
 
 def test_a_mosaic_at_the_binned_scale_preserves_pixel_values():
@@ -77,14 +77,14 @@ def test_stretch_keeps_missing_detectors_dark_and_never_saturates_on_one_star():
     mosaic[:, :100] = np.nan
     mosaic[200, 200] = 1e6
     levels = choose_stretch([mosaic], is_sky_image=True).levels(mosaic)
-    assert (levels[:, :100] == BACKGROUND).all()
+    assert (levels[:, :100] == BACKGROUND_GREY).all()
     assert 40 < np.median(levels[:, 150:]) < 160
     ramp = np.linspace(0, 1, 10_000, dtype=np.float32).reshape(100, 100)
     flat = choose_stretch([ramp], is_sky_image=False).levels(ramp)
     assert flat.min() < 40
     assert flat.max() > 240
     nothing = np.full((5, 5), np.nan, np.float32)
-    assert (choose_stretch([nothing], is_sky_image=True).levels(nothing) == BACKGROUND).all()
+    assert (choose_stretch([nothing], is_sky_image=True).levels(nothing) == BACKGROUND_GREY).all()
 
 
 def test_the_jpeg_can_be_read_back():
@@ -108,4 +108,4 @@ def test_extreme_values_are_clipped_and_nan_is_background():
     assert levels[0] == levels[1] == levels[6] == 30
     assert levels[3] == levels[4] == levels[5] == 255
     assert 140 < levels[2] < 145
-    assert levels[7] == BACKGROUND
+    assert levels[7] == BACKGROUND_GREY

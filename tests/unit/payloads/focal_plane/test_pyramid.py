@@ -6,7 +6,7 @@ import pytest
 
 from payloads.focal_plane.mosaic import draw_mosaic
 from payloads.focal_plane.pyramid import TILE_PX, Pyramid, draw_pyramid
-from payloads.focal_plane.stretch import BACKGROUND, Curve, Stretch
+from payloads.focal_plane.stretch import BACKGROUND_GREY, Curve, Stretch
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError, StoreError
 
@@ -31,7 +31,7 @@ def test_the_tiles_of_each_level_reassemble_to_the_mosaic(drawn):
     assert [level.scale for level in stored.info.levels][:2] == [8, 16]
     assert max(stored.info.levels[-1].width, stored.info.levels[-1].height) <= TILE_PX
     for level in stored.info.levels:
-        whole = np.full((level.height, level.width), BACKGROUND, np.uint8)
+        whole = np.full((level.height, level.width), BACKGROUND_GREY, np.uint8)
         for row in range(level.rows):
             for column in range(level.columns):
                 tile = stored.tile(level.scale, column, row)

@@ -14,7 +14,7 @@ from payloads.focus.donut import (
 )
 from payloads.focus.payload import DonutQuickLook
 from payloads.mask import BAD
-from payloads.quality.mode import Mode, commanded_defocus_um
+from payloads.quality.mode import MeasurementMode, commanded_defocus_um
 from payloads.quality.payload import ImageQuality, QualityConfig
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
@@ -155,7 +155,7 @@ def test_a_frame_that_was_never_assembled_is_a_clear_error():
 def test_image_quality_measures_donuts_where_stars_are_donuts():
     frame = make_frame(with_noise(make_donut_field()), focus_z_mm=-1.5)
     ImageQuality(QualityConfig()).run(frame)
-    assert frame.metrics["quality_mode"] == Mode.DONUT.value
+    assert frame.metrics["quality_mode"] == MeasurementMode.DONUT.value
     assert frame.metrics["defocus_um"] == pytest.approx(-1500.0, rel=0.01)
     assert len(frame.tables["donuts"]["x"]) == len(DONUT_POSITIONS)
     assert "psf_fwhm_arcsec" not in frame.metrics

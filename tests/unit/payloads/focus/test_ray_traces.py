@@ -9,7 +9,7 @@ import pytest
 from payloads.focus.defocus import defocus_from_diameter_um
 from payloads.focus.donut import measure_donuts
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
-from payloads.quality.mode import Mode, choose_mode, commanded_defocus_um
+from payloads.quality.mode import MeasurementMode, choose_mode, commanded_defocus_um
 from rapid.definitions.exposure.models import ImageType
 from replay.simulated.render import donut_template
 from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
@@ -123,4 +123,4 @@ def test_the_focus_position_of_latiss_moves_the_secondary_mirror(focus_z_mm):
     assert abs(commanded_um) == pytest.approx(size_um, rel=0.08)
     assert np.sign(commanded_um) == -np.sign(focus_z_mm)
     in_focus = make_frame(None, camera="LATISS", detector=0, focus_z_mm=0.3, image_type=ImageType.SCIENCE)
-    assert choose_mode(in_focus.info, in_focus.camera, in_focus.detector) is Mode.PHOTO
+    assert choose_mode(in_focus.info, in_focus.camera, in_focus.detector) is MeasurementMode.PHOTO

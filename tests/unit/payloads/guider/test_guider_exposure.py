@@ -8,7 +8,7 @@ import pytest
 
 from payloads.focal_plane.sky_angles import altaz_axes
 from payloads.guider.exposure import GuideStar, exposure_metrics
-from payloads.guider.movie import Tile, make_movie, tile_movies
+from payloads.guider.movie import MoviePanel, make_movie, tile_movies
 from payloads.guider.payload import GuiderTrend
 from payloads.guider.plots import StripChartPanel, plot_strips
 from payloads.guider.view import StampView
@@ -100,7 +100,9 @@ def test_stamps_and_positions_follow_the_detector_orientation(guider, segment):
 
 def test_all_movies_play_side_by_side():
     long, short = (make_movie(make_stamps(np.full(n, 25.0), np.full(n, 50.0)).astype(np.float32)) for n in (6, 3))
-    movie = tile_movies([Tile("R40_SG0", 0, 0, long), Tile("R44_SG0", 0, 1, short), Tile("R00_SG0", 1, 0, long)])
+    movie = tile_movies(
+        [MoviePanel("R40_SG0", 0, 0, long), MoviePanel("R44_SG0", 0, 1, short), MoviePanel("R00_SG0", 1, 0, long)]
+    )
     with av.open(io.BytesIO(movie)) as opened:
         frames = [frame.to_ndarray(format="gray") for frame in opened.decode(video=0)]
     assert len(frames) == 6

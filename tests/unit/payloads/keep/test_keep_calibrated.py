@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from payloads.keep.calibrated import PLANES, read_calibrated, read_plane, write_calibrated
+from payloads.keep.calibrated import PLANE_NAMES, read_calibrated, read_plane, write_calibrated
 from payloads.keep.payload import KeepCalibrated
 from payloads.mask import MASK_PLANES, SAT
 from payloads.plugin import Frame
@@ -58,7 +58,7 @@ def test_the_stored_image_round_trips_within_a_fraction_of_the_noise(frame):
 
 def test_with_a_fraction_of_zero_every_bit_is_kept(frame):
     data = write_calibrated_file(frame, noise_fraction=0.0)
-    for plane in PLANES:
+    for plane in PLANE_NAMES:
         np.testing.assert_array_equal(read_plane(data, plane), getattr(frame, plane))
 
 

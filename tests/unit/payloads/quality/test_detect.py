@@ -5,9 +5,9 @@ import pytest
 import sep
 from scipy.ndimage import convolve, label
 
-from payloads.quality.detect import MIN_CONTRAST, MIN_PROMINENCE_SIGMA, SMOOTHING, detect
+from payloads.quality.detect import MIN_CONTRAST, MIN_PROMINENCE_SIGMA, SMOOTHING_FILTER, detect
 
-KERNEL = np.outer(SMOOTHING, SMOOTHING)
+KERNEL = np.outer(SMOOTHING_FILTER, SMOOTHING_FILTER)
 
 
 def make_field(*, n_stars: int, size: int, seed: int, sigma: float = 1.2) -> np.ndarray:

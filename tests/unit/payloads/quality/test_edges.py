@@ -8,7 +8,7 @@ import pytest
 
 from payloads.mask import BAD, EDGE, NO_DATA, SAT
 from payloads.quality.bands import find_band, standardise_fwhm
-from payloads.quality.mode import Mode, choose_mode
+from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.payload import PSF_METRICS, ImageQuality, QualityConfig
 from payloads.quality.sky import clipped_scatter, detect_sources, measure_sky
 from rapid.definitions.exposure.models import ImageType
@@ -140,14 +140,16 @@ def test_the_image_is_not_modified():
 @pytest.mark.parametrize(
     ("info_fields", "detector", "mode"),
     [
-        pytest.param({}, 94, Mode.PHOTO, id="science"),
-        pytest.param({"image_type": ImageType.FOCUS, "focus_z_mm": 0.1}, 94, Mode.PHOTO, id="a step of a focus sweep"),
-        pytest.param({"image_type": ImageType.BIAS}, 94, Mode.SKIP, id="bias"),
-        pytest.param({"image_type": ImageType.FLAT}, 94, Mode.SKIP, id="flat"),
-        pytest.param({"image_type": ImageType.CWFS}, 94, Mode.DONUT, id="curvature wavefront sensing"),
-        pytest.param({"focus_z_mm": -1.5}, 94, Mode.DONUT, id="camera 1.5 mm from focus"),
-        pytest.param({}, 192, Mode.DONUT, id="wavefront half in focus"),
-        pytest.param({"physical_filter": "empty_1~holo4_003"}, 94, Mode.SPECTRUM, id="behind a hologram"),
+        pytest.param({}, 94, MeasurementMode.PHOTO, id="science"),
+        pytest.param(
+            {"image_type": ImageType.FOCUS, "focus_z_mm": 0.1}, 94, MeasurementMode.PHOTO, id="a step of a focus sweep"
+        ),
+        pytest.param({"image_type": ImageType.BIAS}, 94, MeasurementMode.SKIP, id="bias"),
+        pytest.param({"image_type": ImageType.FLAT}, 94, MeasurementMode.SKIP, id="flat"),
+        pytest.param({"image_type": ImageType.CWFS}, 94, MeasurementMode.DONUT, id="curvature wavefront sensing"),
+        pytest.param({"focus_z_mm": -1.5}, 94, MeasurementMode.DONUT, id="camera 1.5 mm from focus"),
+        pytest.param({}, 192, MeasurementMode.DONUT, id="wavefront half in focus"),
+        pytest.param({"physical_filter": "empty_1~holo4_003"}, 94, MeasurementMode.SPECTRUM, id="behind a hologram"),
     ],
 )
 def test_headers_choose_what_is_measured(info_fields, detector, mode):
@@ -160,7 +162,7 @@ def test_a_calibration_exposure_only_says_that_it_was_skipped():
 
 
 def test_a_spectrum_has_sky_metrics_and_no_psf():
-    metrics = run_quality(EMPTY_SKY, config=QualityConfig(mode=Mode.SPECTRUM)).metrics
+    metrics = run_quality(EMPTY_SKY, config=QualityConfig(mode=MeasurementMode.SPECTRUM)).metrics
     assert metrics["sky_level_e"] == pytest.approx(1000.0, abs=1.0)
     assert "psf_fwhm_arcsec" not in metrics
 

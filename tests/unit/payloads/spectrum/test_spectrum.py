@@ -5,7 +5,7 @@ import pytest
 from pydantic import ValidationError
 
 from payloads.plugin import Frame
-from payloads.spectrum.kernels import assign_wavelengths, extract, find_trace, find_zero_order
+from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_trace, find_zero_order
 from payloads.spectrum.payload import SpectrumQuickLook
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -39,7 +39,7 @@ def test_the_trace_is_found_straight_or_tilted():
 
 def test_the_extracted_flux_matches_the_star_including_its_line():
     image = make_image()
-    spectrum = extract(image, find_trace(image))
+    spectrum = extract_spectrum(image, find_trace(image))
     rows = np.arange(NY)
     assert np.abs(spectrum.flux - true_spectrum(rows)).mean() < 3 * 5 * np.sqrt(21)
     np.testing.assert_allclose(spectrum.flux.sum(), true_spectrum(rows).sum(), rtol=0.01)
@@ -97,7 +97,7 @@ def image_with_zero_order(*, peak: float = 40_000.0) -> np.ndarray:
 def test_the_zeroth_order_on_the_line_of_the_trace_is_found():
     image = image_with_zero_order()
     trace = find_trace(image)
-    row = find_zero_order(extract(image, trace).flux, fwhm_px=trace.fwhm_px)
+    row = find_zero_order(extract_spectrum(image, trace).flux, fwhm_px=trace.fwhm_px)
     assert row == pytest.approx(ZERO_ROW, abs=0.2)
 
 
@@ -105,7 +105,7 @@ def test_the_zeroth_order_on_the_line_of_the_trace_is_found():
 def test_other_features_are_not_taken_for_the_zeroth_order(peak):
     image = image_with_zero_order(peak=peak)
     trace = find_trace(image)
-    assert find_zero_order(extract(image, trace).flux, fwhm_px=trace.fwhm_px) is None
+    assert find_zero_order(extract_spectrum(image, trace).flux, fwhm_px=trace.fwhm_px) is None
     assert find_zero_order(np.ones(20), fwhm_px=6.0) is None
 
 

@@ -7,7 +7,7 @@ import pytest
 from payloads.verdict.decide import add_cause_start_time, decide_verdict, regrade_with_limits
 from payloads.verdict.limits import make_check
 from payloads.verdict.models import Cause, CauseKind, Evidence
-from payloads.verdict.verdict import Judgement, NotMeasured, Require, Verdict
+from payloads.verdict.verdict import Judgement, LimitedQuantity, NotMeasured, Verdict
 
 LIMITS = {"image_quality": 1.1, "ellipticity": 0.12, "transparency": 0.75, "sky": 8.0, "usable": 0.95}
 GOOD_VALUES = {"image_quality": 0.8, "ellipticity": 0.03, "transparency": 0.98, "sky": 1.2, "usable": 1.0}
@@ -20,7 +20,7 @@ def make_cause(kind, cost=None, **fields):
 
 def decide(*causes, **values):
     values = GOOD_VALUES | values
-    checks = [make_check(Require(name), values[name], limit, "") for name, limit in LIMITS.items()]
+    checks = [make_check(LimitedQuantity(name), values[name], limit, "") for name, limit in LIMITS.items()]
     gaps = [NO_FWHM] if values["image_quality"] is None else []
     return decide_verdict(checks, causes, fwhm_arcsec=values["image_quality"], not_measured=gaps)
 
@@ -86,8 +86,10 @@ def test_a_lasting_cause_says_since_when():
 
 def test_a_request_judges_a_stored_verdict_by_its_own_limits():
     verdict = decide(make_cause("atmosphere", 0.0, text="Seeing", is_significant=False))
-    strict = regrade_with_limits(verdict, {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
+    strict = regrade_with_limits(verdict, {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
     assert strict.text == "Bad. Seeing. FWHM 0.80″ (limit 0.60″)."
-    assert regrade_with_limits(strict, {Require.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
-    assert "relax the limit" in regrade_with_limits(decide(), {Require.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice
+    assert regrade_with_limits(strict, {LimitedQuantity.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
+    assert (
+        "relax the limit" in regrade_with_limits(decide(), {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice
+    )
     assert regrade_with_limits(verdict, {}, fwhm_arcsec=0.8) is verdict

@@ -6,7 +6,7 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from payloads.verdict.baselines import History
+from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.judge import judge_features
 from rapid.cli import app
 from rapid.gather.late_exposures import LaterVerdictUpdater
@@ -47,7 +47,7 @@ def test_the_store_gives_the_same_verdict_as_the_records_themselves(results):
     summary = store_features(store, [*records, last])
     history = store.history(summary, last, store.tonight(summary))
     assert [night.day_obs for night in history.nights] == [20261120, 20261121]
-    assert judge_features(last, history) == judge_features(last, History.from_records(records, last))
+    assert judge_features(last, history) == judge_features(last, ExposureHistory.from_records(records, last))
 
 
 def test_a_long_night_is_sampled_from_its_beginning_to_its_end(results, monkeypatch):

@@ -2,14 +2,14 @@
 
 import pytest
 
-from payloads.verdict.features.models import CATALOGUE, Estimate, Region, RegionKind
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Region, RegionKind
 from tests.support.features import judge_last, make_features, reported
 
 
 @pytest.mark.parametrize(("n_star_like", "causes"), [(300, ["stars_missing"]), (900, [])])
 def test_a_catalogue_that_no_longer_matches_is_a_fault_if_its_stars_are_gone(n_star_like, causes):
     sources = {"n_stars": 100, "n_known": 1200, "n_star_like": 1000}
-    earlier = [make_features(index, system=CATALOGUE, sources=sources) for index in range(5)]
+    earlier = [make_features(index, system=CATALOGUE_SYSTEM, sources=sources) for index in range(5)]
     new_field = make_features(5, dimming=None, sources=sources | {"n_star_like": n_star_like}, setup={"ra_deg": 90.0})
     assert reported(judge_last([*earlier, new_field])) == causes
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.verdict.features.inputs import DetectorRow, Reference
+from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
 from payloads.verdict.features.reference import StarComparison
 from rapid.definitions.camera.store import load_camera
 from tests.support.features import make_features
@@ -28,7 +28,7 @@ def list_stars(seed, *, has_strips):
 
 @pytest.mark.parametrize("has_strips", [False, True], ids=["shedding ends", "shedding begins"])
 def test_the_same_field_is_matched_and_another_is_not(has_strips):
-    reference = Reference(make_features(0), [list_stars(1, has_strips=not has_strips)], INFO)
+    reference = ReferenceExposure(make_features(0), [list_stars(1, has_strips=not has_strips)], INFO)
     same, other = (
         StarComparison([list_stars(seed, has_strips=has_strips)], INFO, reference, CAMERA) for seed in (1, 2)
     )

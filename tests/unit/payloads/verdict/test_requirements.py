@@ -2,7 +2,7 @@
 
 import pytest
 
-from payloads.verdict.requirements import Purpose, Require, load_requirements
+from payloads.verdict.requirements import LimitedQuantity, RequirementContext, load_requirements
 from rapid.errors import ConfigurationError
 
 ENTRY_TEMPLATE = "{{require: image_quality, limit: {limit}, reason: r, source: s{more}}}"
@@ -16,8 +16,8 @@ def load_site_requirements(tmp_path, *entries):
 
 def find_limit(requirements, **purpose_fields):
     own = purpose_fields.pop("own", None)
-    purpose = Purpose(**{"camera": "LSSTCam", "image_type": "science", "band": "r", **purpose_fields})
-    entry = requirements.select_with_limits(purpose, exposure_limits=own).get(Require.IMAGE_QUALITY)
+    purpose = RequirementContext(**{"camera": "LSSTCam", "image_type": "science", "band": "r", **purpose_fields})
+    entry = requirements.select_with_limits(purpose, exposure_limits=own).get(LimitedQuantity.IMAGE_QUALITY)
     return entry.limit if entry else None
 
 
@@ -44,7 +44,7 @@ def test_a_site_names_only_what_differs_from_the_package(tmp_path):
         "it comes before the package's limits of a camera"
     )
     assert find_limit(requirements, image_type="focus") is None, "images out of focus on purpose stay without a limit"
-    purpose = Purpose(camera="LSSTCam", image_type="science", band="r")
+    purpose = RequirementContext(camera="LSSTCam", image_type="science", band="r")
     assert requirements.select_with_limits(purpose).keys() == packaged.select_with_limits(purpose).keys()
     assert requirements.dark_sky_e_s == packaged.dark_sky_e_s
 

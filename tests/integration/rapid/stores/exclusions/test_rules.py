@@ -85,8 +85,8 @@ def test_a_rule_on_amps_is_met_by_one_amp_as_a_whole():
         ("level in (1, 2)", "in is for detector"),
         ("detector in", "expected a name"),
         ("detector == R22_S11", "names no metric"),
-        ("not " * 30 + "a > 1", "within each other"),
-        ("(" * 30 + "a > 1" + ")" * 30, "within each other"),
+        ("not " * 30 + "a > 1", "are nested"),
+        ("(" * 30 + "a > 1" + ")" * 30, "are nested"),
         ("a > 1 or " * 200 + "a > 1", "1000 at most"),
     ],
 )

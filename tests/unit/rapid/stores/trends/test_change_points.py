@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads.trend.change_points import Shape, evaluate_changes, find_changes
+from payloads.trend.change_points import ChangeShape, evaluate_changes, find_changes
 from payloads.trend.kernels import clean_columns, column_medians, group_medians, scan_columns
 
 days = np.arange(120.0)
@@ -26,7 +26,7 @@ def test_noise_gives_no_change(seed):
 def test_a_step_is_dated_and_sized(day):
     values = make_noise_series() + np.where(days >= day, -6.0, 0.0)
     (actual,) = find_change_points(values)
-    assert (actual.shape, actual.onset) == (Shape.STEP, day)
+    assert (actual.shape, actual.onset) == (ChangeShape.STEP, day)
     assert actual.size == pytest.approx(-6.0, abs=4 * actual.size_error)
     assert actual.before == pytest.approx(0.0, abs=1.5)
 
@@ -54,7 +54,7 @@ def test_a_very_large_step_keeps_its_date_beside_another(day):
 @pytest.mark.parametrize(("slope", "within"), [(0.1, 6), (0.3, 2), (1.0, 1)])
 def test_a_drift_is_dated_by_where_it_began(slope, within):
     (actual,) = find_change_points(make_noise_series() + slope * np.maximum(days - 60, 0.0))
-    assert actual.shape is Shape.DRIFT
+    assert actual.shape is ChangeShape.DRIFT
     assert abs(actual.onset - 60) <= within
     assert actual.slope == pytest.approx(slope, rel=0.25)
     assert actual.size == pytest.approx(actual.slope * (119 - actual.onset))
@@ -63,7 +63,7 @@ def test_a_drift_is_dated_by_where_it_began(slope, within):
 def test_a_step_and_a_later_drift_are_distinguished():
     values = make_noise_series() + np.where(days >= 30, 8.0, 0.0) + 0.5 * np.maximum(days - 80, 0.0)
     first, second = find_change_points(values)
-    assert (first.shape, second.shape) == (Shape.STEP, Shape.DRIFT)
+    assert (first.shape, second.shape) == (ChangeShape.STEP, ChangeShape.DRIFT)
     assert abs(first.onset - 30) <= 1
     assert abs(second.onset - 80) <= 2
     left = values - evaluate_changes([first, second], days)

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from payloads.trend.decompose import Scale
-from payloads.trend.search import Kind, MetricValues, SearchConfig, search
+from payloads.trend.search import Kind, MetricValues, SearchConfig, search_for_changes
 
 N_DETECTORS, N_AMPS = 9, 16
 DETECTORS = np.repeat(np.arange(N_DETECTORS), N_AMPS)
@@ -22,14 +22,14 @@ def test_a_few_biases_of_the_first_days_raise_no_alarm(n_days, seed, rounded):
     values = rng.normal(5.0, 0.3, (5 * n_days, len(DETECTORS)))
     if rounded:
         values = np.round(values * 4) / 4
-    assert search(make_values(values, 5), Scale.DIFFERENCE, SearchConfig()) == []
+    assert search_for_changes(make_values(values, 5), Scale.DIFFERENCE, SearchConfig()) == []
 
 
 @pytest.mark.parametrize("seed", range(5))
 def test_a_nearly_constant_count_raises_no_alarm(seed):
     rng = np.random.default_rng(seed)
     values = 4000.0 - (rng.random((60, len(DETECTORS))) < 0.2)
-    actual = search(make_values(values, 10), Scale.DIFFERENCE, SearchConfig())
+    actual = search_for_changes(make_values(values, 10), Scale.DIFFERENCE, SearchConfig())
     assert [item for item in actual if item.kind is Kind.OUTLIER] == []
 
 
@@ -37,7 +37,7 @@ def test_a_bad_exposure_of_an_amp_is_found_once_there_are_enough():
     rng = np.random.default_rng(7)
     values = rng.normal(5.0, 0.3, (40, len(DETECTORS)))
     values[27, 20] += 30.0
-    (actual,) = search(make_values(values, 10), Scale.DIFFERENCE, SearchConfig())
+    (actual,) = search_for_changes(make_values(values, 10), Scale.DIFFERENCE, SearchConfig())
     assert (actual.kind, actual.row, actual.channel) == (Kind.OUTLIER, 27, 20)
     assert actual.size == pytest.approx(30.0, abs=1.5)
 
@@ -48,7 +48,7 @@ def test_a_step_near_either_end_is_dated_and_sized_without_false_outliers(n_befo
     values = 20_000.0 * np.exp(np.random.default_rng(n_before).normal(0.0, 0.001, (n_days, 16)))
     values[n_before:] *= 0.9
     one_ccd = MetricValues(values, np.arange(n_days), np.zeros(16, int))
-    (actual,) = search(one_ccd, Scale.RATIO, SearchConfig(min_change=0.005))
+    (actual,) = search_for_changes(one_ccd, Scale.RATIO, SearchConfig(min_change=0.005))
     assert (actual.kind, actual.onset) == (Kind.STEP, n_before)
     assert np.expm1(actual.size) == pytest.approx(-0.1, abs=0.001)
 
@@ -56,4 +56,4 @@ def test_a_step_near_either_end_is_dated_and_sized_without_false_outliers(n_befo
 def test_an_atypical_first_day_is_not_an_outlier():
     values = np.random.default_rng(1).normal(5.0, 0.3, (30, len(DETECTORS)))
     values[0] += 30.0
-    assert search(make_values(values, 1), Scale.DIFFERENCE, SearchConfig()) == []
+    assert search_for_changes(make_values(values, 1), Scale.DIFFERENCE, SearchConfig()) == []
