@@ -43,6 +43,8 @@ The aperture shrinks with the FWHM but the wings of stars do not, so that better
 """
 MAX_DAMAGED_FRACTION = 0.1
 """Saturated or empty fraction of the field above which an exposure is not used to find the clear-sky zero point."""
+MAX_CLEAR_STAR_LOSS = 0.2
+"""Loss from faded, blurred or doubled stars above which an exposure is not used to find the clear-sky zero point."""
 MAX_REPEAT_INTERVAL = timedelta(minutes=30)
 """Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
 MIN_NEW_DEFICIT, MIN_UNEVENNESS_GROWTH = 0.005, 2.5
@@ -232,7 +234,7 @@ class BaselineComparison:
         values = [
             record.photometry.dimming_mag
             for record in records
-            if record.photometry and record.photometry.system == photometry.system and not _has_many_lost_pixels(record)
+            if record.photometry and record.photometry.system == photometry.system and not _is_damaged(record)
         ]
         if photometry.system == CATALOGUE_SYSTEM:
             return self._learn_throughput(values)
@@ -359,9 +361,11 @@ class BaselineComparison:
         )
 
 
-def _has_many_lost_pixels(record: Features) -> bool:
+def _is_damaged(record: Features) -> bool:
+    """Return whether lost pixels or degraded stars may have biased the photometry of an exposure."""
     regions = (record.regions.get(kind) for kind in (RegionKind.SATURATED, RegionKind.EMPTY))
-    return sum(region.loss.value for region in regions if region) > MAX_DAMAGED_FRACTION
+    has_lost_pixels = sum(region.loss.value for region in regions if region) > MAX_DAMAGED_FRACTION
+    return has_lost_pixels or record.star_loss > MAX_CLEAR_STAR_LOSS
 
 
 def _has_fainter_stars(record: Features, other: Features) -> bool:

@@ -3,14 +3,18 @@
 import math
 import statistics
 from dataclasses import replace
+from itertools import pairwise
 
-from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, BaselineQuantity
 from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.models import BlurBudget, Estimate
 from payloads.verdict.formatting import format_arcsec, format_percent
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.finding import Finding, make_evidence
+
+MIN_FWHM_JUMP = math.log(1.5)
+"""Growth of the log FWHM between two exposures of a field that is reported even if the night's seeing varies as much."""
 
 
 def make_blur_finding(budget: BlurBudget, blur: Estimate, *evidence: Evidence) -> Finding:
@@ -47,7 +51,23 @@ def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:
     zenith = comparison.deviation(BaselineQuantity.LOG_ZENITH_REMAINDER, error=error)
     if delivered is None or zenith is None or comparison.budget is None:
         return None
-    return min(delivered, zenith, key=lambda deviation: deviation.excess / deviation.error)
+    growth = min(delivered, zenith, key=lambda deviation: deviation.excess / deviation.error)
+    return replace(growth, is_significant=True) if growth.excess > 0 and _has_fwhm_jumped(comparison) else growth
+
+
+def _has_fwhm_jumped(comparison: BaselineComparison) -> bool:
+    """Return whether the FWHM has grown far more since the last exposure of the field than it usually does in one step.
+
+    The seeing drifts over minutes, so its scatter over a night overstates its change between two exposures.
+    """
+    read = BaselineQuantity.LOG_REMAINDER.value.read
+    records = (*comparison.recent_identical_exposures, comparison.features)
+    log_fwhms = [value for record in records if (value := read(record)) is not None]
+    if len(log_fwhms) < 3 or comparison.budget is None or comparison.budget.is_fitted:
+        return False
+    *earlier_steps, step = (second - first for first, second in pairwise(log_fwhms))
+    scatter = MAD_TO_SIGMA * statistics.median(map(abs, earlier_steps))
+    return step > MIN_FWHM_JUMP and comparison.is_significant(step, scatter)
 
 
 def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:

@@ -28,6 +28,10 @@ this number, are found."""
 UNMATCHED_STAR_FRACTION = 0.5
 """Stars count as missing from a field that does not match the catalogue if fewer than this fraction of the usual number
 are found."""
+CONDITIONS_TOLERANCE = 0.9
+"""An earlier exposure counts as no deeper if its FWHM and background are at least this fraction of the present ones."""
+CROWDING_ERROR = 0.08
+"""Error of the loss of stars in front of a target, per unit growth of the log FWHM, which blends them with the target."""
 MIN_RESULT_FRACTION = 1 / 3
 """Minimum fraction of the CCDs that must have a result before missing stars count."""
 STEADY_SKY_TOLERANCE = 0.04
@@ -182,6 +186,8 @@ def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
         or comparison.extinction is not None
         or _has_too_few_results(comparison)
     ):
+        if _has_lost_most_stars(comparison):
+            return Finding(variant="field", evidence=_make_star_count_evidence(comparison))
         return find_region(comparison, RegionKind.STARLESS, "region", shows_loss=True)
     n_expected = min(sources.n_known, _count_usual_stars(comparison) or 0)
     has_too_few_stars = n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
@@ -192,6 +198,27 @@ def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
         if has_too_few_stars or _lacks_catalogue_stars(comparison)
         else None
     )
+
+
+def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
+    """Return whether most stars of the last exposures are gone, although the others are as bright and as sharp as before."""
+    sources, psf, sky = comparison.features.sources, comparison.features.psf, comparison.features.background
+    extinction = comparison.extinction
+    if sources is None or psf is None or sky is None or extinction is None or comparison.regions:
+        return False
+    if comparison.is_significant(extinction.value, extinction.error):
+        return False
+    counts = [
+        record.sources.n_star_like / record.electronics.n_results
+        for record in comparison.recent_identical_exposures
+        if record.sources and record.psf and record.background and record.electronics.n_results
+        if record.psf.fwhm_arcsec.value >= CONDITIONS_TOLERANCE * psf.fwhm_arcsec.value
+        if record.background.level_e >= CONDITIONS_TOLERANCE * sky.level_e
+    ]
+    if len(counts) < MIN_BASELINE_EXPOSURES:
+        return False
+    n_expected = statistics.median(counts) * comparison.features.electronics.n_results
+    return n_expected >= 2 * MIN_EXPECTED_STARS and sources.n_star_like < LOST_STAR_FRACTION * n_expected
 
 
 def _lacks_catalogue_stars(comparison: BaselineComparison) -> bool:
@@ -216,16 +243,27 @@ def _lacks_catalogue_stars(comparison: BaselineComparison) -> bool:
 def find_faded_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that some stars have faded since an earlier exposure of the field, even if they form no region."""
     faded = comparison.features.photometry.faded if comparison.features.photometry else None
-    deviation = comparison.deviation(BaselineQuantity.FADED, error=faded.loss.error) if faded else None
-    if faded is None or deviation is None or not deviation.is_significant or deviation.excess < 0:
+    if faded is None:
+        return None
+    is_on_target = faded.loss.value < (BaselineQuantity.FADED.value.read(comparison.features) or 0.0)
+    error = max(faded.loss.error, is_on_target * CROWDING_ERROR * _measure_growth_since_sharpest(comparison))
+    deviation = comparison.deviation(BaselineQuantity.FADED, error=error)
+    if deviation is None or not deviation.is_significant or deviation.excess < 0:
         return None
     return Finding(
-        variant="some" if faded.loss.value >= deviation.value else "on_target",
+        variant="on_target" if is_on_target else "some",
         values={"n": str(faded.n_faded), "total": str(faded.n_compared)},
         evidence=(Evidence(what="Stars that have faded", value=faded.n_faded),),
         loss=deviation.excess,
         loss_error=deviation.error,
     )
+
+
+def _measure_growth_since_sharpest(comparison: BaselineComparison) -> float:
+    """Return the log FWHM relative to the sharpest recent exposure of the field; 0 without any."""
+    psf = comparison.features.psf
+    fwhms = [record.psf.fwhm_arcsec.value for record in comparison.recent_identical_exposures if record.psf]
+    return math.log(psf.fwhm_arcsec.value / min(fwhms)) if psf and fwhms else 0.0
 
 
 def _count_usual_stars(comparison: BaselineComparison) -> float | None:

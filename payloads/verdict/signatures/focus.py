@@ -150,7 +150,8 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
 def _find_flattening_in_series(comparison: BaselineComparison) -> Finding | None:
     """Find stars that are flatter than in the recent exposures of the same field, even if the seeing hides their growth.
 
-    Better seeing also flattens the profile. It is ruled out by the exposures of the series that were at least as sharp.
+    The seeing changes the profile too, in a direction that depends on the telescope. The stars must therefore be flatter
+    than in both the sharper and the wider exposures of the series.
     """
     psf = comparison.features.psf
     if psf is None or (kurtosis := _read_round_kurtosis(psf)) is None or is_seeing_confirmed(comparison):
@@ -161,10 +162,11 @@ def _find_flattening_in_series(comparison: BaselineComparison) -> Finding | None
         if record.psf and (earlier := _read_round_kurtosis(record.psf))
     ]
     sharper = [value for fwhm, value in series if fwhm <= psf.fwhm_arcsec.value]
-    if len(series) < MIN_SERIES_LENGTH or not sharper:
+    wider = [value for fwhm, value in series if fwhm > psf.fwhm_arcsec.value]
+    if len(series) < MIN_SERIES_LENGTH or not sharper or not wider:
         return None
     baseline = learn_series_baseline([value for _, value in series])
-    expected = min(baseline.value, statistics.median(sharper))
+    expected = min(baseline.value, statistics.median(sharper), statistics.median(wider))
     error = math.hypot(baseline.scatter, SERIES_ERROR_FRACTION * kurtosis.error)
     if not comparison.is_significant(expected - kurtosis.value, error):
         return None

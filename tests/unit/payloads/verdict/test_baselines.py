@@ -290,3 +290,54 @@ def make_series_with_changing_seeing(kurtosis_by_fwhm):
 def test_a_defocus_that_the_seeing_hides_is_found_by_the_profile(kurtosis_by_fwhm, fwhm, kinds):
     records = [*make_series_with_changing_seeing(kurtosis_by_fwhm), make_features(27, fwhm=fwhm, kurtosis=2.11)]
     assert reported(judge_last(records)) == kinds
+
+
+def test_a_flatter_profile_in_the_worst_seeing_of_a_series_is_no_defocus():
+    records = [*make_series_with_changing_seeing(lambda _: 2.15), make_features(27, fwhm=2.95, kurtosis=2.11)]
+    assert reported(judge_last(records)) == []
+
+
+@pytest.mark.parametrize(
+    ("fwhms", "kinds"), [((2.0, 2.05, 3.4), ["blur"]), ((2.5, 2.9, 3.4), [])], ids=["jump", "drift"]
+)
+def test_a_jump_of_the_fwhm_is_reported_in_a_night_whose_seeing_varies_as_much(fwhms, kinds):
+    night = [
+        make_features(index, fwhm=2.7 * math.exp(0.3 * math.sin(index / 3)), setup={"ra_deg": 90.0})
+        for index in range(20)
+    ]
+    series = [make_features(20 + index, fwhm=fwhm) for index, fwhm in enumerate(fwhms)]
+    assert reported(judge_last(night + series)) == kinds
+
+
+@pytest.mark.parametrize(
+    ("fields", "kinds"),
+    [
+        pytest.param({}, ["stars_missing"], id="the others are unchanged"),
+        pytest.param({"dimming": 1.5}, ["clouds"], id="the others are fainter"),
+        pytest.param({"fwhm": 5.2}, ["blur"], id="the others are wider"),
+    ],
+)
+def test_the_loss_of_most_stars_of_a_recognised_field_is_reported(fields, kinds):
+    series = make_steady_series(sources={"n_star_like": 30, "n_stars": 12, "is_recognised": True})
+    last = make_features(12, sources={"n_star_like": 5, "n_stars": 3, "is_recognised": True}, **fields)
+    assert reported(judge_last([*series, last])) == kinds
+
+
+def test_an_exposure_with_degraded_stars_does_not_define_the_clear_sky():
+    faded = {"loss": {"value": 0.3, "error": 0.05}, "n_faded": 2, "n_compared": 5}
+    records = [*make_steady_series(4), make_features(4, dimming=-0.2, photometry={"faded": faded}), make_features(5)]
+    assert reported(judge_last(records)) == []
+
+
+@pytest.mark.parametrize(("fwhm", "kinds"), [(2.0, ["faded_stars"]), (3.4, [])], ids=["same seeing", "worse seeing"])
+def test_stars_that_blend_with_a_target_in_worse_seeing_have_not_faded(fwhm, kinds):
+    def make_exposure(index, fwhm, star_loss):
+        faded = {"loss": {"value": 0.0, "error": 0.004}, "n_faded": 0, "n_compared": 90}
+        glow = {"loss": {"value": 0.1 + star_loss}, "extent": 0.2, "unusable": 0.0, "star_loss": star_loss}
+        background = {"structure": {"floor_e": 900.0, "excess_e": 90.0, "ceiling_e": 950.0, "deficit": 0.02}}
+        return make_features(
+            index, fwhm=fwhm, photometry={"faded": faded}, regions={"glow": glow}, background=background
+        )
+
+    series = [make_exposure(index, 2.0 + 0.1 * index, 0.0) for index in range(14)]
+    assert reported(judge_last([*series, make_exposure(14, fwhm, 0.1)])) == kinds
