@@ -66,7 +66,7 @@ def deliver_science(system: System, exposures: list[StagedExposure]) -> list[Tim
 
 def report_disk(system: System, folder: Path, detector_ids: tuple[int, ...]) -> None:
     """Print the size of the calibs' folder; exit unless every CCD has four certified calibs."""
-    records = system.results.calibs(CAMERA_NAME)
+    records = system.results.calibs(CAMERA_NAME, state=None)
     if sum(record.state is CalibState.CERTIFIED for record in records) != 4 * len(detector_ids):
         rejected = [f"{record.calib_id}: {record.state_reason}" for record in records if record.state_reason]
         sys.exit(f"Not all calibs were certified. {len(records)} were built; rejected: {rejected}")
