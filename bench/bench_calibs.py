@@ -4,8 +4,7 @@
 
 The roles run as under `rapid up`, on full-size CCDs of LSSTCam. They get science exposures without calibs, then biases,
 darks and flats, from which they build masters and defects, and then science exposures again. CPU times are those of all
-roles. The pixels are rendered for one CCD of each vendor and shared by the others. Run `rapid warm-up` first, so that
-no kernel is compiled during the measurement.
+roles. Every CCD has its own pixels, because the verification rejects calibs with the read noise of another CCD.
 """
 
 import argparse
@@ -130,7 +129,7 @@ def main() -> None:
     planned = plan_exposures(
         [science, *make_calibration_blocks(*arguments.frames), science], n_detectors=arguments.ccds
     )
-    raws = SharedPixelRaws(planned[0].detectors, n_distinct=1)
+    raws = SharedPixelRaws(planned[0].detectors, n_distinct=len(planned[0].detectors))
     with tempfile.TemporaryDirectory(prefix="rapid-calibs-", dir=arguments.folder) as name:
         folder = Path(name)
         exposures = [stage_exposure(folder, raws, exposure) for exposure in planned]

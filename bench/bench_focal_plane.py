@@ -14,7 +14,8 @@ Pixels and calibs are computed for a few CCDs and shared by the others, but ever
 process a sample of the raws without any system around them. They read the same calibs and apply the same corrections,
 except that they neither flag cosmic rays nor compute a variance plane.
 
-For 189 CCDs the temporary folder needs 35 GB, and the calibs fit into the page cache with about 32 GB of memory.
+For 189 CCDs the temporary folder needs 32 GB, and the calibs fit into the page cache with about 24 GB of memory.
+Raws are removed from the page cache once they have been processed.
 """
 
 import argparse
@@ -128,7 +129,7 @@ def run_system(
     quicklook = load_pipeline("quicklook").with_config({"isr": {"row_fraction": rows}})
     (folder / "pipelines.yaml").write_text(yaml.safe_dump({"pipelines": [quicklook.model_dump(mode="json")]}))
     os.environ["RAPID_PIPELINE_PATH"] = str(folder)
-    evict_from_page_cache(calibs)
+    evict_from_page_cache(calibs.parent)
     cpu_s = {}
     with start_system(folder, n_workers=n_workers, calibs=calibs) as system:
         for record in records:
@@ -138,6 +139,7 @@ def run_system(
             timing = system.deliver(exposure)
             report(system, exposure, timing, case)
             cpu_s[case] = timing.cpu_s.total()
+            evict_from_page_cache(system.raws)
     return cpu_s
 
 

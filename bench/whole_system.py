@@ -2,6 +2,7 @@
 
 import math
 import os
+import subprocess
 import sys
 import time
 from collections import Counter
@@ -166,7 +167,8 @@ class System:
 
 @contextmanager
 def start_system(folder: Path, *, n_workers: int, calibs: Path | None = None) -> Iterator[System]:
-    """Start a new installation in a folder, and wait for its workers."""
+    """Start a new installation in a folder, and wait for its workers. No kernel is left to compile."""
+    subprocess.run([sys.executable, "-m", "rapid", "warm-up"], check=True, stdout=subprocess.DEVNULL)
     raws = folder / "raws"
     raws.mkdir(parents=True)
     settings = make_settings(camera=CAMERA_NAME, raws=str(raws), data=folder / "data", calibs_path=calibs, port=0)

@@ -1,8 +1,9 @@
 """Choose the compact form in which a new calib is stored.
 
 An image becomes 16-bit integers if their rounding is far below the calib's own noise, and stays float32 otherwise, as
-for a dark with very hot pixels. No value is clipped. The variance of a single pixel is estimated from a few exposures
-and is mostly noise, so only the median of each block of 16 by 16 pixels is kept.
+for a dark with very hot pixels. A bias has a narrow range, and 8 bits are often enough for it. No value is clipped.
+The variance of a single pixel is estimated from a few exposures and is mostly noise, so only the median of each block of
+16 by 16 pixels is kept.
 """
 
 import math
@@ -32,7 +33,10 @@ SAMPLED_ROWS = (3, 12)
 """Rows of a block that are sampled for its median. Odd and even rows differ in colour sensors, so both are used."""
 
 MAX_STORED_INTEGER = 32_766
-"""Maximum magnitude of a stored integer before rounding."""
+"""Maximum magnitude of a stored 16-bit integer before rounding."""
+
+MAX_STORED_BYTE, BYTE_ZERO = 126, 128
+"""The same for an 8-bit integer, and the number that is added to it, because FITS has only unsigned bytes."""
 
 MAX_EXACT_STEPS = 1 << 23
 """Maximum offset (BZERO) in steps (BSCALE). Up to it, float32 represents every value exactly, so FITS readers agree."""
@@ -50,7 +54,8 @@ class PackedCalib:
     counts : ndarray of shape (height, width), int16
         Number of exposures in each pixel; only for calibs below `MIN_PACKED_PIXELS`.
     missing_bits : ndarray of shape (height, ceil(width / 8)), uint8
-        For larger calibs: the pixels without any exposure, as from `numpy.packbits` along the rows.
+        For larger calibs: the pixels without any exposure, as from `numpy.packbits` along the rows. For
+        defects: all marked pixels, so that ISR can read an eighth of the bytes.
     """
 
     image: CalibPixels
@@ -91,21 +96,32 @@ def pack_calib(
             counts=None if counts is None else counts.astype(">i2"),
         )
     block_variances = None if variance is None else _measure_block_medians(variance)
-    pixels = None
+    pixels, missing_bits = None, None if counts is None else np.packbits(counts == 0, axis=1)
     if kind == "defects" and low >= 0 and high <= np.iinfo(np.uint8).max:
         defect_bits = image.astype(np.uint8)
-        pixels = CalibPixels(defect_bits) if np.array_equal(defect_bits, image) else None
+        if np.array_equal(defect_bits, image):
+            pixels, missing_bits = CalibPixels(defect_bits), np.packbits(defect_bits, axis=1)
+    # Other kinds keep 16 bits, because their scatter is measured with medians when defects are searched.
+    elif (
+        block_variances is not None
+        and kind == "bias"
+        and (scaling := choose_scaling(low, high, block_variances, MAX_STORED_BYTE))
+    ):
+        step, offset = scaling
+        pixels = _quantise(image, step, offset - BYTE_ZERO * step, np.dtype(np.uint8))
     elif block_variances is not None and (scaling := choose_scaling(low, high, block_variances)):
-        pixels = _quantise(image, *scaling)
+        pixels = _quantise(image, *scaling, np.dtype(">i2"))
     return PackedCalib(
         pixels or CalibPixels(image.astype(">f4")),
         None if block_variances is None else BlockPixels(block_variances, plane_shape=image.shape),
-        missing_bits=None if counts is None else np.packbits(counts == 0, axis=1),
+        missing_bits=missing_bits,
     )
 
 
-def choose_scaling(low: float, high: float, variances: NDArray[np.float32]) -> tuple[float, float] | None:
-    """Return the finest step and the offset with which 16 bits cover a range; None if that step is too coarse.
+def choose_scaling(
+    low: float, high: float, variances: NDArray[np.float32], max_integer: int = MAX_STORED_INTEGER
+) -> tuple[float, float] | None:
+    """Return the finest step and the offset with which the integers cover a range; None if that step is too coarse.
 
     The step is a power of two and the offset is a multiple of it, so the neutral values 0 and 1 stay exact.
 
@@ -119,20 +135,20 @@ def choose_scaling(low: float, high: float, variances: NDArray[np.float32]) -> t
     (low_variance,) = quantiles.percentiles(variances[variances > 0], LOW_VARIANCE_PERCENTILE)
     middle = (low + high) / 2
     min_step = max(
-        (high - low) / (2 * MAX_STORED_INTEGER), abs(middle) / MAX_EXACT_STEPS, float(np.finfo(np.float32).eps) ** 2
+        (high - low) / (2 * max_integer), abs(middle) / MAX_EXACT_STEPS, float(np.finfo(np.float32).eps) ** 2
     )
     step = 2.0 ** math.ceil(math.log2(min_step))
     is_fine_enough = step**2 / 12 <= MAX_ROUNDING_VARIANCE * low_variance
     return (step, step * round(middle / step)) if is_fine_enough and step <= 1 else None
 
 
-def _quantise(image: NDArray[np.float32], step: float, offset: float) -> CalibPixels:
-    integers = np.empty(image.shape, dtype=">i2")
+def _quantise(image: NDArray[np.float32], step: float, offset: float, dtype: np.dtype[Any]) -> CalibPixels:
+    integers = np.empty(image.shape, dtype=dtype)
     for first in range(0, len(image), STRIP_ROWS):
         strip = image[first : first + STRIP_ROWS] * np.float32(1 / step)
         np.rint(strip, out=strip)
         strip -= np.float32(offset / step)
-        integers[first : first + STRIP_ROWS] = strip.astype(np.int16)
+        integers[first : first + STRIP_ROWS] = strip.astype(dtype.type)
     return CalibPixels(integers, step, offset)
 
 

@@ -4,7 +4,9 @@ A focal plane's calibs are too large to keep as converted copies, so workers mem
 them. `payloads.calib_packing` chooses the stored form of a new calib.
 """
 
-from dataclasses import dataclass, replace
+import contextlib
+import mmap
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
 
@@ -35,6 +37,8 @@ class CalibPixels:
         Numbers of any type and byte order, possibly memory-mapped.
     step, offset
         BSCALE and BZERO of the FITS standard.
+    mapping
+        The mapped file that contains the stored numbers, if there is one.
 
     Examples
     --------
@@ -45,6 +49,7 @@ class CalibPixels:
     stored: NDArray[Any]
     step: float = 1.0
     offset: float = 0.0
+    mapping: mmap.mmap | None = field(default=None, kw_only=True, repr=False)
 
     @property
     def shape(self) -> tuple[int, ...]:
@@ -69,6 +74,15 @@ class CalibPixels:
         """Return the whole plane."""
         values = np.asarray(self[:, :], dtype=dtype)
         return values.copy() if copy else values
+
+    def expect_all_rows(self) -> None:
+        """Advise Linux to read the file in huge pages, which are much cheaper to read and to map.
+
+        For a fraction of the rows, this would read several times more from the disk than is needed.
+        """
+        if self.mapping is not None and hasattr(mmap, "MADV_HUGEPAGE"):
+            with contextlib.suppress(OSError):  # the kernel has no huge pages
+                self.mapping.madvise(mmap.MADV_HUGEPAGE)
 
     def multiply(self, factor: float) -> "CalibPixels":
         """Return the plane multiplied by a factor, without copying it."""
@@ -109,10 +123,12 @@ class BlockPixels(CalibPixels):
         """Return the median of the blocks that cover a region."""
         # Starting in the middle of a block leaves out the blocks that mostly belong to a neighbouring region.
         y, x = (
-            slice(axis.start + min(VARIANCE_BLOCK_PX, axis.stop - axis.start) // 2, axis.stop, VARIANCE_BLOCK_PX)
+            range(axis.start + min(VARIANCE_BLOCK_PX, axis.stop - axis.start) // 2, axis.stop, VARIANCE_BLOCK_PX)
             for axis in (rows, columns)
         )
-        return quantiles.median(self[y, x])
+        first_row, first_column = y.start // VARIANCE_BLOCK_PX, x.start // VARIANCE_BLOCK_PX
+        blocks = slice(first_row, first_row + len(y)), slice(first_column, first_column + len(x))
+        return quantiles.median(super().__getitem__(blocks))
 
 
 def as_pixels(plane: "NDArray[Any] | CalibPixels") -> CalibPixels:

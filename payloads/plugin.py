@@ -82,6 +82,7 @@ class CalibPlane:
         For a dark: the ids of the exposures in the master bias that was subtracted from its inputs.
     missing_bits : ndarray of shape (height, ceil(width / 8)), uint8
         The pixels for which no exposure had a value, packed along the rows as by `numpy.packbits`; None if unknown.
+        For defects, these are all marked pixels.
     calib_ids
         The calibs that were applied to its exposures, by kind.
     """

@@ -7,9 +7,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads import quantiles
+from payloads.calib_stats.core_sums import sum_core_groups
 from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quality.sky import NO_MASK
+from payloads.vectors import GROUP_PX
 
 __all__ = ["MIN_GOOD_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "sum_moments"]
 
@@ -22,6 +24,12 @@ fraction of the first clipping limit.
 """
 MAX_TAIL_FRACTION = 1 / 16
 """Maximum fraction of the pixels outside the core (the *tail*). With more, every iteration reads the image again."""
+PREFETCH_ROWS = 3
+"""Number of rows by which prefetching is ahead."""
+SAMPLE_STEP_PX, MIN_SAMPLE_ROWS = 8, 64
+"""Step between the pixels of the sample from which clipping starts. In a tall region, the step between the sampled rows
+is a multiple of it that leaves at least this number of rows.
+"""
 FLOAT_MAX = float(np.finfo(np.float32).max)
 
 
@@ -91,14 +99,13 @@ def sum_moments(
     return n, total, squares
 
 
-@kernel(allocates=False, fastmath={"reassoc"})
+@kernel(allocates=False)
 def _sum_core_row(
-    row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, core_half_width: np.float32
+    row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, core_half_width: np.float32, width: int
 ) -> tuple[np.int32, np.int32, np.float32, np.float32]:
     """Return the number of unflagged pixels, and the number, sum and sum of squares of those in the core."""
-    n_unflagged = n_core = np.int32(0)
-    total = squares = np.float32(0)
-    for x in range(row.shape[0]):
+    n_unflagged, n_core, total, squares = sum_core_groups(row, flags, centre, core_half_width, PREFETCH_ROWS * width)  # type: ignore[call-arg, var-annotated] # numba supplies the typing context
+    for x in range(row.shape[0] - row.shape[0] % GROUP_PX, row.shape[0]):
         deviation = row[x] - centre
         is_unflagged = np.int32(flags[x] & np.int32(NOT_FOR_STATISTICS)) == 0
         is_core = is_unflagged & (abs(deviation) <= core_half_width)
@@ -136,7 +143,7 @@ def _split_core(
         row = image[y, x0:x1]
         flags = mask[y, x0:x1] if mask.shape[0] > 0 else no_flags
         # Single precision is enough for one row of values near the centre.
-        n_unflagged, n_core, row_total, row_squares = _sum_core_row(row, flags, centre, core_half_width)
+        n_unflagged, n_core, row_total, row_squares = _sum_core_row(row, flags, centre, core_half_width, image.shape[1])
         n += int(n_core)
         total += float(row_total)
         squares += float(row_squares)
@@ -238,15 +245,17 @@ def measure_region(
 
     Notes
     -----
-    Clipping starts from median and MAD of every 64th pixel, so that a hot column cannot widen the first range. The
+    Clipping starts from median and MAD of a sparse sample, so that a hot column cannot widen the first range. The
     image is usually read only once: the pixels near the median (the *core*) are summed once, and the few others (the
     *tail*) are copied, because only these can be clipped differently in each iteration.
     """
-    mask_bits = NO_MASK if mask is None else mask
+    image, mask_bits = np.ascontiguousarray(image), NO_MASK if mask is None else np.ascontiguousarray(mask)
     x0, y0, x1, y1 = box
-    sample = image[y0:y1:8, x0:x1:8]
+    row_step = SAMPLE_STEP_PX * max(1, (y1 - y0) // (SAMPLE_STEP_PX * MIN_SAMPLE_ROWS))
+    sampled = slice(y0, y1, row_step), slice(x0, x1, SAMPLE_STEP_PX)
+    sample = image[sampled]
     if mask is not None:
-        sample = sample[(mask[y0:y1:8, x0:x1:8] & NOT_FOR_STATISTICS) == 0]
+        sample = sample[(mask[sampled] & NOT_FOR_STATISTICS) == 0]
     sample = sample[np.isfinite(sample)]
     if not sample.size:
         sample = np.array(_find_extremes(image, mask_bits, box))

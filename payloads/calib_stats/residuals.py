@@ -17,6 +17,7 @@ from payloads.isr.colours import has_colour_filters
 from payloads.isr.corrections import BIAS_SCATTER_KEY
 from payloads.kernel import kernel
 from payloads.mask import CR, NOT_FOR_STATISTICS
+from payloads.measured import as_finite_float
 from payloads.plugin import CalibPlane, Frame, Metric
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
@@ -184,7 +185,7 @@ def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
 def add_residuals(
     frame: Frame, metrics_by_amp: dict[str, dict[str, Metric]], *, clip_sigma: float, n_iterations: int
 ) -> None:
-    """Add the metrics for verification to every amp.
+    """Add the metrics for verification to every amp, which must have its ``mean_e`` already.
 
     ``residual_mean_e``, ``residual_stdev_e`` and ``residual_n_px`` (clipped), ``residual_calib_variance_e2`` (what the calib
     itself adds to a pixel's variance), ``cr_noise_e`` (scatter of all pixels but
@@ -230,10 +231,8 @@ def add_residuals(
         if residual is None:
             if corner and is_offset_removed and frame.info.image_type is ImageType.DARK:
                 # No dark was subtracted. The amp's mean is subtracted instead, so that dark current is not taken for a glow.
-                amp_statistics = measure_region(
-                    frame.image, mask, box, clip_sigma=clip_sigma, n_iterations=n_iterations
-                )
-                amp_metrics["amp_corner_e"] = (corner.mean - amp_statistics.mean) * gain if amp_statistics else None
+                mean_e = as_finite_float(amp_metrics.get("mean_e"))
+                amp_metrics["amp_corner_e"] = None if mean_e is None else corner.mean * gain - mean_e
             continue
         statistics = measure_region(residual, mask, box, clip_sigma=clip_sigma, n_iterations=n_iterations)
         amp_metrics["residual_mean_e"] = statistics.mean * gain if statistics else None

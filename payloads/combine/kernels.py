@@ -99,7 +99,9 @@ def _combine(values, noise_by_pixel, network, n_iterations, mean, variance, coun
     infinite, one = np.float32(np.inf), np.float32(1)
     sorted_values = np.full((n_exposures, CHUNK_PIXELS), infinite)
     bits = sorted_values.view(np.int32)
-    noise, centre, sigma, n_kept, total, sum_of_squares = np.zeros((6, CHUNK_PIXELS), dtype=np.float32)
+    # Rows are indexed and not unpacked: numba would not know that they are contiguous, and not vectorise their loops.
+    rows = np.zeros((6, CHUNK_PIXELS), dtype=np.float32)
+    noise, centre, sigma, n_kept, total, sum_of_squares = rows[0], rows[1], rows[2], rows[3], rows[4], rows[5]
     n_valid = np.zeros(CHUNK_PIXELS, dtype=np.int32)
     for first in range(0, n_pixels, CHUNK_PIXELS):
         size = min(CHUNK_PIXELS, n_pixels - first)

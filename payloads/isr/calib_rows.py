@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from payloads.aligned import empty_aligned_array
 from payloads.calib_pixels import CalibPixels, as_pixels
+from payloads.isr.row_loops import FLOAT32, SWAPPED_FLOAT32, SWAPPED_INT16, UINT8
 from payloads.kernel import kernel
 
 
@@ -19,10 +20,12 @@ class CalibRows(NamedTuple):
 
     Attributes
     ----------
+    stored_bytes, pixel_bytes
+        The bytes of the stored rows, and their number per pixel: 1, 2 or 4, or 0 without a calib.
     int16_bits, float32_bits
         The stored pixels as unsigned integers: the bits of big-endian 16-bit integers, or of float32 numbers. At most
         one of the two arrays is not empty.
-    is_swapped
+    is_byte_swapped
         Whether the byte order of ``float32_bits`` differs from the processor's.
     scale, offset
         A pixel's value is its stored number times ``scale`` plus ``offset``, like BSCALE and BZERO in FITS.
@@ -30,6 +33,8 @@ class CalibRows(NamedTuple):
         The buffer for one amplifier's row, as numbers and as bits. Without a calib it has the neutral value.
     """
 
+    stored_bytes: NDArray[np.uint8]
+    pixel_bytes: int
     int16_bits: NDArray[np.uint16]
     float32_bits: NDArray[np.uint32]
     is_byte_swapped: bool
@@ -40,7 +45,7 @@ class CalibRows(NamedTuple):
 
 
 def _view_bits(stored: NDArray[Any] | None, dtype: type) -> NDArray[Any]:
-    bits: NDArray[Any] = np.empty((0, 0), dtype) if stored is None else np.ascontiguousarray(stored).view(dtype)
+    bits: NDArray[Any] = np.empty((0, 0), dtype) if stored is None else stored.view(dtype)
     bits.flags.writeable = False
     return bits
 
@@ -50,19 +55,28 @@ def make_calib_rows(plane: NDArray[Any] | CalibPixels | None, *, neutral: float,
     pixels = as_pixels(np.empty((0, 0), np.float32) if plane is None else plane)
     stored = pixels.stored
     is_int16 = stored.dtype == np.dtype(np.int16).newbyteorder()
-    if not is_int16 and stored.dtype.type is not np.float32:
+    if not is_int16 and stored.dtype.type not in {np.uint8, np.float32}:
         stored = stored.astype(np.float32)
+    stored = np.ascontiguousarray(stored)
     row = empty_aligned_array((row_width,), np.float32)
     row[...] = neutral
     return CalibRows(
+        stored_bytes=_view_bits(stored, np.uint8),
+        pixel_bytes=stored.itemsize if stored.size else 0,
         int16_bits=_view_bits(stored if is_int16 else None, np.uint16),
-        float32_bits=_view_bits(None if is_int16 else stored, np.uint32),
+        float32_bits=_view_bits(stored if stored.dtype.type is np.float32 else None, np.uint32),
         is_byte_swapped=not stored.dtype.isnative,
         scale=np.float32(pixels.step),
         offset=np.float32(pixels.offset),
         row=row,
         row_bits=row.view(np.uint32),
     )
+
+
+@kernel(allocates=False)
+def _convert_uint8(codes, scale, offset, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    for x in range(row.shape[0]):
+        row[x] = np.float32(np.int32(codes[x])) * scale + offset
 
 
 @kernel(allocates=False)
@@ -97,12 +111,32 @@ def _scale_row(row, scale, offset):  # type: ignore[no-untyped-def] # noqa: ANN0
 @kernel(allocates=False)
 def read_calib_row(calib, y, x0, x1):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Fill ``calib.row`` with the columns ``x0`` to ``x1`` of row ``y``; ``calib`` is a `CalibRows`."""
-    if calib.int16_bits.shape[0] > 0:
+    if calib.pixel_bytes == 1:
+        _convert_uint8(calib.stored_bytes[y, x0:x1], calib.scale, calib.offset, calib.row)
+    elif calib.pixel_bytes == 2:
         _convert_int16(calib.int16_bits[y, x0:x1], calib.scale, calib.offset, calib.row)
-    elif calib.float32_bits.shape[0] > 0:
+    elif calib.pixel_bytes == 4:
         if calib.is_byte_swapped:
             _swap_bytes(calib.float32_bits[y, x0:x1], calib.row_bits)
         else:
             _copy_bits(calib.float32_bits[y, x0:x1], calib.row_bits)
         if calib.scale != np.float32(1) or calib.offset != np.float32(0):
             _scale_row(calib.row, calib.scale, calib.offset)
+
+
+@kernel(allocates=False)
+def locate_calib_row(calib, y, x0, next_y, next_x0):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+    """Return a row from column ``x0`` on, with the row to prefetch, for `payloads.isr.row_loops.apply_calibs`.
+
+    The result has the addresses of both, their format, the scale and the offset.
+    """
+    if calib.pixel_bytes == 0:
+        neutral_row = np.int64(calib.row.ctypes.data)
+        return neutral_row, neutral_row, np.int64(FLOAT32), calib.scale, calib.offset
+    start, row_bytes = np.int64(calib.stored_bytes.ctypes.data), calib.stored_bytes.shape[1]
+    if calib.pixel_bytes == 4:
+        pixel_format = np.int64(SWAPPED_FLOAT32 if calib.is_byte_swapped else FLOAT32)
+    else:
+        pixel_format = np.int64(SWAPPED_INT16 if calib.pixel_bytes == 2 else UINT8)
+    address = start + y * row_bytes + x0 * calib.pixel_bytes
+    return address, start + next_y * row_bytes + next_x0 * calib.pixel_bytes, pixel_format, calib.scale, calib.offset

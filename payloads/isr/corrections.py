@@ -198,6 +198,7 @@ class IsrInputsBuilder:
             if linearity
             else None
         )
+        bad_pixels = self._bad_pixels(frame.detector.name, defects, excluded_amps, layout)
         return IsrInputs(
             layout=layout,
             gain=applied_gain.astype(np.float32),
@@ -214,7 +215,8 @@ class IsrInputsBuilder:
             dark=dark.pixels if dark else None,
             dark_scale=dark_time_s or 0.0,
             flat=flat.pixels if flat else None,
-            defects=self._bad_pixels(frame.detector.name, defects, excluded_amps, layout),
+            defects=bad_pixels,
+            defect_bits=defects.missing_bits if defects is not None and bad_pixels is defects.pixels.stored else None,
             interpolate=config.interpolate,
         )
 

@@ -208,6 +208,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
         long_runs,
         blocks.means if blocks else None,
         blocks.flagged if blocks else None,
+        None if inputs.defect_bits is None else _readonly(inputs.defect_bits, np.uint8, 2),
     )
     if n_long_runs:
         fill_long_runs(planes, long_runs[:n_long_runs])

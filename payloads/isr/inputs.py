@@ -150,6 +150,8 @@ class IsrInputs:
         Factor for the dark: the dark time [s].
     defects : ndarray of shape (height, width), uint8
         Nonzero is bad.
+    defect_bits : ndarray of shape (height, ceil(width / 8)), uint8
+        The same defects, packed along the rows as by `numpy.packbits`; None if they are not available in that form.
     calib_rows : ndarray of shape (n_rows,)
         For each row of the image, its row in bias, dark, flat and defects. None unless the image consists of only some
         strips of the detector's rows (`payloads.row_strips`).
@@ -176,6 +178,7 @@ class IsrInputs:
     defects: NDArray[np.uint8] | None = None
     interpolate: bool = True
     calib_rows: NDArray[np.intp] | None = None
+    defect_bits: NDArray[np.uint8] | None = None
 
     def with_calibs_cut_to_strips(self) -> "IsrInputs":
         """Return a copy whose calibs are cut to the image's shape, for steps that work on whole planes."""
@@ -185,7 +188,7 @@ class IsrInputs:
         cut_calibs: dict[str, Any] = {
             name: plane[self.calib_rows] for name, plane in planes.items() if plane is not None
         }
-        return replace(self, calib_rows=None, **cut_calibs)
+        return replace(self, calib_rows=None, defect_bits=None, **cut_calibs)
 
 
 @dataclass

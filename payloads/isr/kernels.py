@@ -15,17 +15,19 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.aligned import empty_aligned_array
-from payloads.isr.calib_rows import read_calib_row
+from payloads.isr.calib_rows import locate_calib_row, read_calib_row
 from payloads.isr.inputs import BAD_COUNT_INDEX as BAD_COLUMN
 from payloads.isr.inputs import SAT_COUNT_INDEX as SAT_COLUMN
 from payloads.isr.inputs import SUSPECT_COUNT_INDEX as SUSPECT_COLUMN
 from payloads.isr.linearity import correct_row
 from payloads.isr.overscan import remove_crosstalk_from_row
-from payloads.isr.row_filling import CHUNK_PX, clear_flags, fill_columns, fill_row, or_reduce
+from payloads.isr.row_filling import fill_columns, fill_row, or_reduce
+from payloads.isr.row_loops import apply_calibs, convert_counts
 from payloads.isr.steps import INVALID_PIXEL_PLANES, NO_DATA_VARIANCE
 from payloads.kernel import kernel
 from payloads.mask import BAD, SAT, SUSPECT, UNMASKEDNAN
 from payloads.small_blocks import BLOCK_SIDE_PX
+from payloads.vectors import GROUP_PX
 
 BIN_FACTOR = 8
 """Binning factor of the binned image."""
@@ -81,68 +83,53 @@ def _subtract_row(row, values):  # type: ignore[no-untyped-def] # noqa: ANN001, 
 
 
 @kernel(allocates=False, error_model="numpy")
-def _apply_calibs_to_row(  # type: ignore[no-untyped-def] # noqa: ANN202
+def _apply_calibs_and_flag_invalid(  # type: ignore[no-untyped-def] # noqa: ANN202
     signal, bias, dark, dark_scale, noise_variance, variance_per_unit, flat, image, mask, variance,  # noqa: ANN001
 ):  # fmt: skip
-    """Apply all steps after assembly; return whether every variance is positive and finite, as nearly always.
+    """Do the same as `payloads.isr.row_loops.apply_calibs`, for a row that is short or has invalid pixels.
 
-    On entry, the reused mask may still have the flags of an earlier image. They are cleared.
+    It flags the pixels whose variance or flat is not positive, or whose value is not finite.
     """
-    invalid = old_flags = np.int32(0)
     for x in range(signal.shape[0]):
         value = (signal[x] - bias[x]) - dark[x] * dark_scale
-        pixel_variance = noise_variance + value * variance_per_unit
+        detected_variance = noise_variance + value * variance_per_unit
         inverse_flat = np.float32(1) / flat[x]
         value *= inverse_flat
-        variance_over_flat = pixel_variance * inverse_flat
-        pixel_variance = variance_over_flat * inverse_flat
-        # Both values are positive only if the variance and the flat are. The last is finite only if all inputs are.
-        is_invalid = (
-            (variance_over_flat <= np.float32(0))
-            | (pixel_variance <= np.float32(0))
-            | (pixel_variance - pixel_variance != np.float32(0))
-        )
-        invalid = np.int32(invalid | (np.int32(1) if is_invalid else np.int32(0)))
-        old_flags = np.int32(old_flags | mask[x])
-        image[x] = value
-        variance[x] = pixel_variance
-    if old_flags != 0:
-        clear_flags(mask)
-    return invalid == 0
-
-
-@kernel(allocates=False, error_model="numpy")
-def _flag_invalid(signal, bias, dark, dark_scale, noise_variance, variance_per_unit, flat, image, mask, variance):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Flag pixels whose variance or flat is not positive, or whose value is not finite."""
-    for x in range(signal.shape[0]):
-        pixel_variance = noise_variance + ((signal[x] - bias[x]) - dark[x] * dark_scale) * variance_per_unit
-        if pixel_variance <= np.float32(0):
-            mask[x] |= BAD
+        pixel_variance = detected_variance * inverse_flat * inverse_flat
         # A finite number minus itself is zero; NaN and infinity are not.
-        zero_if_finite = (image[x] - image[x]) + (variance[x] - variance[x])
-        if not flat[x] > np.float32(0) or zero_if_finite != np.float32(0):
-            mask[x] |= UNMASKEDNAN
-            image[x] = np.float32(0)
-            variance[x] = np.float32(NO_DATA_VARIANCE)
+        has_value = (flat[x] > np.float32(0)) & ((value - value) + (pixel_variance - pixel_variance) == np.float32(0))
+        flag = np.int32(BAD) if detected_variance <= np.float32(0) else np.int32(0)
+        mask[x] = np.int32(flag | (np.int32(0) if has_value else np.int32(UNMASKEDNAN)))
+        image[x] = value if has_value else np.float32(0)
+        variance[x] = pixel_variance if has_value else np.float32(NO_DATA_VARIANCE)
 
 
 @kernel(allocates=False)
-def _has_defects(defects):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _locate_row(placements, amp_order, height, readout_row, position):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Return y and x0 in the image of an amplifier's row. The position after the last amplifier is the next row's first."""
+    if position == amp_order.shape[0]:
+        readout_row, position = min(readout_row + 1, height - 1), 0
+    amp = amp_order[position]
+    return placements[amp, 1] + (height - 1 - readout_row if placements[amp, 3] else readout_row), placements[amp, 0]
+
+
+@kernel(allocates=False)
+def _has_defects(defect_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     any_defect = np.uint8(0)
-    for x in range(defects.shape[0]):
-        any_defect = np.uint8(any_defect | defects[x])
+    for index in range(defect_bits.shape[0]):
+        any_defect = np.uint8(any_defect | defect_bits[index])
     return any_defect != 0
 
 
 @kernel(allocates=False)
-def _flag_defects(mask, defects, x0, defect_columns, n):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Flag an amplifier's bad pixels, append their columns to the n in ``defect_columns``, and return the new count."""
-    for begin in range(0, mask.shape[0], CHUNK_PX):
-        if _has_defects(defects[begin : begin + CHUNK_PX]):
-            for x in range(begin, min(begin + CHUNK_PX, mask.shape[0])):
-                if defects[x] != 0:
+def _flag_defects(mask, defect_bits, x0, x1, defect_columns, n):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Flag a row's defects from x0 to x1, append their columns to the n in ``defect_columns``, and return the new count."""
+    for index in range(x0 // 8, (x1 + 7) // 8):
+        if defect_bits[index] != 0:
+            for x in range(max(x0, 8 * index), min(x1, 8 * index + 8)):
+                if defect_bits[index] & (0x80 >> (x & 7)):
                     mask[x] |= BAD
-                    defect_columns[n] = x0 + x
+                    defect_columns[n] = x
                     n += 1
     return n
 
@@ -232,6 +219,8 @@ class RowBuffers(NamedTuple):
         (0 if only known defects are masked).
     scratch
         Scratch space for `payloads.isr.linearity.correct_row`.
+    zeros
+        A read-only row of zeros.
     """
 
     signal: NDArray[np.float32]
@@ -249,6 +238,7 @@ class RowBuffers(NamedTuple):
     has_flags: NDArray[np.uint8]
     amp_mask_bits: NDArray[np.int32]
     scratch: NDArray[np.float32]
+    zeros: NDArray[np.float32]
 
 
 def make_buffers(
@@ -269,6 +259,8 @@ def make_buffers(
     )
     column_sums[...] = 0
     column_flags[...] = 0
+    zeros = np.zeros(amp_width, np.float32)
+    zeros.flags.writeable = False
     return RowBuffers(
         signal=signal,
         corrected=empty_aligned_array((n_amps, amp_width), np.float32) if len(decrosstalk) else signal,
@@ -285,19 +277,19 @@ def make_buffers(
         has_flags=np.zeros(n_amps, np.uint8),
         amp_mask_bits=np.zeros(n_amps, np.int32),
         scratch=np.empty(1, np.float32),
+        zeros=zeros,
     )
 
 
 @kernel(allocates=False, error_model="numpy")
 def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
-    bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
+    bias, dark, dark_scale, defect_bits, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
     means, flagged, buffers,  # noqa: ANN001
 ):  # fmt: skip
     """Apply all corrections to all pixels.
 
-    ``parallel``, ``decrosstalk`` and ``knots`` of shape (0, ...) omit their step. If ``defects`` has a single row, it
-    applies to all rows.
+    ``parallel``, ``decrosstalk`` and ``knots`` of shape (0, ...) omit their step.
 
     Parameters
     ----------
@@ -324,6 +316,8 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
         As in `payloads.isr.linearity.Linearity`.
     bias, dark, flat
         As from `payloads.isr.calib_rows.make_calib_rows`.
+    defect_bits : ndarray of shape (n, ceil(width / 8)), uint8
+        The defects, packed along the rows as by `numpy.packbits`. A single row applies to all rows.
     calib_rows : ndarray of shape (height,), int64
         Row of the calibs for each row of the image.
     image, mask, variance, binned, flag_counts
@@ -351,12 +345,17 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     n_runs = 0
     for readout_row in range(height):
         n_defects[:] = 0
-        for amp in amp_order:
-            x0 = placements[amp, 0]
-            y = placements[amp, 1] + (height - 1 - readout_row if placements[amp, 3] else readout_row)
+        for position in range(n_amps):
+            amp = amp_order[position]
+            y, x0 = _locate_row(placements, amp_order, height, readout_row, position)
+            next_y, next_x0 = _locate_row(placements, amp_order, height, readout_row, position + 1)
             row = raw_counts[y, x0 : x0 + amp_width]
             level, saturation, suspect = levels[amp, readout_row], amp_parameters[amp, 3], amp_parameters[amp, 4]
-            max_count = _subtract_level_and_apply_gain(row, level, amp_parameters[amp, 0], signal[amp])
+            if amp_width >= GROUP_PX:
+                distance_px = (next_y - y) * image.shape[1] + next_x0 - x0
+                max_count = convert_counts(row, level, amp_parameters[amp, 0], signal[amp], distance_px)  # type: ignore[call-arg, var-annotated] # numba supplies the typing context
+            else:
+                max_count = _subtract_level_and_apply_gain(row, level, amp_parameters[amp, 0], signal[amp])
             # Most rows have no bright pixel, and are read only once.
             is_bright = max_count >= adc_max or np.float32(max_count) - level >= min(saturation, suspect)
             has_flags[amp] = is_bright and _flag_bright_pixels(row, level, saturation, suspect, adc_max, flags[amp])
@@ -365,45 +364,53 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
                 flag_counts[amp, SUSPECT_COLUMN] += _count_flags(flags[amp], SUSPECT)
         if decrosstalk.shape[0] > 0:
             remove_crosstalk_from_row(decrosstalk, signal, levels[:, readout_row], corrected)
-        for amp in amp_order:
-            x0, x1 = placements[amp, 0], placements[amp, 0] + amp_width
-            y = placements[amp, 1] + (height - 1 - readout_row if placements[amp, 3] else readout_row)
-            row = corrected[amp]
-            if parallel.shape[0] > 0:
-                _subtract_row(row, parallel[amp])
+        for position in range(n_amps):
+            amp = amp_order[position]
+            y, x0 = _locate_row(placements, amp_order, height, readout_row, position)
+            next_y, next_x0 = _locate_row(placements, amp_order, height, readout_row, position + 1)
+            x1, is_flipped = x0 + amp_width, placements[amp, 2] != 0
+            row, column_levels = corrected[amp], parallel[amp] if parallel.shape[0] > 0 else buffers.zeros
             if knots.shape[0] > 0:
+                _subtract_row(row, column_levels)
+                column_levels = buffers.zeros
                 correct_row(row, knots[amp], pieces[amp], piece_lookup[amp], bins_per_unit[amp], buffers.scratch)
-            if placements[amp, 2] != 0:
-                _reverse_row(row, flipped)
-                row = flipped
-                if has_flags[amp]:
-                    _reverse_row(flags[amp], flipped_flags)
-            calib_row = calib_rows[y]
-            read_calib_row(bias, calib_row, x0, x1)
-            read_calib_row(dark, calib_row, x0, x1)
-            read_calib_row(flat, calib_row, x0, x1)
-            row_bias, row_dark, row_flat = bias.row, dark.row, flat.row
-            row_defects = defects[min(calib_row, defects.shape[0] - 1), x0:x1]
+            calib_row, next_calib_row = calib_rows[y], calib_rows[next_y]
+            row_defect_bits = defect_bits[min(calib_row, defect_bits.shape[0] - 1)]
             row_image, row_mask, row_variance = image[y, x0:x1], mask[y, x0:x1], variance[y, x0:x1]
             noise_variance, variance_per_unit = amp_parameters[amp, 2], amp_parameters[amp, 1]
-            is_valid = _apply_calibs_to_row(
-                row, row_bias, row_dark, dark_scale, noise_variance, variance_per_unit, row_flat, row_image, row_mask,
-                row_variance,
-            )  # fmt: skip
-            if has_flags[amp]:
-                _add_flags(row_mask, flipped_flags if placements[amp, 2] != 0 else flags[amp])
-            band = buffers.amp_bands[amp]
-            n_before = n_defects[band]
-            if _has_defects(row_defects):
-                n_defects[band] = _flag_defects(row_mask, row_defects, x0, defect_columns[band], n_before)
-            n_bad = n_defects[band] - n_before
+            is_valid = amp_width >= GROUP_PX and apply_calibs(  # type: ignore[call-arg]
+                (row, column_levels),
+                is_flipped,
+                (
+                    locate_calib_row(bias, calib_row, x0, next_calib_row, next_x0),
+                    locate_calib_row(dark, calib_row, x0, next_calib_row, next_x0),
+                    locate_calib_row(flat, calib_row, x0, next_calib_row, next_x0),
+                ),
+                (np.float32(dark_scale), noise_variance, variance_per_unit),
+                (row_image, row_mask, row_variance),
+                (next_y - y) * image.shape[1] + next_x0 - x0,
+            )
             if not is_valid:
-                _flag_invalid(
-                    row, row_bias, row_dark, dark_scale, noise_variance, variance_per_unit, row_flat, row_image, row_mask,
+                _subtract_row(row, column_levels)
+                if is_flipped:
+                    _reverse_row(row, flipped)
+                    row = flipped
+                read_calib_row(bias, calib_row, x0, x1)
+                read_calib_row(dark, calib_row, x0, x1)
+                read_calib_row(flat, calib_row, x0, x1)
+                _apply_calibs_and_flag_invalid(
+                    row, bias.row, dark.row, dark_scale, noise_variance, variance_per_unit, flat.row, row_image, row_mask,
                     row_variance,
                 )  # fmt: skip
-                n_bad = _count_flags(row_mask, BAD)
-            flag_counts[amp, BAD_COLUMN] += n_bad
+            if has_flags[amp]:
+                if is_flipped:
+                    _reverse_row(flags[amp], flipped_flags)
+                _add_flags(row_mask, flipped_flags if is_flipped else flags[amp])
+            band = buffers.amp_bands[amp]
+            n_before = n_defects[band]
+            if _has_defects(row_defect_bits[x0 // 8 : (x1 + 7) // 8]):
+                n_defects[band] = _flag_defects(mask[y], row_defect_bits, x0, x1, defect_columns[band], n_before)
+            flag_counts[amp, BAD_COLUMN] += n_defects[band] - n_before if is_valid else _count_flags(row_mask, BAD)
             amp_mask_bits[amp] = or_reduce(row_mask) if has_flags[amp] or not is_valid else 0
         for band in range(n_bands):
             y = bands[band, 0] + (height - 1 - readout_row if bands[band, 1] else readout_row)
@@ -444,18 +451,21 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
 def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
     raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
     bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
-    means=None, flagged=None,  # noqa: ANN001
+    means=None, flagged=None, defect_bits=None,  # noqa: ANN001
 ):  # fmt: skip
-    """Apply all corrections with `calibrate_rows`. Without defects, ``defects`` has the shape (0, 0)."""
-    if not defects.size:
-        defects = np.zeros((1, image.shape[1]), dtype=np.uint8)
-        defects.flags.writeable = False  # the same numba type as a calib's
+    """Apply all corrections with `calibrate_rows`.
+
+    ``defects`` is nonzero at bad pixels, or has the shape (0, 0). It is not read if its ``defect_bits`` are given.
+    """
+    if defect_bits is None:
+        defect_bits = np.packbits(defects if defects.size else np.zeros((1, image.shape[1]), dtype=np.uint8), axis=1)
+        defect_bits.flags.writeable = False  # the same numba type as a calib's
     buffers = make_buffers(placements, bands, decrosstalk, amp_width=int(amp_size[0]), width=image.shape[1])
     if means is None or flagged is None:
         shape = image.shape[0] // BLOCK_SIDE_PX, image.shape[1] // BLOCK_SIDE_PX
         means, flagged = np.zeros(shape, np.float32), np.zeros(shape, np.uint8)
     return calibrate_rows(
         raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk,
-        knots, pieces, piece_lookup, bins_per_unit, bias, dark, dark_scale, defects, flat,
+        knots, pieces, piece_lookup, bins_per_unit, bias, dark, dark_scale, defect_bits, flat,
         calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs, means, flagged, buffers,
     )  # fmt: skip

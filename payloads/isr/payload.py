@@ -15,6 +15,7 @@ from typing import ClassVar
 
 import numpy as np
 
+from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
 from payloads.isr.colours import equalise_colour_levels, has_colour_filters
@@ -117,6 +118,10 @@ class Isr:
         if strips is not None:
             pool, rows = _buffers.strip_pool, segment_rows(inputs.layout, strips, segments.shape[0])
             inputs = restrict_inputs_to_strips(inputs, strips)
+        else:
+            for calib in (inputs.bias, inputs.dark, inputs.flat):
+                if isinstance(calib, CalibPixels):
+                    calib.expect_all_rows()
         planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
         if read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
             run_kernels(readout, inputs, planes)

@@ -20,15 +20,6 @@ def or_reduce(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
 
 
 @kernel(allocates=False)
-def clear_flags(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Clear all flags. Chunks without flags are only read, which is faster than writing the whole plane."""
-    for begin in range(0, mask.shape[0], CHUNK_PX):
-        chunk = mask[begin : begin + CHUNK_PX]
-        if or_reduce(chunk) != 0:
-            chunk[:] = np.int32(0)
-
-
-@kernel(allocates=False)
 def _grow_saturated(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Flag the neighbours of a row's saturated pixels."""
     was_saturated = False

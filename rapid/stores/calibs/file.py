@@ -1,13 +1,13 @@
 """Write and read calibs as plain, uncompressed FITS files, which workers can map into memory.
 
-The primary HDU is the image: float32, scaled 16-bit integers, or bytes for defects (see `payloads.calib_packing`). Its
+The primary HDU is the image: float32, scaled 8-bit or 16-bit integers, or bytes for defects (see `payloads.calib_packing`). Its
 header has INSTRUME, DETECTOR, CALTYPE, FILTER, VALIDBEG (TAI), NINPUT, INPnnnnn (the input exposure ids) and the provenance.
 The extensions are optional:
 
 ``BLOCKVAR``
     The median variance in each square of ``BLOCKPIX`` by ``BLOCKPIX`` pixels, in the image's unit squared.
 ``MISSING``
-    One bit for each pixel, set if no exposure had a value there.
+    One bit for each pixel, set if no exposure had a value there or, in a file of defects, if it is marked.
 ``VARIANCE``, ``COUNTS``
     The variance and the number of exposures of every pixel. Very small calibs and those of earlier releases have them
     instead of the first two. Earlier releases require that ``VARIANCE`` has the shape of the image.
@@ -16,6 +16,7 @@ The extensions are optional:
 """
 
 import json
+import mmap
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -168,7 +169,8 @@ def view_calib(structure: FitsStructure) -> PackedCalib:
         return np.frombuffer(structure.data, dtype, count=shape[0] * shape[1], offset=hdu.data_offset).reshape(shape)
 
     header = structure.primary
-    image = CalibPixels(view(structure.hdus[0]), header.get("BSCALE", 1.0), header.get("BZERO", 0.0))
+    mapping = structure.data if isinstance(structure.data, mmap.mmap) else None
+    image = CalibPixels(view(structure.hdus[0]), header.get("BSCALE", 1.0), header.get("BZERO", 0.0), mapping=mapping)
     planes = {hdu.name: view(hdu) for hdu in structure.hdus[1:] if hdu.is_image}
     variance = CalibPixels(planes["VARIANCE"]) if "VARIANCE" in planes else None
     if "BLOCKVAR" in planes:

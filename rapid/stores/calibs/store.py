@@ -362,7 +362,11 @@ class CalibCache:
         """
         is_new = record.calib_id not in self._loaded
         plane = self._load(record)
-        plane.pixels.stored.reshape(-1)[::PAGE_PIXELS].max(initial=0)  # mapped pages are only read when they are used
+        plane.pixels.expect_all_rows()
+        pixels = (
+            plane.missing_bits if record.kind == "defects" and plane.missing_bits is not None else plane.pixels.stored
+        )
+        pixels.reshape(-1)[::PAGE_PIXELS].max(initial=0)  # mapped pages are only read when they are used
         return is_new
 
     def release(self, calib_ids: Iterable[str]) -> None:

@@ -58,12 +58,15 @@ def test_rounding_adds_less_than_one_percent_of_noise_and_four_calibs_take_at_mo
         assert np.abs(stored[kind] - image).max() < 0.25 * np.sqrt(variance.mean()), "no pixel is clipped"
 
 
-@pytest.mark.parametrize(("hottest_e", "bitpix"), [(100.0, 16), (150_000.0, -32)])
-def test_astropy_and_the_kernels_read_the_same_pixels(hottest_e, bitpix):
-    _, image, variance = make_masters(5, hottest_e)["dark"]
+@pytest.mark.parametrize(
+    ("kind", "hottest_e", "bitpix"),
+    [("bias", 100.0, 8), ("bias", 5000.0, 16), ("dark", 100.0, 16), ("dark", 150_000.0, -32)],
+)
+def test_astropy_and_the_kernels_read_the_same_pixels(kind, hottest_e, bitpix):
+    _, image, variance = make_masters(5, hottest_e)[kind]
     counts = np.full(SHAPE, 5)
     image[:20, 100:120] = counts[:20, 100:120] = 0
-    data = write_calib_bytes("dark", image, variance, counts)
+    data = write_calib_bytes(kind, image, variance, counts)
     pixels = read_planes(data)["image"]
     with fits.open(io.BytesIO(data)) as hdus:
         hdus.verify("exception")
@@ -72,11 +75,18 @@ def test_astropy_and_the_kernels_read_the_same_pixels(hottest_e, bitpix):
         np.testing.assert_array_equal(np.unpackbits(hdus["MISSING"].data, axis=1, count=SHAPE[1]), counts == 0)
         assert hdus["AMPTABLE"].data.tolist() == [["C00", "gain", 1.5]]
     assert not pixels[:20, 100:120].any(), "the neutral value stays exact"
-    packed = pack_calib("dark", image, variance).image
+    packed = pack_calib(kind, image, variance).image
     for plane, expected in ((packed, pixels), (pixels, pixels), (packed.multiply(2.0), 2 * pixels)):
         rows = make_calib_rows(plane, neutral=0.0, row_width=101)
         read_calib_row(rows, 7, 3, 104)
         np.testing.assert_array_equal(rows.row, expected[7, 3:104])
+
+
+def test_a_file_of_defects_also_has_one_bit_for_each_pixel():
+    defects = 4 * np.eye(*SHAPE, dtype=np.float32)
+    with fits.open(io.BytesIO(write_calib_bytes("defects", defects))) as hdus:
+        np.testing.assert_array_equal(hdus[0].data, defects)
+        np.testing.assert_array_equal(np.unpackbits(hdus["MISSING"].data, axis=1, count=SHAPE[1]), defects != 0)
 
 
 def test_a_calib_of_unknown_noise_is_stored_exactly():

@@ -5,7 +5,8 @@ import dataclasses
 import numpy as np
 import pytest
 
-from payloads.isr.fused import PlanePool, run_kernels
+from payloads.calib_pixels import CalibPixels
+from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import IsrInputs, make_amp_layout, overscan_range
 from payloads.isr.linearity import Linearity, make_linearity_splines
 from payloads.isr.readout import read_stack
@@ -85,10 +86,10 @@ def compare_kernel_with_steps(stack, inputs):
     np.testing.assert_allclose(fast.image, slow.image, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.variance, slow.variance, rtol=2e-5, atol=1e-2)
     np.testing.assert_allclose(fast.binned, slow.binned, rtol=2e-5, atol=1e-2)
-    height, width = fast.blocks.flagged.shape
+    height, width = fast.block_means.flagged.shape
     without = (slow.mask[: BLOCK_SIDE_PX * height, : BLOCK_SIDE_PX * width] & INVALID_PIXEL_PLANES) != 0
     blocks = without.reshape(height, BLOCK_SIDE_PX, width, BLOCK_SIDE_PX).any(axis=(1, 3))
-    np.testing.assert_array_equal(fast.blocks.flagged != 0, blocks)
+    np.testing.assert_array_equal(fast.block_means.flagged != 0, blocks)
     assert np.isfinite(fast.image).all()
     assert np.isfinite(fast.variance).all()
     return fast
@@ -177,7 +178,7 @@ def test_amps_that_leave_a_gap():
     }
     parts |= {name: getattr(inputs, name)[:-2, :-2].copy() for name in ("crosstalk", "quadratic_crosstalk")}
     parts["linearity"] = Linearity(
-        *(getattr(inputs.linearity, name)[:-2] for name in ("knots", "pieces", "nearby", "bins_per_unit"))
+        *(getattr(inputs.linearity, name)[:-2] for name in ("knots", "pieces", "piece_lookup", "bins_per_unit"))
     )
     planes = compare_kernel_with_steps(stack[:-2], dataclasses.replace(inputs, layout=layout, **parts))
     assert (planes.mask[det.amps[-1].trimmed.slices] & NO_DATA).all()
@@ -226,3 +227,35 @@ def test_an_amp_with_a_different_overscan_is_refused():
 
     with pytest.raises(PayloadError, match="read differently"):
         make_amp_layout((*det.amps[:3], odd, *det.amps[4:]), height=det.height, width=det.width)
+
+
+@pytest.mark.parametrize("first_format", range(4))
+@pytest.mark.parametrize("amp_width", [15, 16, 37])
+def test_every_stored_format_gives_the_same_pixels_for_any_width_of_an_amplifier(amp_width, first_format):
+    rng, det = np.random.default_rng(amp_width), detector()
+    wide = det.amps[0].data.width
+    amps = tuple(
+        amp.model_copy(
+            update={
+                "data": amp.data.model_copy(update={"width": amp_width}),
+                "trimmed": amp.trimmed.model_copy(
+                    update={"x0": amp.trimmed.x0 // wide * amp_width, "width": amp_width}
+                ),
+            }
+        )
+        for amp in det.amps
+    )
+    det = det.model_copy(update={"amps": amps, "width": det.width // wide * amp_width})
+    stack, inputs = make_faulty_counts(det, rng), make_inputs_with_all_corrections(det, rng)
+    formats = np.roll(["u1", ">i2", ">f4", "<f4"], first_format)
+    calibs = {
+        kind: CalibPixels(rng.integers(0, 256, inputs.flat.shape).astype(dtype), step=2.0**-10, offset=offset)
+        for (kind, offset), dtype in zip({"bias": -3.0, "dark": 0.0, "flat": 0.875}.items(), formats, strict=False)
+    }
+    inputs = dataclasses.replace(inputs, linearity=None, **{kind: pixels[:, :] for kind, pixels in calibs.items()})
+    expected = compare_kernel_with_steps(stack, inputs)
+    planes = calibrate_stack(
+        stack, dataclasses.replace(inputs, defect_bits=np.packbits(inputs.defects, axis=1), **calibs)
+    )
+    for name in ("image", "variance", "mask"):
+        np.testing.assert_array_equal(getattr(planes, name), getattr(expected, name), err_msg=name)
