@@ -19,15 +19,9 @@ from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from rapid import __version__
-from rapid.base.http.access import (
-    MAX_ANONYMOUS_BODY_BYTES,
-    Access,
-    AccessSettings,
-    BodySizeLimit,
-    UnauthorizedError,
-    get_http_status,
-    make_error_body,
-)
+from rapid.base.http.access import Access, AccessSettings
+from rapid.base.http.body_limit import MAX_ANONYMOUS_BODY_BYTES, BodySizeLimit
+from rapid.base.http.error_responses import UnauthorizedError, get_http_status, make_error_body
 from rapid.base.http.fair_queue import FairQueue, is_anonymous_request
 from rapid.base.http.http_server import HttpServer
 from rapid.base.runtime.open_files import max_client_connections

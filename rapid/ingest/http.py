@@ -13,7 +13,8 @@ import structlog
 from fastapi import APIRouter, HTTPException, Request
 from pydantic import ValidationError
 
-from rapid.base.http.access import extract_secret, make_wrong_secret_error, read_request_body
+from rapid.base.http.access import extract_secret, make_wrong_secret_error
+from rapid.base.http.body_limit import read_request_body
 from rapid.base.text.json_text import describe_json_error, load_json
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera

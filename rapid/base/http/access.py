@@ -1,4 +1,4 @@
-"""Access control for HTTP requests that change something, and the size limit of requests.
+"""Access control for HTTP requests that change something.
 
 Reading needs no authentication. A change needs either a token, which is compared in constant time, or a user name from
 an authenticating proxy, whose header is trusted only from that proxy's address. If neither is configured, every change
@@ -15,9 +15,8 @@ import hmac
 import ipaddress
 import re
 import socket
-from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 from urllib.parse import unquote, urlsplit
 
 import structlog
@@ -25,30 +24,15 @@ from fastapi import APIRouter, Request, Security
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 from pydantic import BaseModel, Field, SecretStr
 from starlette.exceptions import HTTPException
-from starlette.requests import ClientDisconnect
-from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from rapid.base.http.error_responses import UNAUTHORIZED_RESPONSES, ErrorResponse, ForbiddenError, UnauthorizedError
 from rapid.documents import FrozenModel
 from rapid.errors import (
-    MAX_MESSAGE,
-    MAX_NAME,
-    BadRecordError,
-    BadRequestError,
     ConfigurationError,
-    NotFoundError,
-    RapidError,
-    RefusedError,
-    Retry,
-    StoreError,
 )
 
 log = structlog.get_logger()
 
-MAX_BODY_BYTES = 1024 * 1024
-"""Maximum size of a request body. Ten thousand exposure ids with all their fields need a quarter of this."""
-
-MAX_ANONYMOUS_BODY_BYTES = 64 * 1024
-"""Maximum body size without authentication. Validating a megabyte of invalid fields would delay all other requests."""
 
 MIN_TOKEN_LENGTH = 8
 """Minimum length of a token. A shorter one is probably an empty line or a placeholder."""
@@ -62,94 +46,6 @@ _HEADER_NAME = re.compile(r"[A-Za-z][A-Za-z0-9-]{0,63}")
 _UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 
 _bearer = HTTPBearer(auto_error=False, description="The installation's token. Not needed behind its auth proxy.")
-
-
-class UnauthorizedError(RefusedError):
-    """The credentials are missing or wrong."""
-
-    code = "unauthorized"
-
-
-class ForbiddenError(RefusedError):
-    """Changes are disabled, or the request came from a page of another site."""
-
-    code = "forbidden"
-
-
-class ConflictError(RefusedError):
-    """The request is valid but conflicts with another change or with a running process."""
-
-    code = "conflict"
-
-
-class PreconditionFailedError(ConflictError):
-    """The state has changed since the caller read it."""
-
-    code = "version_changed"
-
-
-_HTTP_STATUS_BY_ERROR: tuple[tuple[type[RapidError], int], ...] = (
-    (UnauthorizedError, 401),
-    (ForbiddenError, 403),
-    (NotFoundError, 404),
-    (PreconditionFailedError, 412),
-    (RefusedError, 409),
-    (BadRequestError, 422),
-    (BadRecordError, 422),
-    (StoreError, 503),
-)
-
-
-def get_http_status(error: RapidError) -> int:
-    """Return the HTTP status for an error."""
-    for error_type, status in _HTTP_STATUS_BY_ERROR:
-        if isinstance(error, error_type):
-            return status
-    return 503 if error.retry is Retry.LATER else 500
-
-
-async def read_request_body(request: Request, limit: int) -> bytes:
-    """Return the body of a request; one with more than ``limit`` bytes is refused before all of it is read."""
-    body = bytearray()
-    try:
-        async for chunk in request.stream():
-            body += chunk
-            if len(body) > limit:
-                raise HTTPException(413, f"the body may have at most {limit} bytes")
-    except ClientDisconnect:
-        raise HTTPException(400, "the body is incomplete") from None
-    return bytes(body)
-
-
-class ErrorDetails(BaseModel):
-    """The details of an error."""
-
-    code: str = Field(description="Stable identifier of the kind of error, for programs.")
-    message: str = Field(description="Human-readable description of the error.")
-    field: str | None = Field(default=None, description="Dotted path of the value that is not valid.")
-
-
-class ErrorResponse(BaseModel):
-    """The body of every error response."""
-
-    error: ErrorDetails
-
-
-def make_error_body(code: str, message: str, field: str | None = None) -> dict[str, Any]:
-    """Return the body of an error response."""
-    # Quoted input may contain a lone surrogate, which cannot be encoded.
-    message = message[: 2 * MAX_MESSAGE].encode(errors="replace").decode()
-    field = None if field is None else field[:MAX_NAME].encode(errors="replace").decode()
-    return {"error": {"code": code, "message": message, "field": field}}
-
-
-def document_error_response(description: str) -> dict[str, Any]:
-    """Return the OpenAPI description of an error response, for the ``responses`` of a route.
-
-    It uses a reference to `ErrorResponse`, because FastAPI would rebuild a ``model`` for each of hundreds of responses.
-    """
-    schema = {"$ref": f"#/components/schemas/{ErrorResponse.__name__}"}
-    return {"description": description, "content": {"application/json": {"schema": schema}}}
 
 
 class AccessSettings(FrozenModel):
@@ -346,60 +242,6 @@ class Access:
             return ""
         # The proxy sets the header once. A second one was sent by the client and may be forged, so trust neither.
         return _sanitize_name(names[0]) if len(names) == 1 else ""
-
-
-UNAUTHORIZED_RESPONSES: dict[int | str, dict[str, Any]] = {
-    401: document_error_response("The token is missing or wrong.")
-}
-WRITE_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = UNAUTHORIZED_RESPONSES | {
-    400: document_error_response("The body is not JSON."),
-    403: document_error_response("No token is configured, or the request came from a page of another site."),
-    413: document_error_response("The body is too large."),
-    422: document_error_response("A value is not valid; `field` names it."),
-}
-"""The error responses of every route that depends on `Access.may_change`."""
-
-
-class BodySizeLimit:
-    """ASGI middleware that refuses bodies larger than a limit, even if they have no Content-Length header.
-
-    The callback ``applies`` returns whether the limit is enforced for the current request.
-    """
-
-    status: ClassVar[int] = 413
-
-    def __init__(
-        self, app: ASGIApp, *, max_bytes: int = MAX_BODY_BYTES, applies: Callable[[], bool] = lambda: True
-    ) -> None:
-        self._applies = applies
-        self._app = app
-        self._max_bytes = max_bytes
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Forward a request, counting the bytes of its body."""
-        if scope["type"] != "http" or not self._applies():
-            await self._app(scope, receive, send)
-            return
-        received = 0
-
-        async def receive_counted() -> Message:
-            nonlocal received
-            message = await receive()
-            received += len(message.get("body", b""))
-            if received > self._max_bytes:
-                raise self._make_too_large_error()
-            return message
-
-        async def receive_refused() -> Message:
-            raise self._make_too_large_error()
-
-        content_length = dict(scope["headers"]).get(b"content-length", b"0")
-        is_too_large = content_length.isdigit() and int(content_length[:20]) > self._max_bytes
-        # Refuse it only when the body is read, so that the response has the usual error format.
-        await self._app(scope, receive_refused if is_too_large else receive_counted, send)
-
-    def _make_too_large_error(self) -> HTTPException:
-        return HTTPException(self.status, f"the body is larger than {self._max_bytes} bytes", {"Connection": "close"})
 
 
 def _read_token_digests(secret: SecretStr | None) -> list[tuple[str, bytes]]:

@@ -17,7 +17,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from rapid.base.http.access import make_error_body
+from rapid.base.http.error_responses import make_error_body
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.open_files import max_client_connections
 

@@ -342,7 +342,10 @@ FORMER_NAMES = {
     "payloads.trend.models": {"SeriesFacts": "SeriesSummary", "SeriesNumbers": "SeriesArrays"},
     "payloads.trend.search": {"clusters": "payloads.trend.findings:cluster_findings"},
     "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.contributions:GuideStar"},
-    "rapid.base.http.access": {"ErrorFacts": "ErrorDetails", "ErrorAnswer": "ErrorResponse"},
+    "rapid.base.http.access": {
+        "ErrorFacts": "rapid.base.http.error_responses:ErrorDetails",
+        "ErrorAnswer": "ErrorResponse",
+    },
     "rapid.base.http.health": {"Health": "HealthChecks", "health_app": "make_health_app"},
     "rapid.base.http.http_client": {"Caller": "HttpClient", "Answer": "HttpResponse"},
     "rapid.base.runtime.backoff": {"growing_pauses": "backoff_delays"},

@@ -8,12 +8,11 @@ from typing import Annotated, Any, Literal
 from fastapi import APIRouter, Body, Depends, Header, Path, Query, Response
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import (
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import (
     WRITE_ERROR_RESPONSES,
-    Access,
     ConflictError,
     PreconditionFailedError,
-    Principal,
     document_error_response,
 )
 from rapid.board.control.models import ControlChange, ControlDocument

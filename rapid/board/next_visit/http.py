@@ -7,7 +7,9 @@ import structlog
 from fastapi import APIRouter, Depends, HTTPException, Request
 from pydantic import BaseModel, ValidationError
 
-from rapid.base.http.access import Access, Principal, UnauthorizedError, get_http_status, read_request_body
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.body_limit import read_request_body
+from rapid.base.http.error_responses import UnauthorizedError, get_http_status
 from rapid.base.text.json_text import describe_json_error, load_json
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, extract_messages, is_for_camera

@@ -15,7 +15,8 @@ from fastapi import Path as PathParameter
 from pydantic import BaseModel, Field
 from starlette.responses import JSONResponse, StreamingResponse
 
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response, make_error_body
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response, make_error_body
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_spec

@@ -21,7 +21,8 @@ from fastapi.security import HTTPBasic, HTTPBasicCredentials
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from starlette.responses import JSONResponse, Response
 
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.http import (

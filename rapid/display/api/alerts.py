@@ -8,7 +8,8 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Path, Query
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.query_checks import check_day
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId

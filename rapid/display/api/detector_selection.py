@@ -8,7 +8,7 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Query
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import document_error_response
+from rapid.base.http.error_responses import document_error_response
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns import PatternError, format_pattern
 from rapid.errors import BadRequestError

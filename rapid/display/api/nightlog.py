@@ -10,7 +10,8 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE

@@ -11,7 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.responses import StreamingResponse
 
 from payloads.night.rollup import NightRollup
-from rapid.base.http.access import document_error_response
+from rapid.base.http.error_responses import document_error_response
 from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import parse_day

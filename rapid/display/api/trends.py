@@ -19,7 +19,8 @@ from payloads.trend.models import (
     SeriesHistory,
     SeriesSummary,
 )
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import find_detector, parse_day
 from rapid.definitions.metrics import check_metric

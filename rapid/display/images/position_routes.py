@@ -11,7 +11,8 @@ from fastapi import APIRouter, Depends
 from pydantic import BaseModel, ConfigDict, Field
 
 from payloads.astrometry.matching import project
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES
 from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId

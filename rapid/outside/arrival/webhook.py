@@ -4,7 +4,8 @@ import asyncio
 
 from fastapi import APIRouter, Request
 
-from rapid.base.http.access import extract_secret, make_wrong_secret_error, read_request_body
+from rapid.base.http.access import extract_secret, make_wrong_secret_error
+from rapid.base.http.body_limit import read_request_body
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.notification import MAX_BODY_BYTES
 

@@ -9,7 +9,8 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import Field
 
 from payloads.verification.layout import as_json, as_yaml
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs

@@ -6,7 +6,8 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Depends, Path, Query, Request, Response
 from starlette.responses import HTMLResponse, JSONResponse
 
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal, document_error_response, make_error_body
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response, make_error_body
 from rapid.board.campaign.missing_results import MissingResultsReport, find_missing_results
 from rapid.board.campaign.plan import Listing, select_nights
 from rapid.board.campaign.records import (

@@ -11,7 +11,8 @@ from typing import Annotated, Any
 
 from fastapi import APIRouter, Depends, Query
 
-from rapid.base.http.access import WRITE_ERROR_RESPONSES, Access, Principal
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.worker_stats import read_worker_stats
 from rapid.board.publishing.store import get_status

@@ -7,7 +7,9 @@ import pytest
 from fastapi import Body, Depends, FastAPI, Request
 from fastapi.responses import JSONResponse
 
-from rapid.base.http.access import Access, AccessSettings, BodySizeLimit, Principal, get_http_status, make_error_body
+from rapid.base.http.access import Access, AccessSettings, Principal
+from rapid.base.http.body_limit import BodySizeLimit
+from rapid.base.http.error_responses import get_http_status, make_error_body
 from rapid.errors import ConfigurationError, RapidError
 
 TOKEN = "a-long-enough-token"

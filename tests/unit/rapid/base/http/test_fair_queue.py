@@ -9,7 +9,7 @@ import pytest
 from fastapi import FastAPI, Request, Response
 
 from rapid.base.http import connection_limits, fair_queue
-from rapid.base.http.access import read_request_body
+from rapid.base.http.body_limit import read_request_body
 from rapid.base.http.fair_queue import FairQueue
 from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
