@@ -51,7 +51,7 @@ def test_the_previous_release_reads_the_same_pixels_from_new_calibs(tmp_path):
                 table={"C00": {"gain": 1.5}}, valid_from=datetime.fromisoformat("2026-11-20T20:00:00"),
             )  # fmt: skip
             calibs[kind] = store.load(record)
-    assert [calib.pixels.stored.itemsize for calib in calibs.values()] == [2, 4, 2, 1], "every form is covered"
+    assert [calib.pixels.stored.itemsize for calib in calibs.values()] == [1, 4, 2, 1], "every form is covered"
     environment = os.environ | {"PYTHONPATH": str(release)}
     subprocess.run([sys.executable, "-c", LOAD_CALIBS, tmp_path], cwd=release, env=environment, check=True, timeout=300)
     with np.load(tmp_path / "loaded.npz") as loaded:

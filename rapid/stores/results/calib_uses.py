@@ -5,6 +5,7 @@ result is stored again, its entries replace the earlier ones.
 """
 
 from collections.abc import Iterable, Sequence
+from functools import cache
 from typing import Any
 
 import sqlalchemy as sa
@@ -17,13 +18,20 @@ _RECORDED_USES_QUERIES = {
     column: sa.select(table.c[column]).where(table.c.result == sa.bindparam("result"))
     for table, column in ((schema.result_calib, "calib"), (schema.result_input, "exposure"))
 }
+_CALIB_NUMBERS_QUERY = sa.select(schema.calib_name.c.calib_id, schema.calib_name.c.id).where(
+    schema.calib_name.c.calib_id.in_(sa.bindparam("calib_ids", expanding=True))
+)
+
+
+@cache
+def _insert_statement(insert: Any, table: sa.Table) -> Any:
+    """Return the statement of `_insert_new`; building it takes longer than executing it."""
+    return insert(table).on_conflict_do_nothing()
 
 
 def _insert_new(connection: sa.Connection, table: sa.Table, rows: Sequence[dict[str, Any]]) -> None:
     if rows:
-        insert = insert_for(connection.dialect)
-        statement: Any = insert(table)
-        connection.execute(statement.on_conflict_do_nothing(), rows)
+        connection.execute(_insert_statement(insert_for(connection.dialect), table), rows)
 
 
 def ensure_calib_numbers(connection: sa.Connection, calib_ids: Iterable[str]) -> dict[str, int]:
@@ -32,7 +40,7 @@ def ensure_calib_numbers(connection: sa.Connection, calib_ids: Iterable[str]) ->
     table = schema.calib_name
 
     def read_numbers() -> dict[str, int]:
-        rows = connection.execute(sa.select(table.c.calib_id, table.c.id).where(table.c.calib_id.in_(sorted_ids)))
+        rows = connection.execute(_CALIB_NUMBERS_QUERY, {"calib_ids": sorted_ids})
         return {row.calib_id: row.id for row in rows}
 
     if not sorted_ids:

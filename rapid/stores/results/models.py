@@ -303,6 +303,9 @@ class CalibRecord(BaseModel):
     state: CalibState = CalibState.CERTIFIED
     is_overridden: bool = Field(default=False, description="A person certified it though its verification failed.")
     state_reason: str = Field(default="", description="Reason for its state, from the author of the change.")
+    retired_at: datetime | None = Field(
+        default=None, description="When the cleanup withdrew it permanently, in order to delete its file."
+    )
     outcome: str | None = Field(default=None, description="Its verification: pass, warn, fail, not_measured.")
     failures: list[str] = Field(default_factory=list, description='Failed tests, e.g. "C00 NOISE".')
     verification: dict[str, Any] | None = Field(

@@ -29,6 +29,31 @@ _GENERATION_QUERY = sa.select(sa.func.coalesce(sa.func.max(schema.calib_event.c.
 """The query for `CalibRegistry.calib_generation`. It is built once, because every job runs it."""
 
 
+def _build_in_force_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
+    """Return the queries of `CalibRegistry.calibs_in_force`. Building them takes longer than running them."""
+    columns, moment = schema.calib.c, sa.bindparam("moment", type_=sa.DateTime)
+    conditions = (
+        columns.camera == sa.bindparam("camera"),
+        columns.detector == sa.bindparam("detector"),
+        columns.state == CalibState.CERTIFIED.value,
+    )
+    rank = sa.func.row_number().over(
+        partition_by=(columns.kind, columns.physical_filter),
+        order_by=(columns.valid_from.desc(), columns.version.desc(), columns.id.desc()),
+    )
+    is_valid = (columns.valid_from <= moment) & sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
+    ranked = sa.select(columns.id, rank.label("rank")).where(*conditions, is_valid).subquery()
+    newest = sa.select(cast_to_text(columns.document)).join_from(schema.calib, ranked, columns.id == ranked.c.id)
+    next_boundaries = (
+        sa.select(sa.func.min(boundary)).where(*conditions, boundary > moment).scalar_subquery()
+        for boundary in (columns.valid_from, columns.valid_to)
+    )
+    return newest.where(ranked.c.rank == 1), sa.select(*next_boundaries)
+
+
+_IN_FORCE_QUERY, _NEXT_BOUNDARIES_QUERY = _build_in_force_queries()
+
+
 class CalibRegistry(SqlStore):
     """The rows of calibs in the results store."""
 
@@ -62,7 +87,7 @@ class CalibRegistry(SqlStore):
             ).fetchall()
             for row in rows:
                 existing = CalibRecord.model_validate_json(row.document)
-                if existing.sha256 == draft.sha256 and not _is_retired(connection, existing.calib_id):
+                if existing.sha256 == draft.sha256 and existing.retired_at is None:
                     return existing
             record = make(max((row.version for row in rows), default=0) + 1)
             connection.execute(
@@ -117,7 +142,7 @@ class CalibRegistry(SqlStore):
             old_record = CalibRecord.model_validate_json(row.document)
             if old_record.state is state:
                 return old_record
-            if _is_retired(connection, calib_id):
+            if old_record.retired_at is not None:
                 raise ConfigurationError("calib", f"the file of {calib_id} was deleted by the cleanup; build it again")
             is_overridden = state is CalibState.CERTIFIED and (is_override or old_record.is_overridden)
             new_record = old_record.model_copy(
@@ -147,16 +172,18 @@ class CalibRegistry(SqlStore):
         is_this_calib = (table.c.camera == camera) & (table.c.calib_id == calib_id)
         with self._begin("cannot retire a calib") as connection:
             self._lock(connection, CALIB_LOCK)
-            if _is_retired(connection, calib_id):
-                return
             record = CalibRecord.model_validate_json(
                 connection.execute(sa.select(cast_to_text(table.c.document)).where(is_this_calib)).scalar_one()
             )
-            reason = "Its file was deleted at the end of its retention period."
-            record = record.model_copy(update={"state": CalibState.WITHDRAWN, "state_reason": reason})
+            if record.retired_at is not None:
+                return
+            reason, now = "Its file was deleted at the end of its retention period.", datetime.now(UTC)
+            record = record.model_copy(
+                update={"state": CalibState.WITHDRAWN, "state_reason": reason, "retired_at": now}
+            )
             document = replace_non_finite(record.model_dump(mode="json"))
             connection.execute(table.update().where(is_this_calib).values(state=record.state.value, document=document))
-            self._add_event(connection, record, at=datetime.now(UTC), author=CLEANUP_AUTHOR, reason=reason)
+            self._add_event(connection, record, at=now, author=CLEANUP_AUTHOR, reason=reason)
 
     def set_calib_verification(
         self, camera: str, calib_id: str, *, outcome: str, failures: Iterable[str], document: Mapping[str, Any]
@@ -253,26 +280,11 @@ class CalibRegistry(SqlStore):
 
         The second value is the next time at which the validity of any of the detector's calibs starts or ends.
         """
-        columns, moment = schema.calib.c, to_naive_utc(at)
-        conditions = (
-            columns.camera == camera,
-            columns.detector == detector,
-            columns.state == CalibState.CERTIFIED.value,
-        )
-        rank = sa.func.row_number().over(
-            partition_by=(columns.kind, columns.physical_filter),
-            order_by=(columns.valid_from.desc(), columns.version.desc(), columns.id.desc()),
-        )
-        is_valid = (columns.valid_from <= moment) & sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
-        ranked = sa.select(columns.id, rank.label("rank")).where(*conditions, is_valid).subquery()
-        newest = sa.select(cast_to_text(columns.document)).join_from(schema.calib, ranked, columns.id == ranked.c.id)
+        parameters = {"camera": camera, "detector": detector, "moment": to_naive_utc(at)}
         newest_records = [
-            CalibRecord.model_validate_json(row.document) for row in self._fetch(newest.where(ranked.c.rank == 1))
+            CalibRecord.model_validate_json(row.document) for row in self._fetch(_IN_FORCE_QUERY, parameters)
         ]
-        next_boundaries = [
-            self._fetch(sa.select(sa.func.min(boundary)).where(*conditions, boundary > moment))[0][0]
-            for boundary in (columns.valid_from, columns.valid_to)
-        ]
+        (next_boundaries,) = self._fetch(_NEXT_BOUNDARIES_QUERY, parameters)
         records = {(record.kind, record.physical_filter or ""): record for record in newest_records}
         return records, min((boundary for boundary in next_boundaries if boundary is not None), default=None)
 
@@ -306,12 +318,6 @@ class CalibRegistry(SqlStore):
     def calib_generation(self) -> int:
         """Return a counter that grows whenever a calib is added or changes state, so that caches can be checked quickly."""
         return int(self._fetch(_GENERATION_QUERY)[0][0])
-
-
-def _is_retired(connection: sa.Connection, calib_id: str) -> bool:
-    event = schema.calib_event.c
-    statement = sa.select(event.id).where(event.calib_id == calib_id, event.author == CLEANUP_AUTHOR)
-    return connection.execute(statement).first() is not None
 
 
 def _near_night_condition(day_obs: int) -> sa.ColumnElement[bool]:

@@ -199,9 +199,9 @@ class SqlStore:
         else:
             connection.exec_driver_sql("BEGIN IMMEDIATE")
 
-    def _fetch(self, statement: sa.Select[Any]) -> Sequence[sa.Row[Any]]:
+    def _fetch(self, statement: sa.Select[Any], parameters: dict[str, Any] | None = None) -> Sequence[sa.Row[Any]]:
         with database_errors(), self.engine.connect() as connection:
-            return connection.execute(statement).fetchall()
+            return connection.execute(statement, parameters).fetchall()
 
     def _find(self, table: sa.Table, camera: str, row_id: int, *, what: str) -> sa.Row[Any]:
         """Return a row by its id. If the camera has none, raise `NotFoundError`, whose message calls the row ``what``."""

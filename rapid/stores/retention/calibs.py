@@ -10,7 +10,6 @@ import sqlalchemy as sa
 from rapid.stores.products.naming import TEMPORARY_PREFIX, StoredFile
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
-from rapid.stores.results.registry import CLEANUP_AUTHOR
 from rapid.stores.results.sql import SqlStore
 
 CACHE_SUFFIXES = (".image.npy", ".variance.npy")
@@ -65,10 +64,7 @@ class CalibUsage(SqlStore):
     def _read_calibs(self, camera: str) -> list[sa.Row[Any]]:
         """Return a camera's calibs, newest start of validity first, which is the order in which they are preferred."""
         calib, name, event, use = schema.calib.c, schema.calib_name.c, schema.calib_event.c, schema.result_calib.c
-        # A killed cleanup may have retired a calib without deleting its file. The retention period continues.
-        last_change = sa.select(sa.func.max(event.at)).where(
-            event.calib_id == calib.calib_id, event.author != CLEANUP_AUTHOR
-        )
+        last_change = sa.select(sa.func.max(event.at)).where(event.calib_id == calib.calib_id)
         statement = sa.select(
             calib.calib_id,
             calib.detector,
@@ -78,6 +74,7 @@ class CalibUsage(SqlStore):
             calib.valid_from,
             calib.valid_to,
             calib.document["path"].as_string().label("path"),
+            calib.document["retired_at"].as_string().label("retired_at"),
             last_change.scalar_subquery().label("changed_at"),
             sa.exists().where(name.calib_id == calib.calib_id, use.calib == name.id).label("is_used"),
             calib.created_at,
@@ -98,7 +95,8 @@ def _select_out_of_use(series: Iterable[sa.Row[Any]], cutoff: datetime) -> list[
     """Return those calibs of one detector, kind and filter that no new exposure could have used since the deadline."""
     out_of_use, is_replaced = [], False
     for calib in series:
-        if (calib.changed_at or calib.created_at) > cutoff:
+        # A killed cleanup may have retired a calib without deleting its file. That change starts no new period.
+        if calib.retired_at is None and (calib.changed_at or calib.created_at) > cutoff:
             continue
         is_certified = calib.state == CalibState.CERTIFIED.value
         if is_replaced or not is_certified or (calib.valid_to is not None and calib.valid_to <= cutoff):

@@ -20,6 +20,7 @@ from rapid.stores.products.naming import detector_key, night_key, summary_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
+from rapid.stores.results.registry import CLEANUP_AUTHOR
 from rapid.stores.results.store import open_results
 from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import forecast_disks
@@ -174,7 +175,17 @@ def test_a_cleanup_that_stops_between_registry_and_file_is_finished_by_the_next(
     store = CalibStore(tmp_path / "calibs", results)
     superseded, _ = certify(store, 9), certify(store, 2)
     results.retire_calib("LSSTCam", superseded.calib_id)
-    assert run_cleanup(results, folder, tmp_path, EVERYTHING) == {superseded.path}
+    assert results.calib("LSSTCam", superseded.calib_id).retired_at is not None
+    assert run_cleanup(results, folder, tmp_path, EVERYTHING, now=datetime.now(UTC) + timedelta(days=2)) == {
+        superseded.path
+    }
+
+
+def test_a_calib_that_someone_withdrew_under_the_name_of_the_cleanup_can_be_certified_again(results, tmp_path):
+    calib = certify(CalibStore(tmp_path / "calibs", results), 9)
+    results.set_calib_state("LSSTCam", calib.calib_id, CalibState.WITHDRAWN, author=CLEANUP_AUTHOR)
+    restored = results.set_calib_state("LSSTCam", calib.calib_id, CalibState.CERTIFIED, author="test")
+    assert (restored.state, restored.retired_at) == (CalibState.CERTIFIED, None)
 
 
 def test_a_calib_that_is_used_after_it_was_listed_is_kept(results, folder, tmp_path):
@@ -205,7 +216,9 @@ def test_a_store_that_is_down_is_an_error_and_not_an_empty_night(results, tmp_pa
         run_cleanup(results, open_products(str(tmp_path / "products")), tmp_path, EVERYTHING)
 
 
-def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results, folder, tmp_path):
+def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results, folder, tmp_path, monkeypatch):
+    usage = shutil.disk_usage(tmp_path)._replace(free=100 * 10**9)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     raw = tmp_path / "raw.fits"
     with raw.open("wb") as file:
         file.truncate(10**9)
@@ -218,8 +231,7 @@ def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results,
         for policy in (RetentionPolicy(), RetentionPolicy({FileCategory.PICTURES: 0}))
     )
     assert forever.bytes_per_night == pytest.approx(6e9, rel=0.01)
-    assert forever.nights_left == pytest.approx(forever.free_bytes / 6e9, abs=1, rel=0.01)
-    assert limited.nights_left == pytest.approx(limited.free_bytes / 3e9 - 1, abs=1, rel=0.01)
+    assert (forever.free_bytes, forever.nights_left, limited.nights_left) == (usage.free, 16, 32)
 
 
 async def test_the_head_cleans_up_only_while_no_exposures_arrive(results, folder, tmp_path):
