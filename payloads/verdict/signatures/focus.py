@@ -33,6 +33,8 @@ MAX_ROUND_MOTION = 0.17
 """Maximum fraction of the PSF's area from motion for stars to count as round: an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
 """Loss of effective exposure time above which a focus sweep is worth its time."""
+MAX_TILT_FRACTION = 0.5
+"""Fraction of the PSF's area from a fitted tilt above which rings are attributed to the tilt. A sweep would not help."""
 MIN_SERIES_LENGTH = 5
 """Minimum number of earlier exposures of a field from which the scatter of their kurtosis is estimated."""
 SERIES_ERROR_FRACTION = 0.3
@@ -77,11 +79,11 @@ def _find_rings(comparison: BaselineComparison) -> Finding | None:
     sources = comparison.features.sources
     if sources is None or sources.ring_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.ring_diameter_arcsec is None:
         return None
-    return (
-        None
-        if _has_usual_size(comparison)
-        else _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="rings")
-    )
+    budget = comparison.budget
+    is_tilted = budget is not None and budget.fraction(budget.tilt) > MAX_TILT_FRACTION
+    if is_tilted or _has_usual_size(comparison):
+        return None
+    return _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="rings")
 
 
 def _has_usual_size(comparison: BaselineComparison) -> bool:

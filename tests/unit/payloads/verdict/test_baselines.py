@@ -341,3 +341,10 @@ def test_stars_that_blend_with_a_target_in_worse_seeing_have_not_faded(fwhm, kin
 
     series = [make_exposure(index, 2.0 + 0.1 * index, 0.0) for index in range(14)]
     assert reported(judge_last([*series, make_exposure(14, fwhm, 0.1)])) == kinds
+
+
+@pytest.mark.parametrize(("tilt", "kind"), [(None, "focus"), ({"value": 5.5, "error": 0.1}, "tilt")])
+def test_rings_that_a_tilted_camera_explains_are_not_called_defocus(tilt, kind):
+    budget = {"total": 6.0, "remainder": {"value": 2.5}, "is_fitted": True, "tilt": tilt}
+    verdict = judge_last([make_features(0, fwhm=6.0, sources=RING_FEATURES, psf={"budget": budget})])
+    assert reported(verdict)[0] == kind
