@@ -32,6 +32,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # With a folder of certificates, httpx reads them on demand. Otherwise it parses a whole bundle for every client.
     if certificates := ssl.get_default_verify_paths().capath:
         os.environ.setdefault("SSL_CERT_DIR", certificates)
+        if Path(os.environ.get("SSL_CERT_FILE", "")).parent == Path(certificates):  # It is the bundle of that folder.
+            del os.environ["SSL_CERT_FILE"]
     if not hasattr(config, "workerinput"):  # Workers of xdist belong to the run that started them.
         cleanup = ExitStack()
         cleanup.enter_context(stop_leftovers())
@@ -74,7 +76,7 @@ def pytest_fixture_setup(fixturedef: pytest.FixtureDef) -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def _forked_roles() -> Iterator[None]:
-    """Make supervisors start their roles from the fork server."""
+    """Start the roles of supervisors, and the children of roles, from the fork server."""
     with start_roles_with(ForkedProcess):
         yield
 
@@ -87,6 +89,6 @@ def _copied_stores() -> Iterator[None]:
 
 @pytest.fixture
 def cold_start(_forked_roles: None) -> Iterator[None]:
-    """Make supervisors start their roles as in production, each with a new interpreter."""
+    """Start the roles of supervisors, and the children of roles, as in production: each with a new interpreter."""
     with start_roles_with(subprocess.Popen):
         yield

@@ -37,17 +37,19 @@ class Installation:
         command = [sys.executable, "-m", "rapid", *map(str, arguments)]
         return subprocess.run(command, env=self.environment, check=True, stdout=subprocess.PIPE, text=True).stdout
 
-    def start(self, *arguments: str, source: Path | None, **options) -> subprocess.Popen:
+    def start(
+        self, *arguments: str, source: Path | None, popen: type = subprocess.Popen, **options
+    ) -> subprocess.Popen:
         """Start Python with the code in a folder, or with that of this release."""
         if source is None:
-            return subprocess.Popen([sys.executable, *arguments], env=self.environment, text=True, **options)
+            return popen([sys.executable, *arguments], env=self.environment, text=True, **options)
         path = os.pathsep.join(filter(None, [str(source), self.environment.get("PYTHONPATH")]))
         environment = self.environment | {"PYTHONPATH": path}
         return subprocess.Popen([sys.executable, "-u", *arguments], env=environment, cwd=source, text=True, **options)
 
     @contextlib.contextmanager
-    def running(self, *more_options: str) -> Iterator[str]:
-        """Run the whole system; yield the URL of its display."""
+    def running(self, *more_options: str, popen: type = subprocess.Popen) -> Iterator[str]:
+        """Run the whole system, and yield the URL of its display. For this release, ``popen`` may be `ForkedProcess`."""
         options = [
             "--camera",
             self.environment["RAPID_CAMERA"],
@@ -59,7 +61,7 @@ class Installation:
             "1",
             *more_options,
         ]
-        process = self.start("-m", "rapid", "up", *options, source=self.source, stdout=subprocess.PIPE)
+        process = self.start("-m", "rapid", "up", *options, source=self.source, popen=popen, stdout=subprocess.PIPE)
         try:
             urls = {}
             for line in process.stdout:
@@ -71,4 +73,5 @@ class Installation:
             yield urls["display"]
         finally:
             process.send_signal(signal.SIGINT)
-            process.communicate(timeout=120)
+            with process.stdout:
+                process.wait(120)

@@ -13,6 +13,7 @@ from tests.compatibility.earlier_programs import check_out, find_changes, list_p
 from tests.compatibility.installation import CAMERA, Installation
 from tests.compatibility.offers import COMMITS, PREVIOUS_COMMIT
 from tests.compatibility.read_folder import DAY_OBS, wait_until_ready
+from tests.support.fork_server import ForkedProcess
 from tests.support.valkey import serve_valkey
 
 PROGRAMS = [
@@ -25,7 +26,7 @@ PROGRAMS = [
 @pytest.fixture(scope="module")
 def site(request, tmp_path_factory) -> Iterator[tuple[Installation, str]]:
     system = open_site(request.param, tmp_path_factory.mktemp("site") / "night")
-    with system.running() as display:
+    with system.running(popen=ForkedProcess) as display:
         wait_until_ready(display)
         yield system, display
 

@@ -34,6 +34,7 @@ from tests.compatibility.read_folder import (
     run_command,
     wait_until_ready,
 )
+from tests.support.fork_server import ForkedProcess
 from tests.support.waiting import wait_until
 
 DATA = Path(__file__).parent / "data"
@@ -89,7 +90,7 @@ class Opened:
 @pytest.fixture(scope="module", params=FOLDERS)
 def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Opened]:
     system = open_copy(DATA / request.param, tmp_path_factory.mktemp("old") / "night")
-    with system.running() as display:
+    with system.running(popen=ForkedProcess) as display:
         wait_until_ready(display)
         kept = json.loads((DATA / request.param / "answers.json").read_text())
         yield Opened(request.param, system, display, kept, read_display(display))

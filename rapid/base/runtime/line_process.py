@@ -57,6 +57,9 @@ class LineProcess:
         Environment variables for the process, unless they are already set.
     """
 
+    start_process = staticmethod(asyncio.create_subprocess_exec)
+    """Starts the process. Tests replace it with a faster way to run the same command."""
+
     def __init__(self, module: str, *, timeout_s: float | None, default_env: Mapping[str, str] | None = None) -> None:
         self.timeout_s = timeout_s
         self._module = module
@@ -128,7 +131,7 @@ class LineProcess:
             self._reply_pipe, _ = await asyncio.get_running_loop().connect_read_pipe(
                 lambda: asyncio.StreamReaderProtocol(self._replies), os.fdopen(read_end, "rb")
             )
-            self._process = await asyncio.create_subprocess_exec(
+            self._process = await self.start_process(
                 *(sys.executable, "-m", self._module, str(write_end)),
                 stdin=asyncio.subprocess.PIPE,
                 pass_fds=(write_end,),

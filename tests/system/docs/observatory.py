@@ -104,6 +104,12 @@ class Observatory(Installation):
         }
         self.display = ""
 
+    def rapid(self, *arguments: object) -> str:
+        """Run a command from the fork server, and return its output."""
+        done = run_rapid(*arguments, env=self.environment)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
     def settle(self, display: str) -> None:
         """Create the data that the manual assumes, once the installation is running."""
         self.display = display.rstrip("/")

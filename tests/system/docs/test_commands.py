@@ -1,4 +1,4 @@
-"""Every command of the manual works as it is typed."""
+"""Every command and every Python example of the manual works as it is typed, on one shared observatory."""
 
 import re
 import subprocess
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.fork_server import ForkedProcess
 from tests.system.docs.observatory import Observatory
 from tests.system.docs.pages import PAGES, SHELL, Block, leads_elsewhere, read_blocks, split_commands
 
@@ -27,6 +28,16 @@ WITH_COMMANDS = [
     page for page, blocks in RUN.items() if blocks and page.name != "README.md" and page.parent.name != "tutorials"
 ]
 """The README and the tutorials set up systems of their own, which `tests.system.docs.test_tutorials` follows."""
+
+PYTHON = [block for page in PAGES for block in read_blocks(page) if block.language == "python"]
+
+
+@pytest.fixture(scope="module")
+def observatory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Observatory]:
+    here = Observatory(tmp_path_factory.mktemp("observatory"))
+    with here.running(popen=ForkedProcess) as display:
+        here.settle(display)
+        yield here
 
 
 @pytest.mark.slow("a page has up to thirty commands, each a process, and some wait for a campaign")
@@ -51,6 +62,30 @@ def _failures(observatory: Observatory, block: Block) -> Iterator[tuple[int, str
         said = done.stdout + done.stderr
         if done.returncode and not ANSWERS.search(said):
             yield line, f"{command}\n  status {done.returncode}: {said.strip()[-600:]}"
+
+
+def compile_part(text: str, name: str) -> None:
+    """Compile what may be a part of a dictionary."""
+    try:
+        compile(text, name, "exec")
+    except SyntaxError:
+        compile(f"{{{text}}}", name, "eval")
+
+
+@pytest.mark.parametrize("block", PYTHON, ids=[block.name for block in PYTHON])
+def test_python_runs(observatory, block: Block, monkeypatch):
+    text = observatory.here(block.text)
+    if not block.runs:
+        compile_part(text, block.name)
+        return
+    code = compile(text, block.name, "exec")
+    servers = (observatory.display, observatory.environment["RAPID_REDIS_URL"])
+    assert leads_elsewhere("rapid " + " ".join(text.split()), servers=servers) is None, (
+        "mark the block with 'elsewhere'"
+    )
+    monkeypatch.chdir(observatory.desk)
+    monkeypatch.syspath_prepend(str(observatory.desk))
+    exec(code, {"__name__": "__main__"})  # noqa: S102 - the manual's own example
 
 
 def test_no_line_is_run_that_leads_beyond_the_test():

@@ -1,4 +1,4 @@
-"""Every snippet of the manual is valid: Python runs, configuration files load, and JSON and TOML parse."""
+"""Every file in the manual is valid: configuration files load, and JSON and TOML parse."""
 
 import json
 import textwrap
@@ -26,7 +26,7 @@ from rapid.stores.alerts.site_file import load_alerts
 from replay.checking.compare import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
-from tests.system.docs.pages import PAGES, Block, leads_elsewhere, read_blocks
+from tests.system.docs.pages import PAGES, Block, read_blocks
 
 REQUIRED_SETTINGS = {
     "camera": "LSSTCam",
@@ -37,7 +37,6 @@ REQUIRED_SETTINGS = {
 """Settings without which there is no display."""
 
 ALL_BLOCKS = [block for page in PAGES for block in read_blocks(page)]
-PYTHON = [block for block in ALL_BLOCKS if block.language == "python"]
 YAML = [block for block in ALL_BLOCKS if block.language in {"yaml", "yml"} and "k8s/overlays" not in block.text]
 """Without overlays for Kubernetes: tests/system/cluster gives them to kubectl."""
 
@@ -99,27 +98,3 @@ def test_json_and_toml_snippets_parse(language):
     for block in ALL_BLOCKS:
         if block.language == language:
             assert OTHER_PARSERS[language](block.text) is not None, block.name
-
-
-def compile_part(text: str, name: str) -> None:
-    """Compile what may be a part of a dictionary."""
-    try:
-        compile(text, name, "exec")
-    except SyntaxError:
-        compile(f"{{{text}}}", name, "eval")
-
-
-@pytest.mark.parametrize("block", PYTHON, ids=[block.name for block in PYTHON])
-def test_python_runs(observatory, block: Block, monkeypatch):
-    text = observatory.here(block.text)
-    if not block.runs:
-        compile_part(text, block.name)
-        return
-    code = compile(text, block.name, "exec")
-    servers = (observatory.display, observatory.environment["RAPID_REDIS_URL"])
-    assert leads_elsewhere("rapid " + " ".join(text.split()), servers=servers) is None, (
-        "mark the block with 'elsewhere'"
-    )
-    monkeypatch.chdir(observatory.desk)
-    monkeypatch.syspath_prepend(str(observatory.desk))
-    exec(code, {"__name__": "__main__"})  # noqa: S102 - the manual's own example

@@ -2,13 +2,12 @@
 
 import json
 import os
-import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
 from astropy.io import fits
 
+from tests.support.fork_server import run_rapid
 from tests.support.paths import ROOT
 
 EXAMPLE = ROOT / "docs" / "examples" / "star_tracker"
@@ -40,10 +39,7 @@ def write_image(path: Path) -> None:
 
 def test_a_camera_file_is_all_that_a_star_tracker_needs(tmp_path):
     write_image(tmp_path / NAME)
-    result = subprocess.run(
-        [sys.executable, "-m", "rapid", "process", str(tmp_path / NAME)],
-        env={**os.environ, "RAPID_CAMERA_PATH": str(EXAMPLE)}, capture_output=True, text=True, timeout=240, check=False,
-    )  # fmt: skip
+    result = run_rapid("process", tmp_path / NAME, env={**os.environ, "RAPID_CAMERA_PATH": str(EXAMPLE)})
     assert result.returncode == 0, result.stderr
     document = json.loads(result.stdout)
     document = document[0] if isinstance(document, list) else document

@@ -3,8 +3,6 @@
 import json
 import re
 import signal
-import subprocess
-import sys
 from datetime import datetime, timedelta
 
 import httpx
@@ -15,6 +13,7 @@ from astropy.io import fits
 from payloads.verdict.verdict import Judgement
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
+from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import wait_until
 
@@ -43,10 +42,9 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
     write(raws / "light_binned.fits", 700, "LIGHT", sky.reshape(150, 2, 200, 2).sum(axis=(1, 3)), **BINNED)
     write(raws / "guider.fits", 650, "LIGHT", sky, INSTRUME="Guide")
     write(raws / "calibrated/light.fits", 600, "LIGHT", sky / 2, CALSTAT="BDF")
-    rapid = [sys.executable, "-m", "rapid"]
     with log.open("w") as output:
-        command = [*rapid, "up", "night", "--port", "0", "--workers", "1", "--redis", ""]
-        system = subprocess.Popen(command, cwd=tmp_path, stdout=output, stderr=subprocess.STDOUT)
+        command = [*RAPID, "up", "night", "--port", "0", "--workers", "1", "--redis", ""]
+        system = ForkedProcess(command, cwd=tmp_path, stdout=output, stderr=output)
     try:
         wait_until(lambda: "Ctrl-C" in log.read_text() or system.poll() is not None)
         url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
@@ -80,8 +78,8 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
         override = {"exposure_id": night[name]["exposure_id"], "verdict": grade}
         NightLog(results.engine).write("Small", 20261120, author="Observer", now=DUSK, **override)
     results.close()
-    command = [*rapid, "night", "keep", "--camera", "Small", "--link", "keepers", "--json"]
     for _ in range(2):  # links that exist are no obstacle
-        process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+        process = run_rapid("night", "keep", "--camera", "Small", "--link", "keepers", "--json", cwd=tmp_path)
+        process.check_returncode()
     assert [exposure["files"] for exposure in json.loads(process.stdout)] == [[str(raws / "light.fits")]]
     assert [link.readlink() for link in (tmp_path / "keepers").iterdir()] == [raws / "light.fits"]

@@ -2,8 +2,6 @@
 
 import contextlib
 import sqlite3
-import subprocess
-import sys
 from collections.abc import Iterator
 
 import httpx
@@ -13,6 +11,7 @@ import pytest
 from rapid.board.dispatch.valkey import free_port
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from tests.support.fork_server import run_rapid
 from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.postgres import frozen, serve_postgres
@@ -54,12 +53,12 @@ class RunningNight:
     def wait_until_reported(self, name: str, *, in_status: str = "") -> None:
         self.wait(f"{name} on the pages", lambda: name in self.down())
         self.wait("in the head's probe", lambda: name in self.http.get(f"http://127.0.0.1:{self.port}/readyz").text)
-        command = [sys.executable, "-m", "rapid", "status", "--camera", "SmallCam9", "--redis", self.roles.redis_url]
-        self.wait("in the status", lambda: (in_status or name) in _output(command))
+        options = ("--camera", "SmallCam9", "--redis", self.roles.redis_url)
+        self.wait("in the status", lambda: (in_status or name) in read_status(*options))
 
 
-def _output(command: list[str]) -> str:
-    process = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+def read_status(*options: object) -> str:
+    process = run_rapid("status", *options, timeout=120)
     return process.stdout + process.stderr
 
 
@@ -158,6 +157,6 @@ def test_a_hung_data_folder_with_valkey_and_logs_is_named(tmp_path, monkeypatch)
             night.wait("on the pages", lambda: {"board", "results store"} <= night.down())
             assert night.get("readyz").status_code == 503
             assert night.get("now").status_code == 200
-            output = _output([sys.executable, "-m", "rapid", "status", "--data", str(tmp_path / "data")])
+            output = read_status("--data", tmp_path / "data")
             assert f"data folder {tmp_path / 'data'} not reachable" in output
         night.wait_for_summary(exposure_id)

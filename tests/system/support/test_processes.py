@@ -11,6 +11,24 @@ from tests.support.fork_server import run_rapid
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
+INSPECT_SERVER = """
+import sys, psutil
+from rapid.base.runtime.line_process import serve_lines
+serve_lines(lambda _: f"{'tests.support.preload' in sys.modules} {psutil.Process().parent().num_threads()}", niceness=0)
+"""
+"""A child that reports on its server, which ignores an ImportError and would only become slow."""
+
+ASK_FROM_ANOTHER_FOLDER = """
+import asyncio, os, sys
+sys.path[0] = os.getcwd()
+from rapid.base.runtime.line_process import request_once
+from tests.support.fork_server import ForkedProcess, start_roles_with
+os.chdir(sys.argv[1])
+with start_roles_with(ForkedProcess):
+    reply = asyncio.run(request_once("inspect_server", "", timeout_s=200))
+assert reply.split() == [b"True", b"1"], reply
+"""
+
 INTERRUPTED_RUN = """
 import sys
 from pathlib import Path
@@ -23,17 +41,9 @@ with stop_leftovers():
 """
 
 
-def test_every_preloaded_module_exists():
-    # The fork server ignores an ImportError, and would only become slow.
-    subprocess.run([sys.executable, "-c", "import tests.support.preload"], cwd=ROOT, check=True)
-
-
-def test_the_fork_server_can_be_started_from_any_folder(tmp_path):
-    program = (
-        "import os, sys; sys.path[0] = os.getcwd(); from tests.support import fork_server; os.chdir(sys.argv[1]); "
-    )
-    program += "sys.exit(fork_server.run_rapid('--version').returncode)"
-    subprocess.run([sys.executable, "-c", program, tmp_path], cwd=ROOT, check=True)
+def test_the_fork_server_loads_everything_from_any_folder_and_has_no_threads(tmp_path):
+    (tmp_path / "inspect_server.py").write_text(INSPECT_SERVER)
+    subprocess.run([sys.executable, "-c", ASK_FROM_ANOTHER_FOLDER, tmp_path], cwd=ROOT, check=True)
 
 
 @pytest.mark.parametrize("arguments", [["--version"], ["camera", "show", "NoSuchCam"], ["no-such-command"]])

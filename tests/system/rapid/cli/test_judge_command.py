@@ -8,7 +8,6 @@ import os
 import pty
 import shutil
 import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
@@ -25,6 +24,7 @@ from rapid.stores.results.store import open_results
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation
+from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import wait_until
 
@@ -70,13 +70,8 @@ def run_judge(folder: Path, *arguments: str, variables: dict | None = None, **st
     temporary.mkdir(exist_ok=True)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("RAPID_")}
     before = sorted(folder.rglob("*"))
-    process = subprocess.run(
-        [sys.executable, "-m", "rapid", "judge", "--workers", "1", *arguments],
-        cwd=folder,
-        env=environment | {"TMPDIR": str(temporary), "TERM": "xterm"} | (variables or {}),
-        check=False,
-        **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams,
-    )
+    environment |= {"TMPDIR": str(temporary), "TERM": "xterm"} | (variables or {})
+    process = run_rapid("judge", "--workers", "1", *arguments, cwd=folder, env=environment, text=False, **streams)
     assert sorted(folder.rglob("*")) == before
     assert not list(temporary.glob("rapid-*"))
     return process
@@ -121,9 +116,11 @@ def test_the_verdicts_equal_those_of_rapid_up(night, tmp_path):
     (tmp_path / "raws").mkdir()
     system.environment |= {"RAPID_CAMERA": camera, "RAPID_BUILD_CALIBS": "true"}
     del system.environment["RAPID_PIPELINE_PATH"]
-    command = [sys.executable, "-m", "rapid", "camera", "new", *night.paths]
-    subprocess.run(command, cwd=tmp_path / "cameras", env=system.environment, check=True)
-    with system.running(), contextlib.closing(open_results(str(tmp_path / "data/results.sqlite"))) as results:
+    run_rapid("camera", "new", *night.paths, cwd=tmp_path / "cameras", env=system.environment).check_returncode()
+    with (
+        system.running(popen=ForkedProcess),
+        contextlib.closing(open_results(str(tmp_path / "data/results.sqlite"))) as results,
+    ):
         for path, row in zip(night.paths, night.rows.values(), strict=True):
             Path(shutil.copy(path, tmp_path / "part")).rename(tmp_path / "raws" / path.name)
             pipeline = "quicklook" if row["image_type"] == "science" else row["image_type"]
@@ -177,10 +174,8 @@ def test_the_table_has_one_line_per_exposure_and_a_terminal_gets_a_progress_bar(
     reader, terminal = pty.openpty()
     with ThreadPoolExecutor(1) as threads:  # a terminal that nobody reads blocks its writer
         screen = threads.submit(read_screen, reader)
-        try:
-            process = run_judge(night.folder, "M 31 #0.fits", "empty.fits", stderr=terminal)
-        finally:
-            os.close(terminal)
+        with os.fdopen(terminal, "wb") as stderr:
+            process = run_judge(night.folder, "M 31 #0.fits", "empty.fits", stderr=stderr)
         shown = screen.result()
     assert b"Judging" in shown
     assert b"2/2" in shown

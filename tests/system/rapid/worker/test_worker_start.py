@@ -10,7 +10,7 @@ from tests.support.waiting import wait_until
 LEASE_MS = 4000
 
 
-def test_a_worker_stopped_while_its_payloads_load_exits_at_once_and_leaves_no_process(roles):
+def test_a_worker_stopped_while_its_payloads_load_exits_at_once_and_leaves_no_process(roles, cold_start):
     roles.start("worker", "worker-0", pools="science")
     worker = roles.processes.pop("worker-0")
     process = psutil.Process(worker.pid)
@@ -26,7 +26,7 @@ def test_a_worker_stopped_while_its_payloads_load_exits_at_once_and_leaves_no_pr
     assert not alive or alive[0].status() == psutil.STATUS_ZOMBIE, (roles.folder / "worker-0.log").read_text()
 
 
-def test_the_lease_is_renewed_while_a_slow_payload_process_starts(roles):
+def test_the_lease_is_renewed_while_a_slow_payload_process_starts(roles, cold_start):
     roles.start("worker", "worker-0", pools="science", lease_ms=LEASE_MS)
     roles.wait_for(lambda event: event.kind is EventKind.WORKER_JOINED)
     worker = psutil.Process(roles.processes["worker-0"].pid)

@@ -197,7 +197,7 @@ def test_other_pipelines_and_unfinished_exposures_are_skipped(night):
         assert summary == before
 
 
-def test_a_failed_fit_leaves_a_note(night, monkeypatch):
+def test_a_failed_fit_leaves_a_note(night, monkeypatch, cold_start):
     night.add(1, "R00_SW0", render_stamp(defocus_mm=1.5))
     night.add(1, "R00_SW1", render_stamp(defocus_mm=-1.5))
     monkeypatch.setattr("sys.executable", "/bin/false")
@@ -207,7 +207,7 @@ def test_a_failed_fit_leaves_a_note(night, monkeypatch):
     assert "wavefront" not in summary.products
 
 
-def test_a_stop_kills_the_fit_and_releases_the_gather(night, tmp_path, monkeypatch):
+def test_a_stop_kills_the_fit_and_releases_the_gather(night, tmp_path, monkeypatch, cold_start):
     night.add(1, "R00_SW0", render_stamp(defocus_mm=1.5))
     night.add(1, "R00_SW1", render_stamp(defocus_mm=-1.5))
     started, program = tmp_path / "started", tmp_path / "slow"

@@ -138,7 +138,7 @@ async def test_an_analysis_fails_with_its_reason(stage, lead, fields, limit_s, m
     assert message in caught.value.record.error.message
 
 
-async def test_cancelling_ends_the_process(stage, lead):
+async def test_cancelling_ends_the_process(stage, lead, cold_start):
     await lead()
     before = set(psutil.Process().children())
     request = await stage.client.request(analysis="own", config={"own": {"does": "hang"}})

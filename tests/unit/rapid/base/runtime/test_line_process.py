@@ -11,6 +11,8 @@ import pytest
 
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 
+pytestmark = pytest.mark.usefixtures("cold_start")
+
 PROGRAM = """
 import contextlib, os, threading
 from rapid.base.runtime.line_process import serve_lines
