@@ -39,7 +39,7 @@ from tests.support.paths import ROOT
 from tests.support.waiting import async_wait_until, wait_until
 
 RAPID = [sys.executable, "-m", "rapid"]
-N_STANDBYS = {"up": 5, "worker": 1, "gather": 2, "display": 1, "judge": 1}
+N_STANDBYS = {"up": 6, "worker": 1, "gather": 2, "display": 1, "judge": 2}
 """The number of children that a command usually starts."""
 
 _context = multiprocessing.get_context("forkserver")

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from functools import cached_property
 from pathlib import Path
 
+from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.waiting import wait_until
-from tests.system.docs.pages import ROOT, SHELL, read_blocks
+from tests.system.docs.pages import ROOT, SHELL, read_blocks, split_plain_command
 
 TIMEOUT_S = 300.0
 
@@ -24,7 +25,7 @@ def shell_blocks(page: str) -> list[str]:
 class RunningSystem:
     """`rapid up` in a terminal."""
 
-    def __init__(self, process: subprocess.Popen[str]) -> None:
+    def __init__(self, process: subprocess.Popen[str] | ForkedProcess) -> None:
         self.process = process
         self.output = ""
 
@@ -41,13 +42,19 @@ class RunningSystem:
 class Newcomer:
     """A terminal in the empty folder ``site``. Its servers listen on free ports of loopback, whatever a page says.
 
+    Parameters
+    ----------
+    is_forking
+        Whether plain calls of `rapid` at the end of a block start from the fork server.
+
     Attributes
     ----------
     transcript
         Each block that was typed, with its newest output.
     """
 
-    def __init__(self, home: Path) -> None:
+    def __init__(self, home: Path, *, is_forking: bool = False) -> None:
+        self._is_forking = is_forking
         self.home, self.folder = home, home / "site"
         self.folder.mkdir(parents=True)
         self.transcript: dict[str, str] = {}
@@ -58,18 +65,40 @@ class Newcomer:
             "RAPID_PORT": "0",
         }
 
-    def _start(self, text: str) -> subprocess.Popen[str]:
+    def _adapt(self, text: str) -> str:
         text = text.replace(" /data/", f" {self.home}/data/").replace("--cadence 5", "--cadence 0")
-        text = re.sub(r"(?<!/)\.venv/bin/", "", text)
-        shell = ["bash", "-ec", text]
-        return subprocess.Popen(shell, env=self.variables, cwd=self.variables["PWD"], stdout=subprocess.PIPE, text=True)
+        return re.sub(r"(?<!/)\.venv/bin/", "", text)
+
+    def _split_if_forked(self, line: str) -> list[str] | None:
+        """Return the words of a line if it runs in a process of the fork server, or None if it runs in a shell."""
+        return split_plain_command(line, Path(self.variables["PWD"])) if self._is_forking else None
+
+    def _start(self, text: str) -> subprocess.Popen[str] | ForkedProcess:
+        options = {"env": self.variables, "cwd": self.variables["PWD"], "stdout": subprocess.PIPE, "text": True}
+        if words := self._split_if_forked(text):
+            return ForkedProcess([*RAPID, *words[1:]], **options)
+        return subprocess.Popen(["bash", "-ec", f"exec {text}"], **options)
+
+    def _run_in_shell(self, text: str) -> str:
+        shell = ["bash", "-ec", f"{text}\nenv -0 > {self.home}/variables"]
+        done = subprocess.run(
+            shell, env=self.variables, cwd=self.variables["PWD"], stdout=subprocess.PIPE, text=True, timeout=TIMEOUT_S
+        )
+        assert done.returncode == 0, f"{text}\n{done.stdout}"
+        self.variables = dict(pair.split("=", 1) for pair in (self.home / "variables").read_text().split("\0")[:-1])
+        return done.stdout
 
     def type(self, text: str) -> str:
         """Run some lines, and return their output. Variables and the working directory carry over to the next lines."""
-        shell = self._start(f"{text}\nenv -0 > {self.home}/variables")
-        output, _ = shell.communicate(timeout=TIMEOUT_S)
-        assert shell.returncode == 0, f"{text}\n{output}"
-        self.variables = dict(pair.split("=", 1) for pair in (self.home / "variables").read_text().split("\0")[:-1])
+        lines, last_lines = self._adapt(text).splitlines(), []
+        while lines and self._split_if_forked(lines[-1]):
+            last_lines.insert(0, lines.pop())
+        output = self._run_in_shell("\n".join(lines))
+        for line in last_lines:
+            arguments = self._split_if_forked(line)[1:]
+            done = run_rapid(*arguments, env=self.variables, cwd=self.variables["PWD"], timeout=TIMEOUT_S)
+            assert done.returncode == 0, f"{line}\n{done.stdout}{done.stderr}"
+            output += done.stdout
         self.transcript[text] = output
         return output
 
@@ -85,11 +114,12 @@ class Newcomer:
         """Type a block whose last line starts the system, and stop the system afterwards."""
         *before, last = text.strip().splitlines()
         self.type("\n".join(before))
-        system = RunningSystem(self._start(f"exec {last}"))
+        system = RunningSystem(self._start(self._adapt(last)))
         try:
             yield system
         finally:
             system.process.send_signal(signal.SIGTERM)
-            system.process.communicate(timeout=120)
+            with system.process.stdout:
+                system.process.wait(120)
             self.transcript[text] = system.output
         assert system.process.returncode == 0

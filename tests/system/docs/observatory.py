@@ -3,10 +3,8 @@
 All pages refer to that night: exposures 1 to 9 are biases, 12 to 16 a focus sweep, and 17 to 19 show the sky in r.
 """
 
-import glob
 import os
 import re
-import shlex
 import subprocess
 import sys
 from datetime import datetime, timedelta
@@ -23,7 +21,7 @@ from tests.support.fork_server import run_rapid
 from tests.support.guider import make_guider_raw, make_stamps
 from tests.support.small_cameras import write_small_camera
 from tests.support.waiting import wait_until
-from tests.system.docs.pages import PAGES, ROOT, leads_elsewhere
+from tests.system.docs.pages import PAGES, ROOT, leads_elsewhere, split_plain_command
 
 CAMERAS = {
     "LSSTCam": "base: LSSTCam\nonly: [R22_S11, R21_S11, R01_S00, R43_S11, R00_SG0]\nscale_down: 16\n",
@@ -195,7 +193,7 @@ class Observatory(Installation):
         reason = leads_elsewhere(line, servers=(self.display, self.environment["RAPID_REDIS_URL"]))
         if reason is not None:
             raise ValueError(f"{reason}: mark the block with 'elsewhere'")
-        if words := self._plain_command(line):
+        if words := split_plain_command(line, self.desk):
             return run_rapid(*words[1:], env=self.environment, cwd=self.desk, timeout=timeout_s)
         script = f"set -a\n{line}\nstatus=$?\nenv -0 > {self.folder}/exported\nexit $status\n"
         done = subprocess.run(
@@ -210,16 +208,3 @@ class Observatory(Installation):
         exported = (self.folder / "exported").read_text().split("\0")
         self.environment |= dict(one.split("=", 1) for one in exported if "=" in one)
         return done
-
-    def _plain_command(self, line: str) -> list[str] | None:
-        """Return the arguments of a `rapid` command that needs no shell, because that starts ten times faster."""
-        bare = re.sub(r"'[^']*'|\"[^\"$]*\"|\s#.*", "", line)
-        if re.search(r"[?$|<>&;`(]", bare) or ("*" in bare and re.search(r"['\"]", line)):
-            return None  # only the shell knows which asterisks are quoted
-        words = shlex.split(line, comments=True)
-        if words[:1] != ["rapid"]:
-            return None
-        if "*" in bare:
-            found = [sorted(glob.glob(word, root_dir=self.desk)) or [word] for word in words]  # noqa: PTH207 - also absolute
-            words = [name for names in found for name in names]
-        return words

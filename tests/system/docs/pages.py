@@ -10,7 +10,9 @@ Only the names and options of its commands are checked (`tests.unit.docs.test_do
 Nothing is run that could reach beyond the test: `leads_elsewhere` knows the programs and addresses that may be used.
 """
 
+import glob
 import re
+import shlex
 from collections.abc import Collection
 from dataclasses import dataclass
 from pathlib import Path
@@ -109,3 +111,16 @@ def split_commands(block: Block) -> list[tuple[int, str]]:
             found.append((begin, text.strip().removeprefix("$ ")))
         text = ""
     return found
+
+
+def split_plain_command(line: str, folder: Path) -> list[str] | None:
+    """Return the words of a call of `rapid` that needs no shell and so can come from the fork server, or else None."""
+    bare = re.sub(r"'[^']*'|\"[^\"$]*\"|\s#.*", "", line)
+    if not line.startswith("rapid ") or re.search(r"[?$|<>&;`(]", bare):
+        return None
+    words = shlex.split(line, comments=True)
+    if "*" not in bare:
+        return words
+    if re.search(r"['\"]", line):  # Only the shell knows which stars are quoted.
+        return None
+    return [name for word in words for name in sorted(glob.glob(word, root_dir=folder)) or [word]]  # noqa: PTH207 - also absolute

@@ -7,14 +7,14 @@ from tests.system.docs.newcomer import Newcomer, shell_blocks
 from tests.system.docs.tutorials import TUTORIALS
 
 
-@pytest.mark.slow("simulates a night, and starts the whole system from a shell up to three times")
+@pytest.mark.slow("simulates a night, and starts the whole system up to three times")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", TUTORIALS)
 def test_a_tutorial_gives_what_it_promises(tmp_path, name):
-    TUTORIALS[name](Newcomer(tmp_path), lambda *_: None)
+    TUTORIALS[name](Newcomer(tmp_path, is_forking=True), lambda *_: None)
 
 
-@pytest.mark.slow("starts the whole system from a shell")
+@pytest.mark.slow("starts the whole system from a shell, as in production")
 def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tmp_path):
     (lines,) = shell_blocks("README.md")
     user = Newcomer(tmp_path)
