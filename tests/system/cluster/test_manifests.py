@@ -37,8 +37,10 @@ def objects(request):
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_every_object_is_strictly_valid(objects, version):
-    for item in objects:
+def test_every_object_is_strictly_valid(version):
+    # Overlays share most of their objects, and the validator reads its whole schema again for each.
+    distinct = {json.dumps(item): item for overlay in OVERLAYS for item in render(K8S / "overlays" / overlay)}
+    for item in distinct.values():
         if item["kind"] not in CUSTOM_KINDS:
             kubernetes_validate.validate(item, version, strict=True)
 
