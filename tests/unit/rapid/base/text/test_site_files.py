@@ -39,7 +39,7 @@ def test_a_table_is_the_same_however_it_was_saved(tmp_path, content):
     [
         (b"", "is empty"),
         (b"1,a\n", "column names: id, name"),
-        (b"id,name\n", "no rows"),
+        (b"id,name\n", "no data rows"),
         (b"id,name,ID\n1,a,2\n", "line 1: column id appears twice"),
         (b"id,name\n1,Gr\xfc\xdfe\n", "line 2 is not UTF-8"),
         (b"id\tname\n1\ta\n118,000\tb\n", "line 3: id: 118,000 is ambiguous"),

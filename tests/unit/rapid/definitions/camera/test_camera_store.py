@@ -231,7 +231,7 @@ def test_cameras_based_on_each_other_in_a_circle_end_in_an_error(tmp_path, monke
     (tmp_path / "Hen.yaml").write_text("base: Egg")
     (tmp_path / "Egg.yaml").write_text("base: Hen")
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
-    with pytest.raises(ConfigurationError, match="circle"):
+    with pytest.raises(ConfigurationError, match="cycle"):
         load_camera("Hen")
 
 

@@ -60,7 +60,7 @@ def test_a_truncated_real_raw_names_the_incomplete_segment():
 
 
 def test_a_raw_of_another_camera_than_expected_is_refused():
-    with pytest.raises(WrongCameraError, match="not of LATISS"):
+    with pytest.raises(WrongCameraError, match="not with LATISS"):
         read_info(raw_bytes(lsstcam_header()), uri="x.fits", camera=load_camera("LATISS"))
 
 
