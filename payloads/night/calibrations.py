@@ -66,7 +66,7 @@ def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
     return [
         CalibVerdict(
             subject="master",
-            name=f"{len(members)} detector{'' if len(members) == 1 else 's'}",
+            name=f"{len(members)} CCD{'' if len(members) == 1 else 's'}",
             kind=kind,
             physical_filter=physical_filter,
             outcome=outcome,

@@ -79,7 +79,7 @@ metrics:
     decimals: 2
     description: "The FWHM converted to the zenith and a wavelength of 500 nm."
     range: [0.5, 2.0]
-    tile: {id: seeing, title: "zenith, 500 nm", is_secondary: true}
+    tile: {id: seeing, title: "at the zenith", is_secondary: true}
     report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:
@@ -92,7 +92,7 @@ metrics:
     tile: {id: ellipticity, needs: stars}
     report: {plot: Image-quality/ellipticity, is_plotted: true}
     rubintv: {image_quality: {name: PSF e, digits: 3}}
-  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: scatter, is_secondary: true}}
+  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: CCD scatter, is_secondary: true}}
   defocus_residual_um:
     title: Residual defocus
     decimals: 0
@@ -182,7 +182,7 @@ metrics:
     decimals: 0
     description: "Angle from the field to the moon."
     of_exposure: true
-    tile: {id: sky, title: moon separation, is_secondary: true}
+    tile: {id: sky, title: Moon at, is_secondary: true}
   moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Fraction of the moon's disc that is lit."}
   moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
   sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
@@ -201,46 +201,46 @@ metrics:
     decimals: 1
     description: "Outer diameter of the donuts."
     rubintv: {wavefront: {name: Donut diameter (px)}}
-  psf_e1: {title: e1, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the axes."}
-  psf_e2: {title: e2, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the diagonals."}
-  psf_fwhm_direct_arcsec: {title: FWHM (profile), decimals: 2, description: "Full width at half maximum, from the profile itself."}
-  psf_fwhm_scatter_arcsec: {title: FWHM scatter, decimals: 3, description: "Scatter of the stars' FWHM within a detector."}
-  n_saturated_px: {title: Saturated pixels in the quick look, description: "Number of pixels at the full well or at the maximum count of the converter."}
+  psf_e1: {title: Ellipticity e1, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the axes."}
+  psf_e2: {title: Ellipticity e2, unit: "", decimals: 3, around: 0, range: [-0.1, 0.1], description: "Ellipticity of the stars along the diagonals."}
+  psf_fwhm_direct_arcsec: {title: FWHM (profile), decimals: 2, description: "Full width at half maximum, measured on the stars' radial profile instead of their moments."}
+  psf_fwhm_scatter_arcsec: {title: FWHM scatter between stars, decimals: 3, description: "Scatter of the stars' FWHM within a detector."}
+  n_saturated_px: {title: Pixels masked as saturated, description: "Number of pixels that were flagged as saturated when the stars were measured."}
 
   # Bias, dark and flat
   mean_e: {title: Mean pixel value, decimals: 1, column: true, tile: {id: level, page: calibration, title: Level}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad pixels and cosmic rays. A detector has the median of its amplifiers."}
-  mean_e_scatter: {tile: {id: level, page: calibration, title: scatter, is_secondary: true}}
+  mean_e_scatter: {tile: {id: level, page: calibration, title: CCD scatter, is_secondary: true}}
   stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust standard deviation of the pixels. A detector has the median of its amplifiers."}
   read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amplifiers."}
-  read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amp, is_secondary: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
+  read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amplifier, is_secondary: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark divided by its dark time."}
   n_hot_px: {title: Hot pixels, tile: {id: hot, page: calibration, needs: a dark}, description: "Number of pixels in a dark that are far above the others."}
   flat_scatter: {title: Excess pixel scatter of a flat, decimals: 4, description: "Scatter of a flat's pixels beyond its noise, as a fraction of its level."}
-  bias_mean_pull_max: {title: "Bias mean, worst pull", decimals: 1, description: "Mean of a bias divided by its standard error, for the worst amplifier."}
-  amp_median_scatter: {title: Scatter between amplifiers, decimals: 4, description: "Scatter of the amplifiers' median levels, as a fraction of their mean."}
+  bias_mean_pull_max: {title: "Significance of the bias level, worst amplifier", decimals: 1, description: "Mean of a bias divided by its standard error, for the worst amplifier."}
+  amp_median_scatter: {title: Relative level scatter of amplifiers, decimals: 4, description: "Scatter of the amplifiers' median levels, as a fraction of their mean."}
   n_saturated: {title: Saturated pixels, tile: {id: saturated, page: calibration}, description: "Number of pixels at the full well or at the maximum count of the converter."}
   n_bad: {title: Bad pixels, tile: {id: saturated, page: calibration, title: bad, is_secondary: true}, description: "Number of pixels that are masked by the calibs or the camera's definition."}
   bias_mean_e: {title: Bias level, decimals: 2, around: 0, description: "Mean of a corrected bias; the median over the amplifiers."}
   bias_stdev_e: {title: Bias scatter, decimals: 2, description: "Standard deviation of a corrected bias; the median over the amplifiers."}
-  bias_mean_pull: {title: "Bias mean, pull", decimals: 1, around: 0, description: "Mean of a bias divided by its standard error."}
-  noise_over_nominal: {title: Noise over nominal, decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise in the camera's definition."}
-  noise_over_nominal_min: {title: "Noise over nominal, quietest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the quietest amplifier."}
-  noise_over_nominal_max: {title: "Noise over nominal, noisiest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the noisiest amplifier."}
+  bias_mean_pull: {title: Significance of the bias level, decimals: 1, around: 0, description: "Mean of a bias divided by its standard error."}
+  noise_over_nominal: {title: Noise / nominal noise, decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise in the camera's definition."}
+  noise_over_nominal_min: {title: "Noise / nominal noise, quietest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the quietest amplifier."}
+  noise_over_nominal_max: {title: "Noise / nominal noise, noisiest amplifier", decimals: 2, around: 1, description: "Standard deviation of a bias divided by the nominal read noise, for the noisiest amplifier."}
   hot_px_fraction: {title: Hot pixel fraction, decimals: 5, description: "Hot pixels as a fraction of the examined pixels."}
   flat_level_e: {title: Flat level, decimals: 0, description: "Mean level of a flat; the median over the amplifiers."}
-  flat_amp_scatter: {title: Flat scatter between amplifiers, decimals: 4, description: "Scatter of the amplifiers' levels in a flat, as a fraction of their mean."}
-  flat_noise_over_expected: {title: Flat noise over expected, decimals: 2, around: 1, description: "Noise of a flat divided by the expected photon noise and read noise."}
+  flat_amp_scatter: {title: Relative flat-level scatter of amplifiers, decimals: 4, description: "Scatter of the amplifiers' levels in a flat, as a fraction of their mean."}
+  flat_noise_over_expected: {title: Flat noise / expected noise, decimals: 2, around: 1, description: "Noise of a flat divided by the expected photon noise and read noise."}
   min_e: {title: Minimum pixel value, decimals: 1, description: "Minimum of the good pixels."}
   max_e: {title: Maximum pixel value, decimals: 1, description: "Maximum of the good pixels."}
   standard_error_e: {title: Standard error of the mean level, decimals: 3, description: "Standard error of the mean level."}
-  n_used_px: {title: Pixels used, description: "Number of pixels in the statistics."}
+  n_used_px: {title: Pixels in the statistics, description: "Number of pixels in the statistics."}
   amp_corner_e: {title: Amplifier glow, decimals: 2, around: 0, description: "Level of the corner next to the amplifier after the calibs are subtracted."}
   cr_noise_e: {title: Noise without cosmic rays, decimals: 2, description: "Standard deviation of the calibrated image after cosmic rays are masked."}
   residual_mean_e: {title: Mean residual after calibration, decimals: 3, around: 0, description: "Mean of the image after the calibs are applied."}
   residual_stdev_e: {title: Residual scatter after calibration, decimals: 2, description: "Standard deviation of the image after the calibs are applied."}
   residual_n_px: {title: Pixels used for the residuals, description: "Number of pixels in the residual statistics."}
-  residual_calib_variance_e2: {title: Variance of the calibs, description: "Contribution of the calibs' noise to the variance of the residual."}
-  read_noise_expected_e: {title: Read noise expected, decimals: 2, description: "Read noise from the newest photon transfer curve, or else the nominal value."}
+  residual_calib_variance_e2: {title: Variance added by the calibs, description: "Contribution of the calibs' noise to the variance of the residual."}
+  read_noise_expected_e: {title: Expected read noise, decimals: 2, description: "Read noise from the newest photon transfer curve, or else the nominal value."}
   verify_n_amps: {title: Amplifiers verified, description: "Number of amplifiers that verification tested."}
   verify_n_failed_amps: {title: Amplifiers failed, description: "Number of amplifiers that failed a verification test."}
   verify_outcome: {title: Verification, description: "The worst result of all tests: pass, warn or fail."}
@@ -259,52 +259,54 @@ metrics:
   image_median_*: {title: Image median, decimals: 1, description: "Median of all pixels."}
   image_stdev_*: {title: Scatter of all pixel values, decimals: 2, description: "Scatter of all pixels."}
   image_max_*: {title: Image maximum, decimals: 0, description: "Maximum of all pixels."}
-  n_suspect: {title: Suspect pixels, description: "Number of pixels above the linear range of an amplifier."}
-  n_bad_px: {title: Masked pixels in the quick look, description: "Number of pixels that are masked by the calibs or the camera's definition."}
-  n_calibs: {title: Calibs used, description: "Number of calibs that were applied."}
+  n_suspect: {title: Pixels above the linear range, description: "Number of pixels above the linear range of an amplifier."}
+  n_bad_px: {title: Masked pixels, description: "Number of pixels that were ignored when the stars were measured, such as defects and cosmic rays."}
+  n_calibs: {title: Number of calibs applied, description: "Number of calibs that were applied."}
   measured_fraction: {title: Rows measured, decimals: 2, description: "Fraction of the rows that was measured, if not all. Counts are estimates for the whole CCD."}
-  all_rows_note: {title: Reason for all rows, description: "The reason why all rows were measured instead of a sample."}
+  all_rows_note: {title: Why all rows were measured, description: "The reason why all rows were measured instead of a sample."}
   n_excluded_amps: {title: Amplifiers excluded, description: "Number of excluded amplifiers."}
   n_cosmic_rays: {title: Cosmic rays, description: "Number of detected cosmic rays."}
   n_cosmic_ray_px: {title: Cosmic-ray pixels, description: "Pixels hit by cosmic rays."}
-  n_bias_shifts: {title: Bias shifts, description: "Number of sudden changes of the overscan level within an image."}
-  bias_shift_adu: {title: Bias shift, decimals: 2, description: "Size of an amplifier's largest sudden change of level."}
-  level_correlation_max: {title: Overscan correlation of amplifiers, decimals: 2, description: "Largest correlation of two amplifiers' overscan levels."}
+  n_bias_shifts: {title: Bias-level jumps, description: "Number of sudden changes of the overscan level within an image."}
+  bias_shift_adu: {title: Largest bias-level jump, decimals: 2, description: "Size of an amplifier's largest sudden change of level."}
+  level_correlation_max: {title: Overscan correlation between amplifiers, decimals: 2, description: "Largest correlation of two amplifiers' overscan levels."}
   brighter_fatter_iterations: {title: Brighter-fatter iterations, decimals: 0, description: "Number of iterations of the brighter-fatter correction."}
 
   # Stars
-  n_sources: {title: Sources, description: "Number of detected sources."}
-  n_psf_stars: {title: PSF stars, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Number of stars on which the PSF was measured."}
-  source_length_arcsec: {title: Length of sources, decimals: 1, description: "Length of the bright sources, which is the trail length if the telescope does not track."}
+  quality_mode: {title: Measurement mode, description: "The kind of image that was measured; photo means stars in focus."}
+  star_count_ok: {title: Enough stars for the PSF, description: "Whether enough stars were found to measure the PSF."}
+  n_sources: {title: Detected sources, description: "Number of detected sources."}
+  n_psf_stars: {title: Stars used for the PSF, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Number of stars on which the PSF was measured."}
+  source_length_arcsec: {title: Major-axis length of sources, decimals: 1, description: "Length of the bright sources, which is the trail length if the telescope does not track."}
   source_axis_ratio: {title: Axis ratio of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
-  double_part: {title: Fraction of doubled stars, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
-  double_distance_arcsec: {title: Separation of doubled stars, decimals: 1, description: "Separation between the two images of doubled stars."}
+  double_part: {title: Fraction of stars with a double image, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
+  double_distance_arcsec: {title: Separation of double images, decimals: 1, description: "Separation between the two images of doubled stars."}
   psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   psf_hfr_arcsec: {title: Half-flux radius, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   ring_fraction: {title: Fraction of donuts, decimals: 2, description: "Fraction of the bright sources that are the rings or discs of defocused stars."}
-  n_rings: {title: Defocused stars, description: "Number of rings and discs among the 24 brightest unsaturated sources."}
+  n_rings: {title: Defocused stars among the brightest, description: "Number of rings and discs among the 24 brightest unsaturated sources."}
   ring_diameter_px: {title: Diameter of defocused stars, decimals: 1, description: "Outer diameter of the rings and discs at half maximum."}
-  trail_fraction: {title: Fraction of trails, decimals: 2, description: "Fraction of the bright sources that are trails with a common direction and length."}
-  n_trails: {title: Trails, description: "Number of trails among the 24 brightest unsaturated sources."}
+  trail_fraction: {title: Fraction of trailed stars, decimals: 2, description: "Fraction of the bright sources that are trails with a common direction and length."}
+  n_trails: {title: Trailed stars among the brightest, description: "Number of trails among the 24 brightest unsaturated sources."}
   trail_length_arcsec: {title: Trail length, decimals: 1, description: "Distance that the stars moved during the exposure."}
   trail_angle_deg: {title: Trail direction, decimals: 0, description: "Direction of the trails on the detector, from +x towards +y."}
   n_point_sources: {title: Untrailed sources, description: "Number of bright untrailed sources among trails, such as a tracked moving target."}
-  n_streaks: {title: Streaks, description: "Number of streaks of satellites, aircraft and meteors."}
+  n_streaks: {title: Satellite streaks, description: "Number of streaks of satellites, aircraft and meteors."}
   extended_fraction: {title: Area fraction with diffuse light, decimals: 2, description: "Fraction of the detector that a cluster, galaxy, nebula, halo or local glow covers."}
   psf_sigma_px: {title: PSF sigma, decimals: 2, consdb: {detector: psf_sigma, visit: psf_sigma}, description: "Gaussian sigma of the PSF, from the second moments of the stars."}
-  psf_ixx_px2: {title: Ixx, decimals: 2, consdb: {detector: psf_ixx, visit: psf_ixx}, description: "Second moment of the stars along x."}
-  psf_iyy_px2: {title: Iyy, decimals: 2, consdb: {detector: psf_iyy, visit: psf_iyy}, description: "Second moment of the stars along y."}
-  psf_ixy_px2: {title: Ixy, decimals: 2, around: 0, consdb: {detector: psf_ixy, visit: psf_ixy}, description: "Mixed second moment of the stars."}
-  psf_e1_scatter: {title: e1 scatter, decimals: 3, description: "Scatter of the stars' e1 within a detector."}
-  psf_e2_scatter: {title: e2 scatter, decimals: 3, description: "Scatter of the stars' e2 within a detector."}
-  psf_coma1: {title: Coma 1, decimals: 3, around: 0, consdb: {detector: coma_1}, description: "Coma along x, from the third moments of the stars."}
-  psf_coma2: {title: Coma 2, decimals: 3, around: 0, consdb: {detector: coma_2}, description: "Coma along y, from the third moments of the stars."}
-  psf_trefoil1: {title: Trefoil 1, decimals: 3, around: 0, consdb: {detector: trefoil_1}, description: "First component of trefoil, from the third moments of the stars."}
-  psf_trefoil2: {title: Trefoil 2, decimals: 3, around: 0, consdb: {detector: trefoil_2}, description: "Second component of trefoil, from the third moments of the stars."}
+  psf_ixx_px2: {title: Second moment Ixx, decimals: 2, consdb: {detector: psf_ixx, visit: psf_ixx}, description: "Second moment of the stars along x."}
+  psf_iyy_px2: {title: Second moment Iyy, decimals: 2, consdb: {detector: psf_iyy, visit: psf_iyy}, description: "Second moment of the stars along y."}
+  psf_ixy_px2: {title: Second moment Ixy, decimals: 2, around: 0, consdb: {detector: psf_ixy, visit: psf_ixy}, description: "Mixed second moment of the stars."}
+  psf_e1_scatter: {title: e1 scatter between stars, decimals: 3, description: "Scatter of the stars' e1 within a detector."}
+  psf_e2_scatter: {title: e2 scatter between stars, decimals: 3, description: "Scatter of the stars' e2 within a detector."}
+  psf_coma1: {title: Coma along x, decimals: 3, around: 0, consdb: {detector: coma_1}, description: "Coma along x, from the third moments of the stars."}
+  psf_coma2: {title: Coma along y, decimals: 3, around: 0, consdb: {detector: coma_2}, description: "Coma along y, from the third moments of the stars."}
+  psf_trefoil1: {title: "Trefoil, cosine term", decimals: 3, around: 0, consdb: {detector: trefoil_1}, description: "First component of trefoil, from the third moments of the stars."}
+  psf_trefoil2: {title: "Trefoil, sine term", decimals: 3, around: 0, consdb: {detector: trefoil_2}, description: "Second component of trefoil, from the third moments of the stars."}
   psf_e4_1: {title: Fourth-moment ellipticity e1, decimals: 3, around: 0, consdb: {detector: e4_1}, description: "Fourth moments of the stars, along the axes."}
   psf_e4_2: {title: Fourth-moment ellipticity e2, decimals: 3, around: 0, consdb: {detector: e4_2}, description: "Fourth moments of the stars, along the diagonals."}
-  psf_kurtosis: {title: Kurtosis, decimals: 3, consdb: {detector: kurtosis}, description: "Kurtosis of the PSF, from the fourth moments of the stars."}
-  sky_gradient_e: {title: Sky gradient, decimals: 1, description: "Change of the sky's level across the detector."}
+  psf_kurtosis: {title: PSF kurtosis, decimals: 3, consdb: {detector: kurtosis}, description: "Kurtosis of the PSF, from the fourth moments of the stars."}
+  sky_gradient_e: {title: Sky gradient across the CCD, decimals: 1, description: "Change of the sky's level across the detector."}
   ee*_radius_arcsec: {title: "Radius of *% of the light", decimals: 2, description: "Radius that encloses this percentage of a star's flux."}
   ee80_radius_scatter_arcsec: {title: "Radius of 80% of the light, scatter", decimals: 3, description: "Scatter over the stars of the radius that encloses 80 % of the flux."}
   n_ee_stars: {title: Stars with a curve of growth, description: "Number of stars on which the encircled energy was measured."}
@@ -323,7 +325,7 @@ metrics:
   # Focus and wavefront
   n_donuts: {title: Donuts, description: "Number of measured donuts."}
   donut_diameter_scatter_px: {title: Donut diameter scatter, decimals: 2, description: "Scatter of the donuts' diameters."}
-  donut_inner_diameter_px: {title: Donut hole, decimals: 1, description: "Diameter of the donuts' holes."}
+  donut_inner_diameter_px: {title: Donut hole diameter, decimals: 1, description: "Diameter of the donuts' holes."}
   donut_e1: {title: Donut e1, decimals: 3, around: 0, description: "Ellipticity of the donuts along the axes."}
   donut_e2: {title: Donut e2, decimals: 3, around: 0, description: "Ellipticity of the donuts along the diagonals."}
   donut_flux_e: {title: Brightest donut, decimals: 0, description: "Electrons in the brightest donut."}
@@ -348,8 +350,8 @@ metrics:
   fwhm_field_centre_arcsec: {title: FWHM at the field's centre, decimals: 2, of_exposure: true, description: "Central value of the surface fitted to the detectors' FWHM."}
   fwhm_field_tilt_x_arcsec_per_deg: {title: FWHM tilt along x, around: 0, of_exposure: true, description: "Slope along x of the surface fitted to the detectors' FWHM."}
   fwhm_field_tilt_y_arcsec_per_deg: {title: FWHM tilt along y, around: 0, of_exposure: true, description: "Slope along y of the surface fitted to the detectors' FWHM."}
-  fwhm_field_curvature_arcsec_per_deg2: {title: FWHM curvature, around: 0, of_exposure: true, report: {title: FWHM curvature}, description: "Curvature of the surface fitted to the detectors' FWHM."}
-  fwhm_field_scatter_arcsec: {title: FWHM residual scatter, of_exposure: true, description: "Scatter of the detectors' FWHM about the fitted surface."}
+  fwhm_field_curvature_arcsec_per_deg2: {title: FWHM curvature across the field, around: 0, of_exposure: true, report: {title: FWHM curvature across the field}, description: "Curvature of the surface fitted to the detectors' FWHM."}
+  fwhm_field_scatter_arcsec: {title: FWHM scatter about the field fit, of_exposure: true, description: "Scatter of the detectors' FWHM about the fitted surface."}
   fwhm_field: {title: Fit of the FWHM across the field, unit: "", of_exposure: true, description: "The surface fitted to the detectors' FWHM."}
   zero_point_field_centre_mag: {title: Zero point at the field's centre, of_exposure: true, description: "Central value of the surface fitted to the detectors' zero points."}
   zero_point_field_tilt_x_mag_per_deg: {title: Zero point tilt along x, around: 0, of_exposure: true, description: "Slope along x of the surface fitted to the detectors' zero points."}
@@ -419,7 +421,7 @@ metrics:
   spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Maximum flux of a column along the trace."}
   spectrum_background_*: {title: Background of the spectrum, decimals: 1, description: "Level beside the trace."}
   spectrum_snr: {title: Signal to noise of the spectrum, decimals: 1, description: "Signal-to-noise ratio of a column along the trace."}
-  spectrum_trace_px: {title: Trace, decimals: 1, description: "Position of the trace across the dispersion."}
+  spectrum_trace_px: {title: Position of the trace, decimals: 1, description: "Position of the trace across the dispersion."}
   spectrum_tilt: {title: Tilt of the trace, around: 0, description: "Slope of the trace."}
   spectrum_fwhm_px: {title: Width of the trace, decimals: 2, description: "Full width at half maximum across the dispersion."}
   spectrum_zero_order_px: {title: Zero order, decimals: 1, description: "Position of the star's undispersed image."}
@@ -429,7 +431,7 @@ metrics:
   n_difference_negative: {title: Negative difference sources, description: "Number of difference sources that are fainter than in the template."}
   n_difference_dipoles: {title: Difference dipoles, description: "Number of difference sources that look like a shifted star."}
   n_difference_stars: {title: Difference stars, description: "Number of stars that were used to match the template."}
-  difference_noise_ratio: {title: Difference noise over expected, decimals: 2, around: 1, description: "Noise of the difference divided by that expected from the image and the template."}
+  difference_noise_ratio: {title: Difference noise / expected noise, decimals: 2, around: 1, description: "Noise of the difference divided by that expected from the image and the template."}
   difference_noise_e: {title: Difference noise, decimals: 1, description: "Noise of a star's peak in the difference."}
   difference_limit_e: {title: Difference detection limit, decimals: 0, description: "Flux of the faintest detectable source."}
   difference_zero_point_mag: {title: Difference zero point, decimals: 2, description: "Magnitude of a source that gives one electron per second."}
@@ -444,16 +446,16 @@ metrics:
   # Building calibs
   n_inputs: {title: Exposures combined, description: "Number of exposures from which the calib is built."}
   n_clipped_fraction: {title: Fraction of input pixels clipped, unit: "", decimals: 5, description: "Fraction of the input pixels that were clipped."}
-  n_pixels_without_input: {title: Pixels without input, description: "Number of pixels without a valid value in any input."}
-  input_level_mean_electron: {title: Level of the inputs, decimals: 1, description: "Mean level of the exposures that were combined."}
-  input_level_scatter_electron: {title: Level scatter of the inputs, decimals: 2, description: "Scatter of the exposures' levels."}
-  input_scatter_*: {title: Scatter of the inputs, description: "Scatter of a pixel over the exposures."}
-  expected_scatter_*: {title: Expected scatter of the inputs, description: "Scatter of a pixel that is expected from its noise."}
+  n_pixels_without_input: {title: Pixels without valid data, description: "Number of pixels without a valid value in any input."}
+  input_level_mean_electron: {title: Mean level of the input exposures, decimals: 1, description: "Mean level of the exposures that were combined."}
+  input_level_scatter_electron: {title: Level scatter of the input exposures, decimals: 2, description: "Scatter of the exposures' levels."}
+  input_scatter_*: {title: Pixel scatter between input exposures, description: "Scatter of a pixel over the exposures."}
+  expected_scatter_*: {title: Expected pixel scatter between input exposures, description: "Scatter of a pixel that is expected from its noise."}
   calib_mean_*: {title: Mean of the calib's pixel values, description: "Mean of a calib's pixels."}
   calib_median_*: {title: Median of the calib's pixel values, description: "Median of a calib's pixels."}
   calib_stdev_*: {title: Scatter of the calib's pixel values, description: "Scatter of a calib's pixels."}
-  gain_pair_electron_per_adu: {title: Gain from pairs, description: "Gain from the noise of two flats."}
-  gain_pair_ratio: {title: Gain from pairs over nominal, around: 1, description: "Gain from the noise of two flats divided by the gain in use."}
+  gain_pair_electron_per_adu: {title: Gain from flat pairs, description: "Gain from the noise of two flats."}
+  gain_pair_ratio: {title: Gain from flat pairs / gain in use, around: 1, description: "Gain from the noise of two flats divided by the gain in use."}
   n_pairs: {title: Pairs of flats, description: "Number of pairs of flats in the photon transfer curve."}
   n_amps_fitted: {title: Amplifiers fitted, description: "Amplifiers with a fit."}
   gain: {title: Gain, unit: electron / adu, description: "Gain from the photon transfer curve."}
@@ -465,10 +467,10 @@ metrics:
   a10_per_electron: {title: a10, decimals: 8, description: "Brighter-fatter coefficient between neighbouring pixels in a row."}
   a01_per_electron: {title: a01, decimals: 8, description: "Brighter-fatter coefficient between neighbouring pixels in a column."}
   ptc_a00: {title: a00, unit: 1 / electron, decimals: 8, description: "Brighter-fatter coefficient of a pixel on itself."}
-  turnoff_electron: {title: Turn-off, decimals: 0, description: "Level above which the variance no longer grows."}
+  turnoff_electron: {title: Turn-off of the photon transfer curve, decimals: 0, description: "Level above which the variance no longer grows."}
   brightest_electron: {title: Brightest flat, decimals: 0, description: "Level of the brightest flat of the curve."}
   chi2_per_dof: {title: χ², decimals: 2, description: "Reduced chi-squared of the fit; 1 means that the residuals are only noise."}
-  n_levels: {title: Levels, description: "Number of flux levels in the linearity fit."}
+  n_levels: {title: Flux levels, description: "Number of flux levels in the linearity fit."}
   correction_max_percent: {title: Largest linearity correction, decimals: 2, description: "Maximum linearity correction, as a fraction of the level."}
   residual_max_percent: {title: Largest linearity residual, decimals: 2, description: "Maximum residual after the linearity correction, as a fraction of the level."}
   rate_electron_per_s: {title: Illumination rate, decimals: 1, description: "Signal per second on the amplifier."}

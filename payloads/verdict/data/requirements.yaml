@@ -18,50 +18,50 @@ requirements:
   - require: image_quality
     limit: 1.1
     cameras: [LSSTCam]
-    reason: Median seeing of 0.7 arcsec and a telescope contribution of 0.4 arcsec, with a margin of a quarter, from second moments.
-    source: chosen for Rapid Analysis; https://www.lsst.org/Science/science_goals.shtml asks for 0.7 arcsec in two bands
+    reason: A median seeing of 0.7 arcsec and 0.4 arcsec from the telescope, as a second-moment FWHM, plus a margin of 25 %.
+    source: default limit; https://www.lsst.org/Science/science_goals.shtml asks for 0.7 arcsec in two bands
   - require: image_quality
     limit: 1.3
     cameras: [LSSTComCam]
-    reason: In Data Preview 1, the fields that LSSTComCam observed had a mean FWHM of 0.9 to 1.3 arcsec over all bands.
-    source: chosen for Rapid Analysis, after the page on image quality of dp1.lsst.io
+    reason: In Rubin's Data Preview 1, the fields that LSSTComCam observed had a mean FWHM of 0.9 to 1.3 arcsec over all bands.
+    source: default limit; see image quality on dp1.lsst.io
   - require: image_quality
     limit: 1.8
     cameras: [LATISS]
     reason: A small telescope for spectra of standard stars, whose slitless images tolerate wider stars.
-    source: chosen for Rapid Analysis
+    source: default limit
 
   - require: ellipticity
     limit: 0.12
     cameras: [LSSTCam, LSSTComCam, LATISS]
     reason: This elongation is visible by eye; a well-aligned telescope usually has half this ellipticity.
-    source: chosen for Rapid Analysis
+    source: default limit
 
   - require: transparency
     limit: 0.75
     reason: With 0.3 mag of cloud an exposure has lost a quarter of its light.
-    source: chosen for Rapid Analysis
+    source: default limit
 
   - require: sky
     limit: 8.0
     moon_margin: 2.0
     reason: A background far above both the dark-sky level and the level expected from moonlight indicates twilight or stray light.
-    source: chosen for Rapid Analysis
+    source: default limit
 
   - require: usable
     limit: 0.95
-    reason: If more than 5 % of the field has no good pixels, the field has to be observed again.
-    source: chosen for Rapid Analysis
+    reason: If more than 5 % of the field is lost, for example to faulty CCDs or thick cloud, it has to be observed again.
+    source: default limit
   - require: usable
     limit: 1.0
     cameras: [LATISS]
     reason: LATISS has only one CCD.
-    source: chosen for Rapid Analysis
+    source: default limit
 
   # Out of focus on purpose.
-  - {require: image_quality, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: chosen for Rapid Analysis}
-  - {require: ellipticity, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: chosen for Rapid Analysis}
-  - {require: sky, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Bright stars are enough., source: chosen for Rapid Analysis}
+  - {require: image_quality, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: default limit}
+  - {require: ellipticity, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: default limit}
+  - {require: sky, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Bright stars are enough., source: default limit}
 
 # A dark sky at the zenith [electron/s per pixel], by camera and band.
 dark_sky_e_s:

@@ -15,7 +15,7 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 0.1
-    reason: "DMTN-101 4.2: zero within the statistical error. Low-frequency noise of the electronics adds about 0.1 electron to it."
+    reason: "The mean must be zero within its statistical error (DMTN-101 4.2). Low-frequency noise of the electronics adds about 0.1 electron to that error."
     valid_from: 1990-01-01
   - test: MEAN
     kinds: [bias]
@@ -24,7 +24,7 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 10
-    reason: "Without overscan, the offset follows the temperature: some electrons within a night."
+    reason: "Without an overscan, the offset follows the temperature, and changes by a few electrons within a night."
     valid_from: 1990-01-01
   - test: MEAN
     kinds: [dark]
@@ -32,7 +32,7 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 0.5
-    reason: "DMTN-101 5.2: zero within the statistical error. Dark current follows the temperature: half an electron between exposures is usual."
+    reason: "The mean must be zero within its statistical error (DMTN-101 5.2). Dark current follows the temperature, so half an electron between exposures is normal."
     valid_from: 1990-01-01
   - test: MEAN
     kinds: [dark]
@@ -41,13 +41,13 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 20
-    reason: "Without overscan, offset and dark current follow the temperature."
+    reason: "Without an overscan, offset and dark current follow the temperature."
     valid_from: 1990-01-01
   - test: NOISE
     kinds: [bias, dark]
     warn: {low: -0.05, high: 0.05}
     error: {low: -0.20, high: 0.10}
-    reason: "DMTN-101 4.3, 5.3: 5 % of what read noise and dark current make; half as much again has failed. Below, too: a dead amp has no noise."
+    reason: "The noise should be within 5 % of that expected from read noise and dark current (DMTN-101 4.3, 5.3). Too little noise fails as well, because it indicates a dead amplifier."
     valid_from: 1990-01-01
   - test: NOISE
     kinds: [dark]
@@ -60,19 +60,19 @@ thresholds:
     kinds: [bias]
     warn: {low: -0.05, high: 0.05}
     error: {low: -0.20, high: 0.20}
-    reason: "DMTN-101 4.4: once cosmic rays are left out, nothing is left to clip."
+    reason: "Once cosmic rays are masked, clipping should not change the noise (DMTN-101 4.4)."
     valid_from: 1990-01-01
   - test: CR_NOISE
     kinds: [dark]
     warn: {low: -0.05, high: 0.05}
-    reason: "DMTN-101 5.4. Only told: a long dark has faint tails of tracks and the noise of hot pixels, and no combination suffers from them."
+    reason: "This test only warns (DMTN-101 5.4). A long dark has faint tails of cosmic rays and noisy hot pixels, which do not harm the combined dark."
     valid_from: 1990-01-01
   - test: READ_NOISE
     kinds: [bias, dark, flat]
     warn: {low: 0.8, high: 1.25}
     error: {low: 0.5, high: 2.0}
     required: [exposure, master]
-    reason: "Over the camera's nominal read noise: a factor of two is a dead or a broken channel."
+    reason: "The read noise is divided by the camera's nominal value. A factor of two indicates a dead or broken amplifier."
     valid_from: 1990-01-01
   - test: READ_NOISE
     kinds: [bias]
@@ -87,13 +87,13 @@ thresholds:
     overscan: false
     warn: {low: 0.8, high: 1.25}
     required: []
-    reason: "Without overscan, the read noise is that of the biases, which have passed."
+    reason: "Without an overscan, the read noise is that of the biases, which have passed."
     valid_from: 1990-01-01
   - test: READ_NOISE_CONSISTENT
     kinds: [bias, dark, flat]
     warn: {low: -0.05, high: 0.05}
     required: []
-    reason: "The overscan's scatter is that of the certified gains within 5 %. Without effect on success, as in cp_verify."
+    reason: "The overscan's scatter should be within 5 % of the read noise measured with the certified gains. As in cp_verify, this test only warns."
     valid_from: 1990-01-01
   - test: AMP_CORNER
     kinds: [bias, dark]
@@ -101,7 +101,7 @@ thresholds:
     warn: {low: -3, high: 3}
     error: {low: -30, high: 30}
     required: []
-    reason: "The corner that is read first, over the rest: drift of the electronics after a pause. Trended; only a gross one fails."
+    reason: "An offset of the corner that is read first shows a drift of the electronics after a pause. It is tracked as a trend, and only a large one fails."
     valid_from: 1990-01-01
   - test: AMP_CORNER
     kinds: [dark]
@@ -115,7 +115,7 @@ thresholds:
     kinds: [bias, dark]
     warn: {high: 0}
     required: []
-    reason: "Steps of the level within a read-out are known of some channels: told, not refused."
+    reason: "Some amplifiers are known to jump in level during the readout, so this test only warns."
     valid_from: 1990-01-01
   - test: LEVEL
     kinds: [bias]
@@ -124,7 +124,7 @@ thresholds:
     unit: electron
     warn: {low: -5, high: 5}
     error: {low: -30, high: 30}
-    reason: "The overscan takes out the level: what is left is the structure of the bias. More is light, or a broken overscan."
+    reason: "After the overscan is subtracted, only the structure of the bias should remain. A higher level indicates a light leak or a faulty overscan."
     valid_from: 1990-01-01
   - test: DARK_CURRENT
     kinds: [dark]
@@ -132,7 +132,7 @@ thresholds:
     warn: {low: -0.05, high: 0.3}
     error: {low: -0.5, high: 2}
     required: [exposure, master]
-    reason: "At operating temperature some hundredths of an electron per second; more is light or a warm detector."
+    reason: "At the operating temperature, the dark current is a few hundredths of an electron per second. More indicates a light leak or a warm detector."
     valid_from: 1990-01-01
   - test: DARK_CURRENT
     kinds: [dark]
@@ -140,7 +140,7 @@ thresholds:
     unit: electron/s
     warn: {low: -0.5, high: 2}
     error: {low: -5, high: 200}
-    reason: "Small cameras are cooled little or not at all: some electrons per second are usual. It needs a bias."
+    reason: "Small cameras have little or no cooling, so a few electrons per second are normal. The test needs a master bias."
     valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
@@ -148,7 +148,7 @@ thresholds:
     warn: {high: 0.005}
     error: {high: 0.05}
     required: [exposure]
-    reason: "Part of the amp above 5 electron/s, cosmic rays of long darks included."
+    reason: "The value is the fraction of the amplifier's pixels above 5 electron/s. In long darks it includes cosmic rays."
     valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
@@ -157,7 +157,7 @@ thresholds:
     warn: {high: 0.05}
     error: {high: 0.5}
     required: []
-    reason: "Pixels of warm sensors differ much in their dark current."
+    reason: "The dark current of a warm sensor varies widely from pixel to pixel."
     valid_from: 1990-01-01
 
   # Flat
@@ -165,13 +165,13 @@ thresholds:
     kinds: [flat]
     warn: {low: -0.15, high: 0.05}
     error: {low: -0.30, high: 0.10}
-    reason: "DMTN-101 10.X with the read noise in it. The brighter-fatter effect takes up to a seventh near full well; the flat's own noise adds."
+    reason: "The noise is compared with photon noise plus read noise (DMTN-101 10.X). The brighter-fatter effect lowers it by up to 15 % near full well, and the noise of the master flat raises it."
     valid_from: 1990-01-01
   - test: RATIO
     kinds: [flat]
     warn: {low: -0.02, high: 0.02}
     error: {low: -0.05, high: 0.05}
-    reason: "An amp's level over its detector's, once flattened: names the amp that DET SCATTER only counts."
+    reason: "The level of each flat-fielded amplifier is compared with that of its detector. This identifies the amplifier that makes the SCATTER test fail."
     valid_from: 1990-01-01
   - test: LEVEL
     kinds: [flat]
@@ -179,21 +179,21 @@ thresholds:
     warn: {low: 2000}
     error: {low: 200}
     required: [exposure, master]
-    reason: "With less light than that read noise rules."
+    reason: "At lower levels, the read noise dominates."
     valid_from: 1990-01-01
   - test: SATURATED
     kinds: [flat]
     warn: {high: 0.01}
     error: {high: 0.10}
     required: []
-    reason: "Part of the amp that is full: full wells differ, so no level in electrons holds for all cameras."
+    reason: "The value is the saturated fraction of the amplifier. Full wells differ, so no limit in electrons suits all cameras."
     valid_from: 1990-01-01
   - test: SCATTER
     kinds: [flat]
     scope: detector
     warn: {high: 0.02}
     error: {high: 0.05}
-    reason: "DMTN-101 10.Y: scatter of the amps' means over their mean."
+    reason: "The value is the scatter of the amplifiers' mean levels, relative to their mean (DMTN-101 10.Y)."
     valid_from: 1990-01-01
   - test: SCATTER
     kinds: [flat]
@@ -201,7 +201,7 @@ thresholds:
     warn: {high: 0.10}
     error: {high: 0.30}
     required: []
-    reason: "DMTN-101 10.Z over the mean. 5 % hold for a lit screen without vignetting; a focal plane's edge has less light, so wider."
+    reason: "The value is the scatter of the detectors' levels, relative to their mean (DMTN-101 10.Z). The limit is wider than 5 % to allow for vignetting."
     valid_from: 1990-01-01
   - test: GAIN
     kinds: [flat]
@@ -209,7 +209,7 @@ thresholds:
     warn: {low: -0.05, high: 0.08}
     error: {low: -0.15, high: 0.25}
     required: []
-    reason: "DMTN-101 6.1: gains from pairs within 5 % of those applied. The brighter-fatter effect makes pairs of bright flats read high."
+    reason: "Gains from pairs of flats should be within 5 % of the gains in use (DMTN-101 6.1). The brighter-fatter effect raises the result for bright flats."
     valid_from: 1990-01-01
   - test: GAIN
     kinds: [flat]
@@ -217,7 +217,7 @@ thresholds:
     overscan: false
     warn: {low: -0.15, high: 0.50}
     required: []
-    reason: "Small cameras state their gain roughly, and colour filters make pairs read high. A flat does not depend on it."
+    reason: "The stated gain of a small camera is approximate, and a colour filter array raises the measured one. The flat does not depend on the gain."
     valid_from: 1990-01-01
   - test: LEVELS
     kinds: [flat]
@@ -225,7 +225,7 @@ thresholds:
     subjects: [master]
     warn: {high: 0.05}
     error: {high: 0.30}
-    reason: "Scatter of the inputs' levels over their mean: the lamp. One exposure without light among ten is 0.33."
+    reason: "The relative scatter of the input exposures' levels shows an unstable lamp. One unlit exposure among ten gives 0.33."
     valid_from: 1990-01-01
 
   # All master calibs that are made by combining images
@@ -236,7 +236,7 @@ thresholds:
     unit: electron
     warn: {high: 2}
     error: {high: 20}
-    reason: "Levels of the inputs about each other: light, or a detector that warms up."
+    reason: "Differences between the input exposures' levels indicate a light leak or a detector that is warming up."
     valid_from: 1990-01-01
   - test: LEVELS
     kinds: [bias, dark]
@@ -246,7 +246,7 @@ thresholds:
     unit: electron
     warn: {high: 20}
     error: {high: 200}
-    reason: "Without overscan, the inputs' levels follow the temperature."
+    reason: "Without an overscan, the inputs' levels follow the temperature."
     valid_from: 1990-01-01
   - test: INPUT_SCATTER
     kinds: [bias, dark, flat]
@@ -254,7 +254,7 @@ thresholds:
     warn: {low: -0.3, high: 0.15}
     error: {low: -0.7, high: 0.5}
     required: []
-    reason: "Scatter of one input about the others, over what noise makes: inputs that are not alike, or no noise at all."
+    reason: "The pixel scatter between input exposures is compared with the expected noise. An excess means that the inputs differ; a deficit means that they have no noise."
     valid_from: 1990-01-01
   - test: INPUT_SCATTER
     kinds: [dark]
@@ -270,7 +270,7 @@ thresholds:
     subjects: [master]
     warn: {high: 0.001}
     error: {high: 0.02}
-    reason: "Part of the amp that no exposure measured."
+    reason: "The value is the fraction of the amplifier's pixels that have no valid data in any input exposure."
     valid_from: 1990-01-01
   - test: CLIPPED
     kinds: [bias, dark, flat]
@@ -278,7 +278,7 @@ thresholds:
     subjects: [master]
     warn: {high: 0.02}
     error: {high: 0.10}
-    reason: "Part of the inputs' pixels that was clipped: 0.3 % by chance; a tenth is an exposure unlike the others."
+    reason: "The value is the fraction of input pixels that were clipped. Noise gives 0.3 %; 10 % means that one exposure differs from the others."
     valid_from: 1990-01-01
 
   # Gains and photon transfer
@@ -286,27 +286,27 @@ thresholds:
     kinds: [ptc]
     warn: {low: -0.05, high: 0.05}
     error: {low: -0.20, high: 0.20}
-    reason: "DMTN-101 16.1: within 5 % of the camera's definition; a fifth away is a fit that went wrong, or another board."
+    reason: "The gain should be within 5 % of the camera's definition (DMTN-101 16.1). A difference of 20 % indicates a failed fit or replaced electronics."
     valid_from: 1990-01-01
   - test: NOISE
     kinds: [ptc]
     warn: {low: -0.10, high: 0.10}
     error: {low: -0.50, high: 1.0}
-    reason: "DMTN-101 16.2: read noise of the camera's definition."
+    reason: "The read noise should agree with the camera's definition (DMTN-101 16.2)."
     valid_from: 1990-01-01
   - test: TURNOFF
     kinds: [ptc]
     unit: electron
     warn: {low: 90000}
     required: []
-    reason: "DMTN-101 16.3: variance follows the light to 90 000 electron. A sequence that ends below says nothing of it."
+    reason: "The variance should rise with the signal up to 90 000 electrons (DMTN-101 16.3). A sequence that ends below this level cannot test it."
     valid_from: 1990-01-01
   - test: A00
     kinds: [ptc]
     unit: 1/electron
     warn: {low: -1.0e-5, high: 1.0e-6}
     required: []
-    reason: "DMTN-101 16.4: the brighter-fatter effect takes charge out of a pixel's variance. Of sensors that are not named below."
+    reason: "The brighter-fatter effect lowers a pixel's variance (DMTN-101 16.4). This range is for sensors other than those of e2v and ITL."
     valid_from: 1990-01-01
   - test: A00
     kinds: [ptc]
@@ -316,7 +316,7 @@ thresholds:
     error: {low: -2.0e-5, high: 1.0e-5}
     required: []
     cameras: [LSSTCam, LSSTComCam, LATISS]
-    reason: "DMTN-101 16.4, sensors of e2v. Far outside is a fit that went wrong."
+    reason: "This is the range for e2v sensors (DMTN-101 16.4). A value far outside it indicates a failed fit."
     valid_from: 1990-01-01
   - test: A00
     kinds: [ptc]
@@ -326,20 +326,20 @@ thresholds:
     error: {low: -2.0e-5, high: 1.0e-5}
     required: []
     cameras: [LSSTCam, LSSTComCam, LATISS]
-    reason: "DMTN-101 16.4, sensors of ITL. Far outside is a fit that went wrong."
+    reason: "This is the range for ITL sensors (DMTN-101 16.4). A value far outside it indicates a failed fit."
     valid_from: 1990-01-01
   - test: CHI2
     kinds: [ptc]
     warn: {high: 3}
     error: {high: 50}
-    reason: "Of the fit, per degree of freedom, with the errors that the number of pixels gives."
+    reason: "The value is the reduced chi-squared of the fit, with errors from the number of pixels."
     valid_from: 1990-01-01
   - test: N_PAIRS
     kinds: [ptc]
     scope: detector
     warn: {low: 8}
     error: {low: 3}
-    reason: "Three parameters need more than three pairs to know their own errors."
+    reason: "A fit of three parameters needs more than three pairs to estimate their errors."
     valid_from: 1990-01-01
 
   # Linearity, crosstalk, defects
@@ -348,57 +348,57 @@ thresholds:
     unit: percent
     warn: {high: 0.5}
     error: {high: 1.0}
-    reason: "What is left after the correction, of the signal, over the range that was measured: cp_verify's 1 %."
+    reason: "The value is the residual after the correction, relative to the signal, over the measured range. The limit of cp_verify is 1 %."
     valid_from: 1990-01-01
   - test: CORRECTION
     kinds: [linearity]
     unit: percent
     warn: {high: 3}
     error: {high: 15}
-    reason: "Largest correction, of the signal: amplifiers are linear to some percent below full well."
+    reason: "The value is the largest correction, relative to the signal. Below full well, amplifiers are linear to a few percent."
     valid_from: 1990-01-01
   - test: N_LEVELS
     kinds: [linearity]
     scope: detector
     warn: {low: 8}
     error: {low: 4}
-    reason: "A curve through fewer levels is a guess."
+    reason: "Fewer levels do not constrain the curve."
     valid_from: 1990-01-01
   - test: RESIDUAL
     kinds: [crosstalk]
     warn: {high: 0}
     error: {high: 2}
-    reason: "Coefficients of this amp that are significant still, once corrected. cp_verify allows none."
+    reason: "The value is the number of this amplifier's coefficients that remain significant after the correction. cp_verify allows none."
     valid_from: 1990-01-01
   - test: COEFFICIENT
     kinds: [crosstalk]
     warn: {high: 0.002}
     error: {high: 0.02}
-    reason: "Largest coefficient: some parts in ten thousand are usual."
+    reason: "The largest coefficient is usually a few parts in ten thousand."
     valid_from: 1990-01-01
   - test: FRACTION
     kinds: [defects]
     warn: {high: 0.01}
     error: {high: 0.10}
-    reason: "Part of the amp that is bad."
+    reason: "The value is the defective fraction of the amplifier's pixels."
     valid_from: 1990-01-01
   - test: OUTLIERS
     kinds: [defects]
     warn: {high: 0.0001}
     error: {high: 0.001}
-    reason: "Part of the pixels that are not masked, and stand out of dark or flat by more than the limit of a defect."
+    reason: "The value is the fraction of unmasked pixels that exceed the defect threshold in a dark or a flat."
     valid_from: 1990-01-01
   - test: FRACTION
     kinds: [defects]
     scope: detector
     warn: {high: 0.005}
     error: {high: 0.05}
-    reason: "Part of the detector that is bad: LSSTCam's are below 0.5 %."
+    reason: "The value is the defective fraction of the detector's pixels. For LSSTCam it is below 0.5 %."
     valid_from: 1990-01-01
   - test: BAD_COLUMNS
     kinds: [defects]
     scope: detector
     warn: {high: 20}
     error: {high: 400}
-    reason: "Columns, or parts of them, that are bad as a whole."
+    reason: "The value is the number of columns, or segments of columns, that are entirely defective."
     valid_from: 1990-01-01

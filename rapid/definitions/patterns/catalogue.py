@@ -159,16 +159,16 @@ BUILT_INS = (
     ),
     BuiltIn(
         "everything",
-        "every detector of any purpose, guiders and wavefront sensors too",
+        "every detector, including guiders and wavefront sensors",
         lambda layout, _: (frozenset(layout.camera.by_id),),
         ("all_detectors",),
     ),
     BuiltIn(
-        "raft_checkerboard", "every second raft; phase 1: the others", _without_arguments(shapes.raft_checkerboard)
+        "raft_checkerboard", "every second raft; can alternate with the others", _without_arguments(shapes.raft_checkerboard)
     ),
     BuiltIn(
         "ccd_checkerboard",
-        "every second detector; phase 1: the others",
+        "every second detector; can alternate with the others",
         _without_arguments(shapes.ccd_checkerboard),
         ("checkerboard", "detector_checkerboard"),
     ),
@@ -192,17 +192,17 @@ BUILT_INS = (
     BuiltIn("horizontal", "the middle row", _with_width(shapes.horizontal), parameters=(_WIDTH_PARAMETER,)),
     BuiltIn("vertical", "the middle column", _with_width(shapes.vertical), parameters=(_WIDTH_PARAMETER,)),
     BuiltIn("cross", "middle row and middle column", _with_width(shapes.cross), ("cardinals",), (_WIDTH_PARAMETER,)),
-    BuiltIn("crosses", "a cross in each raft; phase 1: the rafts' corners", _without_arguments(shapes.crosses)),
+    BuiltIn("crosses", "a cross in each raft; can alternate with the rafts' corners", _without_arguments(shapes.crosses)),
     BuiltIn(
         "rings",
-        f"n rings around the centre, {DEFAULT_RINGS} by default; phase 1: the gaps",
+        f"n rings around the centre, {DEFAULT_RINGS} by default; can alternate with the gaps",
         _rings,
         ("ring",),
         (Parameter("n", "whole", "number of rings"),),
     ),
     BuiltIn(
         "spiral",
-        "spiral arms, by default 2 arms of 1 turn each; phase 1: the gaps",
+        "spiral arms, by default 2 arms of 1 turn each; can alternate with the gaps",
         _spiral,
         ("spirals",),
         (
@@ -212,7 +212,7 @@ BUILT_INS = (
     ),
     BuiltIn(
         "unvignetted",
-        "science detectors wholly within a field radius",
+        "science detectors that lie entirely within the unvignetted field",
         _unvignetted,
         ("all_unvignetted",),
         (Parameter("radius_deg", "number", "field radius [deg]; by default that of the camera's definition"),),

@@ -12,7 +12,7 @@
   resolve_after: 3
   episode_gap_s: 1860  # 30 min plus a 1 min margin, so that exposures exactly 30 min apart stay in one episode
   during: [observing, paused]
-  message: "{n} exposures have lost light. {seq_num}: {detail}"
+  message: "Cloud in {n} exposures. Exposure {seq_num}: {detail}"
 
 - name: bad_exposure
   description: It fires when an on-sky exposure is graded Bad.
@@ -24,7 +24,7 @@
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  message: "{seq_num}: {detail}"
+  message: "Exposure {seq_num}: {detail}"
 
 - name: poor_exposures
   description: It fires when three exposures in a row are not Good, and at least one exposure since the problem began is Bad.
@@ -38,7 +38,7 @@
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  message: "{n} exposures are not good. {seq_num}: {detail}"
+  message: "{n} poor exposures. Exposure {seq_num}: {detail}"
 
 - name: failed_calibration
   description: It fires when a bias, dark, flat or master calibration has failed its verification.

@@ -26,9 +26,9 @@ def _format_duration(hours: float) -> str:
     Examples
     --------
     >>> _format_duration(0.01), _format_duration(0.03), _format_duration(2.5)
-    ('36 s', '2 min', '2.5 h')
+    ('36 s', '108 s', '2.5 h')
     """
-    if hours < 1 / 60:
+    if hours < 2 / 60:  # the same threshold as on the display's pages
         return f"{3600 * hours:.0f} s"
     return f"{60 * hours:.0f} min" if hours < 1.5 else f"{hours:.1f} h"
 

@@ -88,10 +88,10 @@ async function load() {
   setText(find("#sentence"), trouble.text);
   find("#sentence").dataset.severity = trouble.severity;
   const facts = {
-    State: alert.over_at ? `${nameState(alert)} (was ${trouble.severity})` : nameState(alert),
+    State: alert.over_at ? `${nameState(alert)} (severity: ${trouble.severity})` : nameState(alert),
     Time: formatPeriod(alert) + (alert.reopened_at ? `, fired again at ${formatTime(alert.reopened_at)}` : ""),
-    Rule: trouble.rule,
-    Exposure: makeExposureLink(trouble.exposure_id),
+    "Alert rule": trouble.rule,
+    "Latest exposure": makeExposureLink(trouble.exposure_id),
     Response: describeResponse(alert),
   };
   find("#about").replaceChildren(

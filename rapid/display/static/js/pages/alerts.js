@@ -36,7 +36,7 @@ function showAlerts(alerts, night) {
   find("#counts").replaceChildren(
     data.is_present ? makeCount(STATE_NAMES[night.state], describeNightState(night) || "state of the night") : "",
     makeCount(firing.length, "firing"),
-    makeCount(nCalling, "need attention", nCalling ? "bad" : null),
+    makeCount(nCalling, "not yet acknowledged", nCalling ? "bad" : null),
     makeCount(resolved.length, "resolved"),
   );
   find("#timeline").replaceChildren(alerts.length ? makeAlertTimeline(alerts) : "");

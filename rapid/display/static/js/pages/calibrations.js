@@ -8,6 +8,7 @@ import { askBuild, askLeaveOut, askRule, order, tellAffected } from "../widgets/
 import { ask } from "../shared/orders.js";
 import { showTrend, startTrends } from "../widgets/trends.js";
 import { SIGNS, VerdictPlane, wordOf } from "../widgets/verdictplane.js";
+import { testTitle } from "../shared/titles.js";
 
 const data = boot();
 const query = new URLSearchParams(location.search);
@@ -23,16 +24,6 @@ const keyOf = (subject) => `${subject.exposure_id}:${subject.pipeline}`;
 const word = (outcome) => el("span", { class: "outcome", "data-outcome": outcome ?? "none" }, wordOf(outcome));
 const title = (subject) => `${subject.kind}${subject.physical_filter && subject.kind === "flat" ? ` ${subject.physical_filter}` : ""}${subject.is_master ? ", master calib" : ""}`;
 
-/** What the tests measure whose names do not say it. */
-const TEST_NOTES = new Map([
-  ["RATIO", "amplifier level / CCD level"],
-  ["PIXELS", "fraction without data"],
-  ["LEVEL", "mean signal"],
-  ["LEVELS", "scatter of the inputs' levels"],
-  ["SCATTER", "of the mean levels"],
-  ["CLIPPED", "fraction of input pixels"],
-]);
-
 function remember() {
   const now = new URLSearchParams();
   if (!followsNow) now.set("day", dayObs);
@@ -47,17 +38,17 @@ function showSubjects() {
   const { subjects } = night;
   const absent = ["bias", "dark", "flat"].filter((kind) => !subjects.some((subject) => subject.kind === kind));
   setText($("#n-subjects"), String(subjects.length));
-  setText($("#absent-kinds"), subjects.length && absent.length ? `No ${absent.join(" or ")} in this night` : "");
+  setText($("#absent-kinds"), subjects.length && absent.length ? `(no ${absent.join(" or ")} this night)` : "");
   for (const [id, other] of [["before", night.previous], ["after", night.next]]) {
     $(`#${id}`).hidden = !other;
     if (other) $(`#${id}`).href = below(`/calibrations?day=${other}`);
   }
   $("#subjects").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Seq", "Kind", "UTC", "CCDs", "Outcome", "Reason"].map((text) => el("th", { scope: "col" }, text)))),
+    el("thead", {}, el("tr", {}, ["Seq", "Kind", "UTC", "CCDs", "Verification", "Problems"].map((text) => el("th", { scope: "col" }, text)))),
     el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.seq_num}`, onclick: () => choose(keyOf(subject)) }, seq(subject.seq_num))),
       el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(subject.outcome)),
-      el("td", { title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${subject.failures.slice(0, 3).join(", ")}${subject.failures.length > 3 ? " …" : ""}` : subject.warnings))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures in this night"))));
+      el("td", { title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${subject.failures.slice(0, 3).join(", ")}${subject.failures.length > 3 ? " …" : ""}` : subject.warnings))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
 }
 
 async function choose(key) {
@@ -83,11 +74,11 @@ async function showMatrix() {
   matrix = await getJSON(`/api/calibrations/matrix/${subject.exposure_id}/${subject.pipeline}`);
   const select = $("#test");
   const before = select.value;
-  select.replaceChildren(el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, TEST_NOTES.has(test) ? `${test}: ${TEST_NOTES.get(test)}` : test)));
+  select.replaceChildren(el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, testTitle(test))));
   select.value = matrix.tests.includes(before) ? before : "";
   plane.test = select.value;
   plane.show(matrix.detectors);
-  setText($("#plane-note"), `${title(matrix.subject)} ${seq(subject.seq_num)}`);
+  setText($("#plane-note"), `${title(matrix.subject)}, seq ${seq(subject.seq_num)}`);
   showLegend();
   if (detector !== null) await pickDetector(detector);
 }
@@ -98,7 +89,7 @@ function showLegend() {
     const outcome = plane.outcomeOf(cell) ?? "none";
     counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
   }
-  $("#legend").replaceChildren(...[...counts].map(([outcome, n]) => el("span", { class: "outcome", "data-outcome": outcome }, `${outcome === "none" ? "not verified" : wordOf(outcome)} ${n}`)));
+  $("#legend").replaceChildren(...[...counts].map(([outcome, n]) => el("span", { class: "outcome", "data-outcome": outcome }, `${outcome === "none" ? "not verified" : wordOf(outcome)}: ${n} CCD${n === 1 ? "" : "s"}`)));
   const failing = matrix.detectors.flatMap((one) => one.failures.map((text) => `${one.name} ${text}`)).filter((text) => !plane.test || text.endsWith(` ${plane.test}`));
   setText($("#failing"), failing.length ? `✕ ${failing.slice(0, 14).join(", ")}${failing.length > 14 ? ` and ${failing.length - 14} more` : ""}` : matrix.tests.length ? (matrix.subject.warnings ? `▲ No amplifier failed. Number of warnings by test: ${matrix.subject.warnings}.` : "No amplifier failed.") : "This exposure or calib was not verified.");
 }
@@ -134,7 +125,7 @@ async function pickDetector(id) {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Test"), el("th", { scope: "col" }, "Limit"), el("th", { scope: "col", class: "num" }, "CCD"), amps.map((amp) => el("th", { scope: "col", class: "num" }, amp)))),
       el("tbody", {}, names.map((test) => {
         const any = found.tests.find((one) => one.test === test);
-        return el("tr", {}, el("th", { scope: "row" }, any.unit ? `${test} [${any.unit}]` : test), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns outside ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
+        return el("tr", {}, el("th", { scope: "row" }, any.unit ? `${testTitle(test)} [${any.unit}]` : testTitle(test)), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns outside ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
       })))) : el("p", { class: "dim" }, "This CCD was not verified."),
     ...Object.entries(found.excluded).map(([amp, reason]) => el("p", { class: "dim" }, `${amp} is excluded: ${reason}`)));
 }
@@ -165,11 +156,11 @@ function showMasters() {
   setText($("#n-masters"), String(shown.length));
   const counts = (table) => Object.entries(table).map(([name, n]) => `${n} ${name.replace("_", " ")}`).join(", ");
   $("#masters").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Kind", "Filter", "Valid from (UTC)", "Valid until", "Version", "Built", "Inputs", "State", "Verification", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
+    el("thead", {}, el("tr", {}, ["Kind", "Filter", "Valid from (UTC)", "Valid until", "Version", "Built", "Exposures", "State of the CCDs", "Verification", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, shown.length ? shown.flatMap((one) => {
       const key = `${one.kind} ${one.physical_filter} ${one.valid_from} ${one.version}`;
       const open = opened.has(key);
-      const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "open"), el("td", {}, String(one.version)),
+      const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "no end"), el("td", {}, String(one.version)),
         el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.states)}, in use`) : counts(one.states)), el("td", {}, counts(one.outcomes)),
         el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, open ? "Hide CCDs" : "Show CCDs")));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
@@ -250,7 +241,7 @@ async function loadLeftOut() {
           await change("DELETE", `/api/${what === "rule" ? "exclusion-rules" : "exposure-exclusions"}/${one.id}?reason=${encodeURIComponent(reason)}`);
           await loadLeftOut();
         });
-      } }, "End…")))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No exposure is excluded"))));
+      } }, what === "rule" ? "End…" : "Include…")))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No exposure is excluded"))));
 }
 
 /** The list in an answer, under any name. */

@@ -63,7 +63,7 @@ function show() {
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${one.run}`, onclick: () => choose(one.run === chosen ? null : one.run) }, el("span", { class: "state", "data-state": SIGN[one.state] }, one.state))),
       el("td", { class: "wrap" }, el("b", {}, one.run), one.label && one.label !== `campaign ${one.run}` ? ` ${one.label}` : "", el("div", { class: "dim" }, words(one))),
       el("td", {}, bar(one)), el("td", { class: "wrap" }, outcome(one)),
-      el("td", {}, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaigns yet. A campaign reprocesses whole nights and keeps the earlier results."))));
+      el("td", {}, one.asked_by || DASH), el("td", {}, begun(one)))) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, "No campaigns yet."))));
   if (focused) $(`#campaigns tr[data-run="${CSS.escape(focused)}"] button`)?.focus();
   reports.offer(campaigns.map((one) => one.run));
   showChosen();
@@ -92,7 +92,7 @@ function showChosen() {
     el("div", { class: "counts" },
       makeCard("Exposures", `${one.progress.exposures_done} of ${one.progress.exposures_of ?? "?"}`, "finished"),
       makeCard("CCDs", `${one.progress.done} of ${one.progress.of}`, isOver(one) ? "" : "so far"),
-      one.answer ? makeCard("Results", one.answer.n_results, one.answer.n_before ? `${one.answer.n_before} batches were already processed` : "") : "",
+      one.answer ? makeCard("Results", one.answer.n_results, one.answer.n_before ? `already processed before: ${one.answer.n_before}` : "") : "",
       one.answer ? makeCard("Without a result", counted(one.answer.n_failed), "", one.answer.n_failed ? "warn" : null) : ""),
     el("div", { class: "columns" },
       el("table", { class: "facts" },

@@ -8,6 +8,7 @@ import { ask } from "../shared/orders.js";
 import { latencyBar } from "../widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "../widgets/workplane.js";
 import { sourceTitle } from "../shared/stream.js";
+import { pluralize, workerModeNote } from "../shared/titles.js";
 
 const data = boot();
 const plane = new WorkPlane($("#plane"), data.camera, { onPick: (id) => highlight(id) });
@@ -60,7 +61,7 @@ function showScaling() {
     return el("form", { class: "scale-form", onsubmit: (event) => {
       event.preventDefault();
       order({ kind: "scale", target: one.name, value: Number(n.value) }, `Run ${n.value} instead of ${one.n_workers} workers on ${one.host}?`);
-    } }, el("span", {}, `${one.name}: `), n, el("span", { class: "dim" }, `of at most ${one.max_workers} quick-look workers`), el("button", {}, "Scale…"));
+    } }, el("span", {}, `${one.name}: `), n, el("span", { class: "dim" }, `workers (maximum ${one.max_workers})`), el("button", {}, "Scale…"));
   }) : [el("p", { class: "dim" }, "The number of workers cannot be changed from here. It is set where they were started: in Kubernetes, or by hand.")]));
 }
 
@@ -77,10 +78,10 @@ function showCounts() {
   const count = (title, value, note, mood) => el("div", { "data-state": mood ?? null }, el("h2", {}, title), el("b", {}, String(value)), el("span", { class: "dim" }, note ?? ""));
   const by = (name) => view.workers.filter((worker) => worker.condition === name).length;
   $("#counts").replaceChildren(
-    count("Workers", view.workers.length, CONDITIONS.filter(by).map((name) => `${by(name)} ${name}`).join(", ") || "nothing will be processed", by("missing") || !view.workers.length ? "bad" : null),
-    count("Running", view.running, "jobs"), count("Queued", total("current"), "of the newest exposure"), count("Backlog", total("backlog"), "of older exposures"),
-    count("To be retried", view.delayed, "jobs waiting after an error"), count("Exposure summaries", view.gathers_running, `in progress, ${view.gathers_due} pending`), count("Failed", view.n_dead_letters, "after all attempts", view.n_dead_letters ? "warn" : null),
-    count("Worker mode", view.mode, "set on the Control page"), count("Head", view.leader ? "running" : "none", view.leader ? `leader: ${view.leader}` : "new images are not processed", view.leader ? null : "bad"), count("Open pages", view.viewers, "connected to this display"));
+    count("Workers", view.workers.length, CONDITIONS.filter(by).map((name) => `${by(name)} ${name === "free" ? "idle" : name}`).join(", ") || "nothing will be processed", by("missing") || !view.workers.length ? "bad" : null),
+    count("Running", view.running, "jobs"), count("Queued", total("current"), "jobs, newest exposure"), count("Backlog", total("backlog"), "jobs, older exposures"),
+    count("To be retried", view.delayed, "jobs, after an error"), count("Summaries", view.gathers_running, `being made, ${view.gathers_due} waiting`), count("Failed", view.n_dead_letters, "jobs, after all retries", view.n_dead_letters ? "warn" : null),
+    count("Worker mode", view.mode, workerModeNote(view.mode)), count("Head", view.leader ? "running" : "none", view.leader ? `process “${view.leader}”` : "new images are not processed", view.leader ? null : "bad"), count("Browser tabs", view.viewers, "connected"));
   setText($("#as-of"), `as of ${clock(utcMs(view.as_of))} UTC`);
 }
 
@@ -92,13 +93,13 @@ function showPlane() {
   const counts = CONDITIONS.map((name) => [name, cells.filter((cell) => cell.state === name).length]).filter(([, n]) => n);
   $("#legend").replaceChildren(...counts.map(([name, n]) => el("span", {}, el("i", { "data-state": name }), `${name} ${n}`)), el("span", {}, el("i", { class: "nobody" }), "no worker is processing it"));
   const pinned = view.workers.filter((worker) => worker.pinned.length).length;
-  setText($("#plane-note"), pinned ? `${pinned} workers are pinned to CCDs` : "any worker can process any CCD");
+  setText($("#plane-note"), pinned ? `${pluralize(pinned, "worker")} assigned to fixed CCDs` : "any worker can process any CCD");
 }
 
 function showWorkers() {
   setText($("#n-workers"), String(view.workers.length));
   const busy = (worker) => worker.jobs.map((job) => job.job_id).join(" ") || DASH;
-  fill("#workers", [["Worker"], ["State"], ["Job"], ["Running for", "num"], ["Pinned to"], ["Pools"], ["Host"], ["Memory [MB]", "num"], ["Last heartbeat", "num"], [""]],
+  fill("#workers", [["Worker"], ["State"], ["Job"], ["Running for", "num"], ["Assigned CCDs"], ["Pools"], ["Host"], ["Memory [MB]", "num"], ["Last heartbeat", "num"], [""]],
     view.workers.map((worker) => ({
       "data-worker": worker.worker_id,
       cells: [worker.worker_id, state(worker.condition, worker.condition === "free" ? "idle" : worker.condition), busy(worker), worker.since_s === null ? DASH : `${number(worker.since_s, 1)} s`,
@@ -117,9 +118,9 @@ function showLetters() {
 }
 
 function showRest() {
-  fill("#queues", [["Pool"], ["Newest exposure", "num"], ["Backlog", "num"], ["Free workers", "num"]], view.queues.map((queue) => row(queue.pool, String(queue.current), String(queue.backlog), String(queue.free_workers))), "No queue yet");
+  fill("#queues", [["Pool"], ["Newest exposure", "num"], ["Backlog", "num"], ["Idle workers", "num"]], view.queues.map((queue) => row(queue.pool, String(queue.current), String(queue.backlog), String(queue.free_workers))), "No queue yet");
   const step = { wait: "waiting for a worker", run: "processing one CCD", total: "from arrival to summary" };
-  fill("#latencies", [["Pipeline"], ["Step"], ["n", "num"], ["Median [s]", "num"], ["99 % [s]", "num"], ["Maximum [s]", "num"], ["Median and 99th percentile"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2), latencyBar(one, view.latencies))), "No job yet");
+  fill("#latencies", [["Pipeline"], ["Step"], ["Samples", "num"], ["Median [s]", "num"], ["99th percentile [s]", "num"], ["Maximum [s]", "num"], ["Median and 99th percentile"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2), latencyBar(one, view.latencies))), "No job yet");
 }
 
 function showPublish() {
@@ -127,13 +128,13 @@ function showPublish() {
   const status = told?.status;
   const late = told && told.age_s > 30 ? `, last report ${span(told.age_s * 1000)} ago` : "";
   setText($("#publish-note"), status ? [`${status.name}${late}`, status.behind_s === null ? "" : `delivery lag ${number(status.behind_s, 1)} s`].filter(Boolean).join(" · ") : "");
-  fill("#publish", [["Destination"], ["State"], ["Waiting", "num"], ["Oldest", "num"], ["Sent", "num"], ["Failed", "num"], ["Last sent (UTC)"], ["Remarks", "wrap"]],
+  fill("#publish", [["Destination"], ["State"], ["Waiting", "num"], ["Longest wait", "num"], ["Sent", "num"], ["Failed", "num"], ["Last sent (UTC)"], ["Remarks", "wrap"]],
     (status?.destinations ?? []).map((one) => row(one.name, state(one.is_up ? "up" : "down", one.is_up ? "up" : `down since ${clock(utcMs(one.down_since))}`), String(one.n_waiting), one.n_waiting ? span(one.oldest_s * 1000) : DASH,
       String(one.n_sent), String(one.n_dead), clock(utcMs(one.last_sent)), [one.is_up ? "" : one.error, one.is_incomplete ? "the outbox was full; the rest will be sent later" : "", ...one.notes].filter(Boolean).join("; "))),
     status ? "No destination is configured" : "Nothing is being sent: no publishing process is running");
   const dead = (status?.destinations ?? []).flatMap((one) => one.dead.map((letter) => [one.name, letter]));
   const troubles = status?.troubles ?? [];
-  const lines = [...dead.map(([name, letter]) => el("p", {}, el("span", { class: "state", "data-state": "failed" }, `${name} failed`), ` ${letter.key}: ${letter.error} `, el("span", { class: "dim" }, `${letter.failures} attempts, ${clock(utcMs(letter.at))} UTC`))),
+  const lines = [...dead.map(([name, letter]) => el("p", {}, el("span", { class: "state", "data-state": "failed" }, `${name} failed`), ` ${letter.key}: ${letter.error} `, el("span", { class: "dim" }, `${pluralize(letter.failures, "attempt")}, ${clock(utcMs(letter.at))} UTC`))),
     ...troubles.map((text) => el("p", {}, el("span", { class: "state", "data-state": "warn" }, text)))];
   const text = JSON.stringify([dead, troubles]);
   if ($("#publish-dead").dataset.text === text) return;
@@ -142,7 +143,7 @@ function showPublish() {
 }
 
 function showSourceTable(sources) {
-  fill("#source-table", [["Source"], ["State"], ["Since (UTC)"], ["Reason"]], sources.map((source) => row(sourceTitle(source), state(source.is_up ? "up" : "down"), clock(utcMs(source.since)), source.reason)), "Not checked yet");
+  fill("#source-table", [["Database"], ["State"], ["Since (UTC)"], ["Error"]], sources.map((source) => row(sourceTitle(source), state(source.is_up ? "up" : "down"), clock(utcMs(source.since)), source.reason)), "Not checked yet");
 }
 
 async function load() {
@@ -168,7 +169,7 @@ async function loadFailures() {
 async function loadQuarantine() {
   const { records } = await getJSON("/api/quarantine");
   setText($("#n-quarantine"), String(records.length));
-  fill("#quarantine", [["Time (UTC)"], ["Reason", "wrap"], ["Code"], ["Size", "num"], ["Raw"]],
+  fill("#quarantine", [["Time (UTC)"], ["Reason", "wrap"], ["Error code"], ["Size", "num"], ["File"]],
     records.map((record) => row(clock(utcMs(record.quarantined_at)), record.reason, record.code, record.size_bytes === null ? DASH : `${record.size_bytes} B`, el("span", { class: "mono" }, record.uri))), "No raws are quarantined.");
 }
 

@@ -8,6 +8,7 @@ import { clock, DASH } from "../shared/format.js";
 import { PaintPlane } from "../widgets/paintplane.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
+import { changeSourceTitle } from "../shared/titles.js";
 
 const data = boot();
 const camera = { ...data.camera, amps: data.amps };
@@ -82,9 +83,9 @@ function showPhases() {
   const buttons = n > 1 ? [...Array(Math.min(n, 12)).keys()].map((phase) => el("button", {
     type: "button", "aria-pressed": String(phase === preview.phase), onclick: () => showPattern(preview.text, phase),
   }, String(phase))) : [];
-  const label = n > 1 ? el("span", { class: "dim" }, "phase") : el("span", { class: "dim" }, "the same CCDs in every exposure");
+  const label = n > 1 ? el("span", { class: "dim" }, "set of CCDs") : el("span", { class: "dim" }, "This pattern selects the same CCDs in every exposure.");
   const group = el("div", { class: "segments", role: "group", "aria-label": "Phase", id: "phases" }, buttons);
-  const hint = n > 1 && form.value("visit_mode") === "constant" ? el("span", { class: "dim" }, "only phase 0 is used, because the visit mode is constant") : null;
+  const hint = n > 1 && form.value("visit_mode") === "constant" ? el("span", { class: "dim" }, "Only set 0 is used, because the alternation is “constant”.") : null;
   $("#tools-preview").replaceChildren(label, ...(n > 1 ? [group] : []), ...(hint ? [hint] : []));
   if (plane.mode !== "draw") setText($("#expression"), preview.expression ?? "");
 }
@@ -146,7 +147,7 @@ function showControl(document_) {
   control = document_;
   const { version, changed_by: by, changed_ms: ms, reason } = control;
   const when = ms ? `${new Date(ms).toISOString().slice(0, 10)} ${clock(ms)} UTC` : "";
-  $("#in-force").replaceChildren(...(version ? [el("b", {}, `version ${version}`), ` by ${by} ${when}`, reason ? ` “${reason}”` : ""] : [el("b", {}, "defaults"), " never changed"]));
+  $("#in-force").replaceChildren(...(version ? [el("b", {}, `version ${version}`), ` set by ${by}, ${when}`, reason ? ` “${reason}”` : ""] : [el("b", {}, "defaults"), " never changed"]));
   form.show(control);
 }
 
@@ -164,7 +165,7 @@ async function load() {
     showControl(document_);
     $("#load-error").hidden = true;
   } catch (error) {
-    setText($("#load-error"), `The control state cannot be read: ${error.message}`);
+    setText($("#load-error"), `The settings cannot be read: ${error.message}`);
     $("#load-error").hidden = false;
   }
   await showLog();
@@ -196,9 +197,9 @@ async function showLog() {
     el("thead", {}, el("tr", {}, ["Version", "Time (UTC)", "Author", "Source", "Change", "Reason"].map((title, at) => el("th", { class: at ? "" : "num" }, title)))),
     el("tbody", {}, entries.length ? entries.map((entry) => el("tr", {},
       el("td", { class: "num" }, String(entry.version)),
-      el("td", {}, `${new Date(entry.changed_ms).toISOString().slice(5, 10)} ${clock(entry.changed_ms)}`),
-      el("td", {}, entry.changed_by), el("td", {}, entry.door),
-      el("td", { class: "changes" }, Object.keys({ ...entry.before, ...entry.after }).map((field) => el("div", {}, el("span", { class: "dim" }, `${field} `), `${word(entry.before[field])} → `, el("b", {}, word(entry.after[field]))))),
+      el("td", {}, `${new Date(entry.changed_ms).toISOString().slice(0, 10)} ${clock(entry.changed_ms)}`),
+      el("td", {}, entry.changed_by), el("td", {}, changeSourceTitle(entry.door)),
+      el("td", { class: "changes" }, Object.keys({ ...entry.before, ...entry.after }).map((field) => el("div", {}, el("span", { class: "dim", title: field }, `${form.titleOf(field)} `), `${word(entry.before[field])} → `, el("b", {}, word(entry.after[field]))))),
       el("td", {}, entry.reason))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "Nothing has been changed yet: the defaults apply."))));
 }
 

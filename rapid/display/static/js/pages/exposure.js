@@ -25,6 +25,7 @@ import { summaryNumbers } from "../widgets/summarynumbers.js";
 import { evidence, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
+import { describeMetric, detectorStateTitle, fieldTitle, productTitle, stepTitle } from "../shared/titles.js";
 
 const data = boot();
 const { camera } = data;
@@ -100,9 +101,9 @@ function drawGantt() {
   setText(button, wholeTimeline ? "up to the first summary" : `show ${gantt.nLater} later step${gantt.nLater === 1 ? "" : "s"}`);
   setText($("#gantt-note"), timeline.zero ? `0 s is ${{ posted: "the arrival of the first file", "first job": "the first job" }[timeline.zero_is] ?? timeline.zero_is}, ${clock(Date.parse(timeline.zero))} UTC` : "");
   const kinds = new Set(gantt.lanes.flatMap((lane) => lane.bars.map((bar) => bar.kind)));
-  $("#gantt-legend").replaceChildren(...colours.map(([name, colour]) => el("span", {}, el("i", { style: `background:${colour};border:0` }), name)),
-    el("span", {}, el("i", { class: "thin" }), "waiting"),
-    ...[["gather", "accent"], ["plots", "good"], ["publish", "text"]].filter(([kind]) => kinds.has(kind)).map(([kind, colour]) => el("span", {}, el("i", { style: `background:var(--${colour});border:0` }), kind)));
+  $("#gantt-legend").replaceChildren(...colours.map(([name, colour]) => el("span", {}, el("i", { style: `background:${colour};border:0` }), stepTitle(name))),
+    el("span", {}, el("i", { class: "thin" }), "waiting for a worker"),
+    ...[["gather", "accent"], ["plots", "good"], ["publish", "text"]].filter(([kind]) => kinds.has(kind)).map(([kind, colour]) => el("span", {}, el("i", { style: `background:var(--${colour});border:0` }), stepTitle(kind))));
 }
 
 // ---- the table of detectors -----------------------------------------------------------------------
@@ -117,16 +118,16 @@ function showTable() {
     if (x === null || x === undefined || y === null || y === undefined) return (x === null || x === undefined) - (y === null || y === undefined);
     return (sort.down ? -1 : 1) * (typeof x === "number" ? x - y : String(x).localeCompare(String(y)));
   });
-  const head = (key, title, isNumber) => el("th", { class: isNumber ? "num" : "", "aria-sort": sort.key === key ? (sort.down ? "descending" : "ascending") : null },
+  const head = (key, title, isNumber, tooltip) => el("th", { class: isNumber ? "num" : "", title: tooltip, "aria-sort": sort.key === key ? (sort.down ? "descending" : "ascending") : null },
     el("button", { onclick: () => {
       sort = { key, down: sort.key === key ? !sort.down : false };
       showTable();
     } }, title));
   $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "Id", true), head("name", "CCD"), head("state", "State"),
-    shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true)), el("th", {}, "Reason")));
+    shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true, describeMetric(quantity))), el("th", {}, "Problem")));
   $("#detectors tbody").replaceChildren(...cells.map((cell) => el("tr", { "data-href": `?detector=${cell.detector}`, "data-detector": cell.detector, "aria-selected": String(cell.detector === opened) },
     el("td", { class: "num" }, String(cell.detector)), el("td", {}, el("a", { href: `?detector=${cell.detector}` }, cell.name)),
-    el("td", {}, el("span", { class: "state", "data-state": cell.state }, cell.state)),
+    el("td", {}, el("span", { class: "state", "data-state": cell.state }, detectorStateTitle(cell.state))),
     shown.map((quantity) => el("td", { class: "num" }, number(cell.metrics[quantity.key], quantity.decimals))),
     el("td", { title: cell.reason }, cell.reason ?? ""))));
   setText($("#count"), String(cells.length));
@@ -160,32 +161,19 @@ async function showFailures() {
 
 const facts = (title, entries) => (entries.length ? el("div", {}, el("h2", {}, title), el("table", { class: "facts" }, entries.map(([name, value]) => el("tr", {}, el("td", {}, name), el("td", {}, value))))) : null);
 
-/** Labels for the keys that do not explain themselves. */
-const LABELS = new Map([
-  ["plots_after_s", "delay before the plots"],
-  ["posted_after_s", "first raw to jobs queued [s]"],
-  ["phase", "step of an alternating pattern"],
-  ["guaranteed", "guaranteed (every CCD)"],
-  ["shed_level", "load shedding level (0: none)"],
-  ["shed_to", "load shedding pattern"],
-  ["predicted_s", "predicted processing time [s]"],
-  ["cadence_s", "time between exposures [s]"],
-  ["visit", "exposure count for alternating"],
-]);
-
 async function showAbout() {
   const versions = await getJSON(`/api/exposures/${id}/versions`);
   const shownFact = ([name, value]) => value !== null && value !== "" && !["detector", "detector_name", "detector_serial", "excluded_amps"].includes(name);
   const word = (value) => (typeof value === "number" && !Number.isInteger(value) ? String(Number(value.toPrecision(7))) : String(value));
   const fromBegin = taiMs(view.info.begin);
-  const versionList = versions.map((summary) => [`${summary.pipeline} v${summary.version}`, el("span", {},
-    `${summary.n_finished}/${summary.n_expected}, ${summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
-    ...Object.entries(summary.products).map(([kind, key]) => el("a", { href: productUrl(key) }, `${kind} `)))]);
-  const newest = view.summaries.flatMap((summary) => Object.entries(summary.timings).map(([step, seconds]) => [`${summary.pipeline} ${LABELS.get(step) ?? step.replace(/_s$/, "")}`, `${number(seconds, 3)} s`]));
+  const versionList = versions.map((summary) => [`${summary.pipeline}, version ${summary.version}`, el("span", {},
+    `${summary.n_finished}/${summary.n_expected} CCDs, ${summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
+    ...Object.entries(summary.products).flatMap(([kind, key]) => [" · ", el("a", { href: productUrl(key) }, productTitle(kind))]))]);
+  const newest = view.summaries.flatMap((summary) => Object.entries(summary.timings).map(([step, seconds]) => [`${summary.pipeline}: ${stepTitle(step.replace(/_s$/, ""))}`, `${number(seconds, 3)} s`]));
   $("#about").replaceChildren(...[
-    facts("Summaries", versionList),
-    facts("Processing time", newest),
-    facts("Exposure", [["start (UTC)", clock(fromBegin)], ...Object.entries(view.info).filter(shownFact).map(([name, value]) => [["begin", "end"].includes(name) ? `${name} TAI` : (LABELS.get(name) ?? name.replaceAll("_", " ")), word(value)])]),
+    facts("Summaries and their files", versionList),
+    facts("Time to make the summary", newest),
+    facts("Header values", [["start (UTC)", clock(fromBegin)], ...Object.entries(view.info).filter(shownFact).map(([name, value]) => [fieldTitle(name), word(value)])]),
     facts("Control settings", dispatched()),
     facts("Excluded", excluded()),
     summaryNumbers(view.row.metrics, camera),
@@ -195,7 +183,7 @@ async function showAbout() {
 /** The control state under which this exposure was processed. */
 function dispatched() {
   const summary = view.summaries.find((one) => one.pipeline === view.row.pipeline) ?? view.summaries[0];
-  return Object.entries(summary?.control ?? {}).map(([name, value]) => [LABELS.get(name) ?? name.replaceAll("_", " "), value !== null && typeof value === "object" ? JSON.stringify(value) : number(value, Number.isInteger(value) ? 0 : 2)]);
+  return Object.entries(summary?.control ?? {}).map(([name, value]) => [fieldTitle(name), value !== null && typeof value === "object" ? JSON.stringify(value) : number(value, Number.isInteger(value) ? 0 : 2)]);
 }
 
 /** Excluded detectors and amps of this exposure, with the reasons. */

@@ -6,6 +6,8 @@ import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
+import { sizeUnit } from "../shared/sizes.js";
+import { pluralize } from "../shared/titles.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
@@ -16,13 +18,13 @@ let [sweepAt, frontAt] = [new URLSearchParams(location.search).get("sweep"), Num
 // A focuser has absolute positions in its own unit; a hexapod has offsets from its command.
 const { unit, mm: unitMm } = data.focuser ?? { unit: "mm", mm: 1 };
 const positionAxis = { title: "Focus position", unit, decimals: unit === "mm" ? 3 : 0 };
-const FRONT_PLOTS = { wavefront_plot: "fit", wavefront_donuts_plot: "donuts", wavefront_fwhm_map: "FWHM map" };
+const FRONT_PLOTS = { wavefront_plot: "plot of the fit", wavefront_donuts_plot: "donuts", wavefront_fwhm_map: "FWHM map" };
 const bestAxis = data.focuser ? { ...positionAxis, title: "Best focus" } : { title: "Best focus or focus offset", unit: "µm", decimals: 1 };
 const asPosition = (mm) => mm && mm / unitMm;
 const asBest = (um) => um && (data.focuser ? um / 1000 / unitMm : um);
 
 const visit = (id) => go(`/exposure/${id}`);
-const sweepPlot = new Plot($("#sweep"), { name: "FWHM through focus", x: positionAxis, y: { title: "FWHM", unit: "″", decimals: 2 }, onPick: visit });
+const sweepPlot = new Plot($("#sweep"), { name: "FWHM through focus", x: positionAxis, y: { title: "FWHM", unit: sizeUnit(), decimals: 2 }, onPick: visit });
 const shapePlot = new Plot($("#shape"), { name: "Ellipticity through focus", x: positionAxis, y: { title: "Ellipticity", unit: "", decimals: 4 }, onPick: visit, zeroLine: true });
 const historyPlot = new Plot($("#history"), { name: "Focus over the night", x: { title: "UTC", time: true }, y: bestAxis, onPick: visit, zeroLine: !data.focuser });
 const nollTicks = () => wavefront?.noll.map((j) => ({ at: j, text: String(j) })).filter((_, at) => wavefront.noll.length <= 14 || at % 2 === 0) ?? [];
@@ -47,7 +49,7 @@ function showSweep() {
   if (sweep?.plot) $("#sweep-plot").href = productUrl(sweep.plot);
   const hue = colours();
   if (!sweep) {
-    const empty = "No focus sweep in this night";
+    const empty = "No focus sweep this night";
     sweepPlot.show({ series: [], empty });
     shapePlot.show({ series: [], empty });
     $("#sweep-facts").replaceChildren();
@@ -70,10 +72,10 @@ function showSweep() {
     empty: "No ellipticity measured yet",
   });
   const astigmatism = sweep.astigmatism;
-  const slope = (at) => (astigmatism ? withError(astigmatism.slope_arcsec2_per_mm[at], astigmatism.slope_error_arcsec2_per_mm[at], 3, "″²/mm") : DASH);
+  const slope = (at) => (astigmatism ? withError(astigmatism.slope_arcsec2_per_mm[at], astigmatism.slope_error_arcsec2_per_mm[at], 3, `${sizeUnit()}²/mm`) : DASH);
   $("#sweep-facts").replaceChildren(
     fact("Best focus", data.focuser ? withError(asBest(bestUm), asBest(errorUm), bestAxis.decimals, bestAxis.unit) : withError(sweep.best_focus_mm, sweep.best_focus_error_mm, 4, "mm"), sweep.is_outside_sweep ? "▲ outside the sweep: only the direction is reliable" : sweep.note ?? (data.focuser ? "position of the focuser" : "commanded focus position"), sweep.is_outside_sweep ? "warn" : null),
-    fact("Best FWHM", withError(sweep.best_fwhm_arcsec, null, 2, "″"), `${sweep.points.length} exposures`),
+    fact("Best FWHM", withError(sweep.best_fwhm_arcsec, null, 2, sizeUnit()), pluralize(sweep.points.length, "exposure")),
     fact("Astigmatism 0/90°", slope(0), "slope of the PSF elongation through focus"),
     fact("Astigmatism 45°", slope(1), "slope of the PSF elongation through focus"));
 }
@@ -85,12 +87,12 @@ function showPairs() {
       el("td", {}, el("a", { href: `/exposure/${side.exposure_id}` }, seq(side.seq_num))), el("td", {}, clock(taiMs(side.begin))), el("td", {}, at ? "" : pair.physical_filter ?? DASH),
       el("td", { class: "num" }, number(side.z_mm, 2)), el("td", { class: "num" }, number(side.diameter_px, 1)),
       el("td", { class: "num" }, withError(side.defocus_residual_um, side.defocus_residual_scatter_um, 1, "")), el("td", { class: "num" }, number(side.n_donuts, 0)),
-      el("td", { class: "num" }, at ? "" : el("b", {}, number(pair.focus_offset_um, 1))), el("td", {}, at ? "" : pair.is_complete ? "" : el("span", { class: "state", "data-state": "partial" }, "one side only"))));
+      el("td", { class: "num" }, at ? "" : el("b", {}, number(pair.focus_offset_um, 1))), el("td", {}, at ? "" : pair.is_complete ? "" : el("span", { class: "state", "data-state": "partial" }, "only one side of focus"))));
   });
-  const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded [µm]", 1], ["Donuts / CCD", 1], ["Focus offset [µm]", 1], [""]];
+  const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
   $("#pairs").replaceChildren(
     el("thead", {}, el("tr", {}, heads.map(([title, isNumber]) => (title ? el("th", { scope: "col", class: isNumber ? "num" : "" }, title) : el("td"))))),
-    el("tbody", {}, rows.length ? rows : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, "No donuts in this night"))));
+    el("tbody", {}, rows.length ? rows : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, "No donuts this night"))));
   setText($("#n-pairs"), String(night.pairs.length));
 }
 
@@ -104,9 +106,9 @@ async function showWavefront() {
   const front = wavefront;
   $("#front-plots").replaceChildren(...Object.entries(FRONT_PLOTS).filter(([kind]) => front?.plots[kind]).map(([kind, title]) => el("a", { href: productUrl(front.plots[kind]), target: "_blank" }, `${title} ⤢`)), ...(chosen ? [el("a", { href: `/exposure/${chosen.exposure_id}` }, "exposure")] : []));
   if (!front) {
-    zernikePlot.show({ series: [], empty: "No wavefront was measured in this night" });
+    zernikePlot.show({ series: [], empty: "No wavefront was measured this night" });
     $("#front-facts").replaceChildren();
-    $("#sites").replaceChildren();
+    $("#sites").replaceChildren(el("tr", {}, el("td", { class: "dim" }, "No wavefront was measured this night")));
     return;
   }
   const shapes = [["dot", hue.blue], ["square", hue.orange], ["diamond", hue.green], ["ring", hue.pink]];
@@ -121,11 +123,11 @@ async function showWavefront() {
     empty: front.note ?? "No Zernikes",
   });
   $("#front-legend").replaceChildren(...(few ? front.sites.map((site, at) => el("span", {}, el("i", { class: shapes[at][0], style: `--hue: ${shapes[at][1]}` }), site.name)) : [el("span", {}, el("i", { class: "ring", style: `--hue: ${hue.grey}` }), `${front.sites.length} CCDs`)]),
-    el("span", {}, el("i", { class: few ? "ring" : "dot", style: `--hue: ${few ? hue.grey : hue.blue}` }), "global fit, centre of the field"));
+    el("span", {}, el("i", { class: few ? "ring" : "dot", style: `--hue: ${few ? hue.grey : hue.blue}` }), "fit to all sensors, at the field centre"));
   $("#front-facts").replaceChildren(
-    fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from Z4 over the field"),
+    fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from the defocus term Z4"),
     fact("Aberrations", withError(front.aberration_fwhm_arcsec, null, 2, "″"), "added to the FWHM in quadrature"),
-    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? `with ${seq(front.partner_id % 100000)}` : "both halves of the corner sensors"),
+    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? `used/possible, with exposure ${seq(front.partner_id % 100000)}` : "used/possible, on the corner sensors"),
     ...(front.note ? [fact("Note", "▲", front.note, "warn")] : []));
   showSites(front);
 }
@@ -146,14 +148,14 @@ function showHistory() {
   const at = (point) => taiMs(point.begin);
   historyPlot.show({
     series: kinds.map(([kind, shape, colour, name]) => ({ name, shape, colour, points: night.history.filter((point) => point.kind === kind).map((point) => ({ x: at(point), y: asBest(point.focus_offset_um), e: asBest(point.error_um), pick: point.exposure_id, title: `${name}, seq ${seq(point.seq_num)}` })) })),
-    empty: "No focus measured in this night",
+    empty: "No focus sweep or donuts this night",
   });
   $("#history-legend").replaceChildren(...kinds.map(([, shape, colour, name]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));
-  const terms = [[5, "Z5", "dot", hue.blue], [6, "Z6", "diamond", hue.orange], [7, "Z7", "square", hue.green], [8, "Z8", "ring", hue.pink], [11, "Z11", "dot", hue.grey]];
+  const terms = [[5, "Z5 astigmatism 45°", "dot", hue.blue], [6, "Z6 astigmatism 0°", "diamond", hue.orange], [7, "Z7 coma y", "square", hue.green], [8, "Z8 coma x", "ring", hue.pink], [11, "Z11 spherical", "dot", hue.grey]];
   const fronts = [...night.wavefronts].reverse();
   aberrationPlot.show({
     series: terms.map(([j, name, shape, colour]) => ({ name, shape, colour, joined: true, points: fronts.filter((one) => one.noll.includes(j)).map((one) => ({ x: at(one), y: one.zernikes_um[one.noll.indexOf(j)], e: one.errors_um[one.noll.indexOf(j)], pick: one.exposure_id, title: `${name}, seq ${seq(one.seq_num)}` })) })),
-    empty: "No wavefront was measured in this night",
+    empty: "No wavefront was measured this night",
   });
   $("#aberration-legend").replaceChildren(...terms.map(([, name, shape, colour]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));
 }

@@ -15,6 +15,7 @@ import { NightTimeline } from "../widgets/night_timeline.js";
 import { startShell } from "../shared/shell.js";
 import { showStory } from "../widgets/story.js";
 import { LiveStream, showSources } from "../shared/stream.js";
+import { describeMetric } from "../shared/titles.js";
 
 const ROW_PX = 29;
 const MARGIN = 12;
@@ -69,14 +70,14 @@ function visible() {
 function drawHead() {
   const cells = visible();
   const heads = cells.map((column) => el("th", {
-    class: column.isNumber ? "num" : "", scope: "col", title: column.key,
+    class: column.isNumber ? "num" : "", scope: "col", title: describeMetric(column),
     "aria-sort": sort.key === column.key ? (sort.down ? "descending" : "ascending") : null,
   }, el("button", { onclick: () => sortBy(column) }, column.unit ? `${column.title} [${column.unit}]` : column.title),
     !column.isNumber ? null : el("button", { class: "tint", "aria-pressed": String(coloured.has(column.key)), title: "Colour by value", "aria-label": `Colour ${column.title} by value`, onclick: () => tint(column) }, "◧")));
   const inputs = cells.map((column) => {
     const input = el("input", {
-      type: "search", "aria-label": `Filter ${column.title}`, placeholder: column.isNumber ? "a..b" : "", value: filters.get(column.key) ?? "",
-      title: column.isNumber ? "A range 0.5..0.9, a bound >0.8 or <=1, a number, or - for missing" : "Text to match. Use | for alternatives and ! to negate.",
+      type: "search", "aria-label": `Filter ${column.title}`, placeholder: column.isNumber ? "range" : "search", value: filters.get(column.key) ?? "",
+      title: column.isNumber ? "Filter by a range (0.5..0.9), a bound (>0.8, <=1) or a number. Type - for missing values." : "Filter by text. Use | between alternatives, and ! to negate.",
     });
     input.addEventListener("input", () => {
       filters.set(column.key, input.value);
@@ -125,7 +126,7 @@ function arrange({ keep = false } = {}) {
   $("#not-good").setAttribute("aria-pressed", String(filters.get("verdict") === NOT_GOOD));
   const empty = $("#empty");
   empty.hidden = shown.length > 0;
-  setText(empty, rows.size ? "No exposure matches the filters" : "No exposure was taken in this night");
+  setText(empty, rows.size ? "No exposure matches the filters" : "No exposure was taken this night");
   remember();
   if (!keep || coloured.size) drawn = new Map();
   paint();
@@ -226,7 +227,7 @@ function drawChooser() {
       drawHead();
       arrange();
     });
-    return el("label", { title: column.key }, input, ` ${column.title}${column.unit ? ` [${column.unit}]` : ""}`);
+    return el("label", { title: describeMetric(column) }, input, ` ${column.title}${column.unit ? ` [${column.unit}]` : ""}`);
   }));
 }
 
@@ -310,7 +311,7 @@ const story = gently(() => showStory($("#story"), data.day_obs, (first, last) =>
   arrange();
 }), (error) => setText($("#story"), error.message));
 let stream = null;
-const failFlags = (error) => setText($("#flags-note"), `no flags: ${error.message}`);
+const failFlags = (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`);
 const fail = (error) => setText($("#count"), error.message);
 
 startShell({

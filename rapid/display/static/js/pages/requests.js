@@ -128,7 +128,7 @@ function row(record) {
   const isOpen = opened === id;
   const line = el("tr", { "data-id": id, "aria-selected": isOpen ? "true" : null },
     el("td", {}, el("button", { type: "button", class: "plain", "aria-expanded": String(isOpen), onclick: () => open(isOpen ? null : id) }, el("span", { class: "state", "data-state": SIGN[record.state] }, record.state))),
-    el("td", { class: "wrap" }, spec?.label ? el("b", {}, spec.label) : null, el("div", { class: spec?.label ? "dim" : "" }, !spec && record.state === "posted" ? "waiting for the head" : words(spec))),
+    el("td", { class: "wrap" }, spec?.label ? el("b", {}, spec.label) : null, el("div", { class: spec?.label ? "dim" : "" }, !spec && record.state === "posted" ? "not accepted yet" : words(spec))),
     el("td", {}, bar(record)),
     el("td", { class: "wrap" }, outcome(record)),
     el("td", {}, record.asked_by || DASH, el("div", { class: "dim" }, record.source)),
@@ -143,7 +143,7 @@ function show() {
   $("#state-cards").replaceChildren(...makeStateCards([...records.values()]));
   const focused = document.activeElement?.closest?.("#requests tr")?.dataset.id;
   const shown = wanted().sort((a, b) => b.created_ms - a.created_ms || (a.request_id < b.request_id ? 1 : -1));
-  const empty = { all: "No requests yet. A request processes chosen exposures, or combines them into a focus sweep or a calib.", open: "No request is open.", ended: "No request has finished yet.", refused: "No request was refused." }[filter];
+  const empty = { all: "No requests yet.", open: "No request is open.", ended: "No request has finished yet.", refused: "No request was refused." }[filter];
   $("#requests").replaceChildren(
     el("thead", {}, el("tr", {}, HEADS.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
     el("tbody", {}, shown.length ? shown.flatMap(row) : el("tr", {}, el("td", { colspan: HEADS.length, class: "dim" }, empty))));
@@ -175,7 +175,7 @@ function details(record) {
   } else if (record.members.length) {
     parts.push(facts("Exposures", [["so far", el("span", {}, record.members.slice(0, 40).flatMap((id) => [el("a", { href: `/exposure/${id}` }, shortId(id)), " "]))]]));
   }
-  parts.push(el("div", { class: "span" }, facts("Request", [["id", el("a", { href: `/api/requests/${record.request_id}` }, record.request_id)], ["run", record.run || DASH], ["client key", record.spec?.client_key ?? DASH], ["priority", record.spec?.priority ?? DASH], ...times])));
+  parts.push(el("div", { class: "span" }, facts("Request", [["id", el("a", { href: `/api/requests/${record.request_id}` }, record.request_id)], ["run", record.run || DASH], ["unique key", record.spec?.client_key ?? DASH], ["priority", record.spec?.priority ?? DASH], ...times])));
   parts.push(el("details", { class: "span" }, el("summary", {}, "As JSON"), el("pre", {}, JSON.stringify(record.spec ?? record.error, null, 2))));
   return el("div", { class: "columns" }, parts.filter(Boolean));
 }

@@ -58,7 +58,8 @@ export function formatTime(iso) {
 
 /** @param {Alert} alert */
 export function formatPeriod({ begun_at: start, over_at: end }) {
-  return end ? `${formatTime(start)} to ${formatTime(end)} UTC` : `since ${formatTime(start)} UTC`;
+  if (!end) return `since ${formatTime(start)} UTC`;
+  return `${[...new Set([formatTime(start), formatTime(end)])].join(" to ")} UTC`;
 }
 
 /**

@@ -2,8 +2,8 @@
 
 import { clock, DASH, excludedWords, number, seq, stateWord, taiMs } from "./format.js";
 
-const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null } = {}) => ({
-  found, key, title, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
+const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null, description = "" } = {}) => ({
+  found, key, title, description, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
 });
 
 const utcOf = ({ begin }) => (begin ? new Date(taiMs(begin)).toISOString() : null);
@@ -11,8 +11,8 @@ const utcOf = ({ begin }) => (begin ? new Date(taiMs(begin)).toISOString() : nul
 const wordOf = ({ grade, qualifier }) => (qualifier ? `${grade} (${qualifier})` : grade);
 
 const FACTS = [
-  plain("seq_num", "Seq", { decimals: 0, text: (value) => seq(value) }),
-  plain("begin", "UTC", { found: utcOf, text: (value) => clock(taiMs(value)) }),
+  plain("seq_num", "Seq", { description: "Sequence number of the exposure within the night.", decimals: 0, text: (value) => seq(value) }),
+  plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value) => clock(taiMs(value)) }),
   plain("image_type", "Type"),
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),
@@ -25,16 +25,16 @@ const FACTS = [
   plain("verdict", "Verdict", { value: (row) => wordOf(row.headline).toLowerCase(), text: (value, row) => wordOf(row.headline) }),
   plain("reason", "Reason", { value: (row) => row.headline.reason || null }),
   plain("state", "Processing", { found: (row) => `${row.state} ${stateWord(row)}`, text: (value, row) => [row.state === "complete" ? stateWord(row) : `${stateWord(row)} ${row.n_finished}/${row.n_expected}`, excludedWords(row)].filter(Boolean).join(", ") }),
-  plain("flag", "Flag"), // from the night log, like the next one; the page adds them to the rows
-  plain("observed", "Observer override"),
-  plain("n_finished", "CCDs", { decimals: 0 }),
-  plain("n_failed", "Failed", { decimals: 0 }),
-  plain("n_excluded", "Excluded", { decimals: 0 }),
-  plain("n_later", "In backlog", { decimals: 0 }),
+  plain("flag", "Observer flag", { description: "Set in the night log: questionable or junk." }), // from the night log, like the next one; the page adds them to the rows
+  plain("observed", "Observer override", { description: "A grade that an observer has set in place of the computed one." }),
+  plain("n_finished", "CCDs processed", { decimals: 0 }),
+  plain("n_failed", "CCDs failed", { decimals: 0 }),
+  plain("n_excluded", "CCDs excluded", { decimals: 0 }),
+  plain("n_later", "CCDs in backlog", { decimals: 0 }),
   plain("n_excluded_amps", "Excluded amplifiers", { decimals: 0 }),
   plain("pipeline", "Pipeline"),
-  plain("version", "Version", { decimals: 0, text: (value) => (value ? String(value) : DASH) }),
-  plain("took_s", "Latency", { unit: "s", decimals: 1 }),
+  plain("version", "Summary version", { decimals: 0, text: (value) => (value ? String(value) : DASH) }),
+  plain("took_s", "Processing time", { description: "Time from the arrival of the first raw to the verdict.", unit: "s", decimals: 1 }),
 ];
 
 const FACTS_AT_FIRST = ["seq_num", "verdict", "begin", "image_type", "physical_filter", "object_name"];
@@ -62,7 +62,7 @@ export function columnsOf(rows, quantity, camera = {}) {
   const metrics = [...keys].sort().map((key) => {
     const known = quantity(key);
     return {
-      key, title: known.title, unit: known.unit, isNumber: true, isMetric: true,
+      key, title: known.title, description: known.description, unit: known.unit, isNumber: true, isMetric: true,
       value: (row) => row.metrics[key] ?? null, text: (value) => number(value, known.decimals),
     };
   });

@@ -11,17 +11,17 @@ import { closeMenusOnDemand } from "../widgets/menus.js";
 takeTokenFromLink();
 
 const KEYS = [
-  ["←  →", "older, newer exposure"],
-  ["L", "live: follow the newest exposure"],
+  ["←  →", "previous or next exposure"],
+  ["L", "Now page: follow the newest exposure"],
   ["M", "next metric on the focal plane (Shift: previous)"],
-  ["D", "step through the CCDs on the focal plane: arrows, Enter opens"],
+  ["D", "select a CCD on the focal plane with the arrow keys; Enter opens it"],
   ["E", "open this exposure"],
-  ["N", "the night's table"],
-  ["F", "focus and wavefront"],
-  ["V", "calibrations: verification, trends, exclusions"],
-  ["S", "the cluster: workers, queues, failures"],
-  ["C", "control: pattern, modes, exclusions"],
-  ["R", "requests from scripts and users"],
+  ["N", "Night page: the table of exposures"],
+  ["F", "Focus page"],
+  ["V", "Calibrations page"],
+  ["S", "Cluster page: the state of the processing"],
+  ["C", "Control page: which CCDs are processed, and how"],
+  ["R", "Requests page: extra processing"],
   ["T", "dark or light theme"],
   ["/", "search or filter"],
   ["?", "this help; Esc closes it"],
@@ -103,10 +103,10 @@ function toggleTheme() {
 function showHelp(keys, pictureKeys) {
   const table = (rows) => el("table", {}, rows.map(([key, what]) => el("tr", {}, el("td", {}, el("kbd", {}, key)), el("td", {}, what))));
   const titled = (title, rows) => el("div", {}, el("h2", {}, title), table(rows));
-  const dialog = el("dialog", { "aria-label": "Keys" },
-    el("h1", {}, "Keys"),
+  const dialog = el("dialog", { "aria-label": "Keyboard shortcuts" },
+    el("h1", {}, "Keyboard shortcuts"),
     pictureKeys ? el("div", { class: "key-lists" }, titled("In the image viewer", pictureKeys), titled("Elsewhere", keys)) : table(keys),
-    el("p", { class: "dim" }, "Verdicts: ● good, ◎ good with a qualifier, ▲ usable, ✕ bad, ○ cannot tell. To share a view, copy its URL from the browser."),
+    el("p", { class: "dim" }, "Verdicts: ● good, ◎ good with a note or an unchecked limit, ▲ usable, ✕ bad, ○ cannot tell. To share a view, copy its URL from the browser."),
     el("form", { method: "dialog" }, el("button", {}, "Close")));
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);

@@ -124,7 +124,8 @@ function show(link, since) {
   const live = $("#live");
   if (!live) return;
   live.dataset.link = link === "live" && live.dataset.held ? "held" : link;
-  setText(live, link === "lost" ? "lost" : live.dataset.held ? "paused" : "live");
+  setText(live, link === "lost" ? "offline" : live.dataset.held ? "not live" : "live");
+  live.title = link === "lost" ? "The connection to the server is lost." : live.dataset.held ? "This page stays on an earlier exposure. Press L to follow the newest one." : "This page updates itself.";
 }
 
 /** Show whether the page follows the newest exposure or stays where the user stepped to. */

@@ -9,6 +9,7 @@ import { offsetOf } from "./skyplane.js";
 import { fitGaussian } from "./starfit.js";
 import { contour, histogram, quantile, statisticsOf } from "./statistics.js";
 import { plainSpot, screenOf, spotAt } from "./viewport.js";
+import { formatSizeAndPixels } from "../shared/sizes.js";
 
 const BOX_HALF_PX = 10;
 const CONTOUR_HALF_PX = 16;
@@ -89,7 +90,7 @@ export async function cutCard(spot, { viewport }, { axis, hasFit }) {
     shape: { ...spot, area },
     figures: [chart(points, { label: "Cut", axis: "xy"[axis], mark: place[axis], model: fit && ((at) => fit.level + fit.height * Math.exp(-0.5 * ((at - fit.centre) / fit.sigma) ** 2)) })],
     rows: fit
-      ? [["FWHM", `${number(fit.fwhm * layer.exposure.pixelArcsec(ccd))}″, ${number(fit.fwhm)} px (Gaussian fit)`], ["centre", number(fit.centre)], ["height", `${amount(fit.height)} above ${amount(fit.level)} ${unit}`]]
+      ? [["FWHM", `${formatSizeAndPixels(fit.fwhm * layer.exposure.pixelArcsec(ccd), fit.fwhm)} (Gaussian fit)`], ["centre", number(fit.centre)], ["height", `${amount(fit.height)} above ${amount(fit.level)} ${unit}`]]
       : [["median", `${amount(median, 5)} ${unit}, scatter ${amount(scatter)}`]],
   };
 }
@@ -116,7 +117,7 @@ export async function lineCard(spot, { viewport, visible }) {
     shape: spot,
     figures: [chart(values.map((one, at) => [((ccd.segments ? shownLength : length) * at) / n, one?.value]), { label: "Cut", axis: scale > 1 ? `px, in bins of ${scale} × ${scale}` : "px" })],
     rows: [
-      ["distance", `${number(arcsec)}″, ${number(length, 1)} px`],
+      ["distance", formatSizeAndPixels(arcsec, length, 1)],
       ["angle", `${offset ? `${degrees(...offset)} east of north, ` : ""}${degrees(dy, dx)} from x`],
       ...(offset ? [offsetRow("start to end", offset)] : []),
     ],

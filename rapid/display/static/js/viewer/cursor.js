@@ -9,7 +9,7 @@ import { screenOf, spotAt } from "./viewport.js";
 const FACTS_MS = 60; // rest of the pointer until amps and gains are loaded
 const EXACT_MS = 450; // and until the pixel itself replaces the mean of its bin, which may take a new image
 const HANDED_OVER = "rapid.cursor";
-const HINT = matchMedia("(hover: none)").matches ? "Tap a star to measure it; long-press to mark a position." : "Click a star to measure it; ? lists the keys.";
+const HINT = matchMedia("(hover: none)").matches ? "Tap a star to measure it; long-press to mark a position." : "Click a star to measure it; press ? for shortcuts.";
 
 export class Cursor {
   constructor(viewer) {

@@ -6,21 +6,21 @@ import { savePicture, tellOtherPrograms } from "./share.js";
 import { plainSpot, screenOf } from "./viewport.js";
 
 export const PICTURE_KEYS = [
-  ["R  A", "star: profile, FWHM, flux (also a click)"],
-  ["L  C", "cut along the row, the column"],
-  ["J  K", "the same with a Gaussian fit"],
-  ["M  H", "box: statistics and histogram"],
+  ["R  A", "measure a star: profile, FWHM and flux (or click it)"],
+  ["L  C", "plot a cut along the row (L) or the column (C)"],
+  ["J  K", "fit a Gaussian along the row (J) or the column (K)"],
+  ["M  H", "statistics and histogram of a box at the cursor"],
   ["E", "contours"],
   ["D, D", "distance and cut between two points (also Alt + drag)"],
   ["W, W", "box between two corners (also Ctrl + drag)"],
   ["B", "hold to blink; with Shift: keep blinking"],
-  ["X", "mark the position and send it to a waiting script"],
-  ["O  G", "north up; grid"],
+  ["X", "mark the position, and send it to any observing script that waits for one"],
+  ["O  G", "north up (O); RA/Dec grid (G)"],
   ["S", "save a PNG"],
   ["F", "fill the window"],
-  ["+  −  0  1", "zoom in, out, to the full field, to single pixels"],
-  ["arrows", "move by one pixel; ← → with no measurement open: older, newer exposure"],
-  ["Shift", "with arrows: pan the image; with a drag: stretch"],
+  ["+  −  0  1", "zoom in (+), out (−), to the full field (0), or to single pixels (1)"],
+  ["arrows", "move the cursor by one pixel; if no measurement is open, ← → change the exposure"],
+  ["Shift", "with the arrow keys: pan; with a drag: change the contrast"],
 ];
 const CARDS = { r: "star", a: "star", m: "box", h: "box", e: "contours", l: "row", c: "column", j: "row fit", k: "column fit" };
 const ARROWS = { arrowleft: [-1, 0], arrowright: [1, 0], arrowup: [0, -1], arrowdown: [0, 1] };

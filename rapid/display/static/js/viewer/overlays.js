@@ -1,6 +1,5 @@
 // All that is drawn over the pixels: names, rings around stars, marks, the measured area, grid and compass.
 
-import { number } from "../shared/format.js";
 import { isProcessed } from "./exposuredata.js";
 import { apply, boundsOf, cornersOf, outlineOf } from "./geometry.js";
 import { inPlane, shownPixel } from "./overscans.js";
@@ -8,6 +7,7 @@ import { drawCross, drawLabel, drawLines, drawOutline, drawRing, INK, trace } fr
 import { drawCompass, drawGrid, drawScaleBar } from "./skygrid.js";
 import { MASK_COLOURS } from "./stretch.js";
 import { screenOf } from "./viewport.js";
+import { formatSize } from "../shared/sizes.js";
 
 const DETAILS_FROM_PX = 150; // side of a CCD on the screen
 const MAX_LABELLED_STARS = 30;
@@ -25,7 +25,7 @@ function drawStars(context, { ccd, layer, toScreen, area: [x0, y0, x1, y1] }, zo
     context.setLineDash(stars.is_psf_star?.[n] ? [] : [3, 3]);
     drawRing(context, [x, y], radius, colour);
     context.setLineDash([]);
-    if (seen.length <= MAX_LABELLED_STARS && zoom * ccd.width > 500) drawLabel(context, `${number(stars.fwhm_arcsec?.[n])}″`, [x + radius + 4, y], { colour, align: "left", size: 12 });
+    if (seen.length <= MAX_LABELLED_STARS && zoom * ccd.width > 500) drawLabel(context, formatSize(stars.fwhm_arcsec?.[n]), [x + radius + 4, y], { colour, align: "left", size: 12 });
   }
 }
 

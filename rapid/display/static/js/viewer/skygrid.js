@@ -3,6 +3,7 @@
 import { apply, boundsOf } from "./geometry.js";
 import { drawLabel, drawLines, INK } from "./pen.js";
 import { decText, pixelOf, raText, skyDirections, skyOf } from "./skyplane.js";
+import { hasPixelScale } from "../shared/sizes.js";
 
 const STEPS = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 18_000, 36_000]; // seconds of arc, or of time
 const GRID_PX = 130; // least distance of two lines on the screen
@@ -25,7 +26,7 @@ export function drawScaleBar(context, arcsecPerPx, { width, height }) {
   const step = stepFrom(50 * arcsecPerPx);
   const [left, right, y] = [width - 16 - step / arcsecPerPx, width - 16, height - 14];
   drawLines(context, [[[left, y - 5], [left, y], [right, y], [right, y - 5]]], INK.plain);
-  drawLabel(context, step < 60 ? `${step}″` : step < 3600 ? `${step / 60}′` : `${step / 3600}°`, [(left + right) / 2, y - 11]);
+  drawLabel(context, !hasPixelScale() ? `${step} px` : step < 60 ? `${step}″` : step < 3600 ? `${step / 60}′` : `${step / 3600}°`, [(left + right) / 2, y - 11]);
 }
 
 /** Draw the grid inside a rectangle of the screen. One CCD's plane serves for all: where others are visible, its error is below a screen pixel. */

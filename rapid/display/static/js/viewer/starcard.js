@@ -6,6 +6,7 @@ import { clamp, isInside, leastBy } from "./geometry.js";
 import { shownPixel } from "./overscans.js";
 import { amount } from "./readout.js";
 import { findPeak, fitMoffat, measureStar } from "./starfit.js";
+import { formatSize, formatSizeAndPixels } from "../shared/sizes.js";
 
 const HALF_SIDES_PX = [24, 64, 128]; // patches, until one has sky around the source
 const REACH_PX = 10; // on the screen
@@ -23,7 +24,7 @@ function listedStar({ ccd, layer, x, y }, reach) {
 /** Rows with the numbers of the star table, as long as the pixels are not there. */
 export function listedStarRows(spot, zoom) {
   const star = listedStar(spot, reachAt(zoom));
-  return star ? [["star table", `FWHM ${number(star.fwhm_arcsec)}″, peak ${amount(star.peak_e)} e⁻`]] : [];
+  return star ? [["pipeline result", `FWHM ${formatSize(star.fwhm_arcsec)}, peak ${amount(star.peak_e)} e⁻`]] : [];
 }
 
 async function findStar(spot, zoom, psfFwhm) {
@@ -65,8 +66,8 @@ export async function starCard(spot, { viewport }) {
       chart(star.profile, { label: "Radial profile", axis: "radius [px]", from: 0, hasDots: true, mark: moffat.fwhm / 2, model: moffat.at }),
     ],
     rows: [
-      ["FWHM (moments)", `${number(star.fwhm * arcsec)}″, ${number(star.fwhm)} px${field ? ` (field ${number(field)}″)` : ""}`],
-      ["FWHM (profile)", `${number(moffat.fwhm * arcsec)}″, ${number(moffat.fwhm)} px (Moffat fit)`],
+      ["FWHM (moments)", `${formatSizeAndPixels(star.fwhm * arcsec, star.fwhm)}${field ? ` (field ${formatSize(field)})` : ""}`],
+      ["FWHM (profile)", `${formatSizeAndPixels(moffat.fwhm * arcsec, moffat.fwhm)} (Moffat fit)`],
       ["ellipticity", number(Math.hypot(star.e1, star.e2), 3)],
       ["peak", `${amount(star.peak)} ${unit}${isSaturated || layer.isCalibrated ? "" : `, ${number(100 * filled, 0)} % of saturation`}`],
       ["flux", `${amount(star.flux)} ${unit} within ${number(star.radius, 1)} px${unit === "nJy" ? `, ${number(31.4 - 2.5 * Math.log10(star.flux))} mag` : ""}`],

@@ -1,6 +1,7 @@
 // The calendar of nights with data and their numbers of exposures.
 
 import { el } from "../shared/dom.js";
+import { pluralize } from "../shared/titles.js";
 
 const MONTHS = ["January", "February", "March", "April", "May", "June", "July", "August", "September", "October", "November", "December"];
 
@@ -34,7 +35,7 @@ function drawMonth(month, nights, shown) {
       if (!counts.has(day)) return el("td", {}, String(day));
       const dayObs = month * 100 + day;
       return el("td", {}, el("a", {
-        href: `/night/${dayObs}`, "aria-current": dayObs === shown ? "date" : null, title: `${counts.get(day)} exposures`,
+        href: `/night/${dayObs}`, "aria-current": dayObs === shown ? "date" : null, title: pluralize(counts.get(day), "exposure"),
       }, String(day)));
     })))));
 }

@@ -3,6 +3,7 @@
 import { change, clearErrors, showError } from "../shared/access.js";
 import { $, el, setText } from "../shared/dom.js";
 import { expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
 /** Words between commas and blanks; numbers as numbers. */
 const listOf = (text) => text.split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item));
@@ -30,27 +31,27 @@ export class CampaignForm {
   build() {
     const { image_types: types, pipelines, day_obs: dayObs } = this.facts;
     const text = (attributes) => el("input", { autocomplete: "off", spellcheck: "false", ...attributes });
-    const options = (first, names) => [el("option", { value: "" }, first), ...names.map((name) => el("option", { value: name }, name.replaceAll("_", " ")))];
+    const options = (first, names, titleOf) => [el("option", { value: "" }, first), ...names.map((name) => el("option", { value: name }, titleOf(name)))];
     this.body = el("pre", { id: "body" });
     this.rest = el("p", { class: "error", id: "form-error", role: "alert", hidden: true });
     this.note = el("p", { class: "note", id: "form-note", role: "status" });
     this.root.replaceChildren(
-      this.field("run", "name", text({ maxlength: 63, placeholder: "name of the run, e.g. newpsf" })),
-      this.field("nights", "nights", text({ placeholder: `${dayObs ?? 20261120}, or FIRST-LAST` })),
+      this.field("run", "name", text({ maxlength: 63, placeholder: "name for the new results, e.g. new_flats" })),
+      this.field("nights", "nights", text({ placeholder: `${dayObs ?? 20261120}, or a range FIRST-LAST` })),
       this.field("where", "only exposures where", text({ maxlength: 1000, placeholder: "airmass < 1.5 and psf_fwhm_arcsec_median > 1.2" })),
-      this.field("image_types", "image type", el("select", {}, options("any", types))),
-      this.field("holes", "only missing results", el("input", { type: "checkbox" }), "CCDs that have no result"),
-      this.field("pipeline", "pipeline", el("select", {}, options("automatic: by image type", pipelines))),
+      this.field("image_types", "image type", el("select", {}, options("any", types, imageTypeTitle))),
+      this.field("holes", "only missing results", el("input", { type: "checkbox" }), "process only the CCDs that have no result yet"),
+      this.field("pipeline", "pipeline", el("select", {}, options("automatic: by image type", pipelines, pipelineTitle))),
       el("details", {}, el("summary", {}, "More"),
-        this.field("exposures", "only these exposures", text({ placeholder: "ids, ranges" })),
-        this.field("exclude", "exclude", el("textarea", { rows: 2, spellcheck: "false", placeholder: "ids, ranges" })),
-        this.field("of", "run whose results are used to select", text({ placeholder: "prompt, or another run" })),
-        this.field("detectors", "detectors", text({ placeholder: "a pattern; default: all with raws" })),
-        this.field("config", "settings", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"quality": {"n_max_stars": 100}}' })),
+        this.field("exposures", "only these exposures", text({ placeholder: "exposure ids or ranges" })),
+        this.field("exclude", "skip these exposures", el("textarea", { rows: 2, spellcheck: "false", placeholder: "exposure ids or ranges" })),
+        this.field("of", "select from the run", text({ placeholder: "prompt, or an earlier campaign" })),
+        this.field("detectors", "CCDs", text({ placeholder: "all that have a raw, or e.g. R22_S11" })),
+        this.field("config", "pipeline settings (JSON)", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"quality": {"n_max_stars": 100}}' })),
         this.field("label", "label", text({ maxlength: 200, placeholder: "a note, shown in the list" }))),
       el("div", { class: "buttons" }, el("button", { class: "primary", id: "begin" }, "Start")),
       this.rest, this.note,
-      el("details", { id: "as-json" }, el("summary", {}, "As JSON, for a script"), this.body));
+      el("details", { id: "as-json" }, el("summary", {}, "This form as JSON, for scripts"), this.body));
   }
 
   /** The order in the form; throws an error with its field. */
@@ -86,7 +87,7 @@ export class CampaignForm {
     button.disabled = true;
     try {
       const found = await change("POST", "/api/campaigns", this.order());
-      setText(this.note, found.state === "posted" ? "Submitted. It starts when the head accepts it." : `${found.run}: ${found.state}`);
+      setText(this.note, found.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `${found.run}: ${found.state}`);
       this.onSent(found);
     } catch (error) {
       showError(this.root, error, this.rest);

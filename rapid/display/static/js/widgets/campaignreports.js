@@ -3,6 +3,7 @@
 import { $, el, getJSON, setText } from "../shared/dom.js";
 import { day, number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
+import { pluralize, runTitle } from "../shared/titles.js";
 
 const PROMPT = "prompt";
 /** A comparison reads every number of a night. */
@@ -30,7 +31,7 @@ export class Reports {
       const names = [PROMPT, ...runs];
       if ([...select.options].map((option) => option.value).join() === names.join()) continue;
       const before = select.value || preferred;
-      select.replaceChildren(...names.map((name) => el("option", { value: name }, name)));
+      select.replaceChildren(...names.map((name) => el("option", { value: name }, runTitle(name))));
       select.value = names.includes(before) ? before : PROMPT;
     }
     this.sayWhichNight();
@@ -88,9 +89,9 @@ export class Reports {
   showHoles(nights) {
     const sum = (name) => nights.reduce((total, night) => total + (night[name] ?? 0), 0);
     const note = $("#holes-note");
-    const raws = nights.every((night) => night.n_raws !== null) ? `${sum("n_raws")} raws` : "raws were not checked";
+    const raws = nights.every((night) => night.n_raws !== null) ? pluralize(sum("n_raws"), "raw") : "raws were not checked";
     if (sum("n_missing")) note.dataset.state = "bad";
-    setText(note, `${nights.length === 1 ? day(nights[0].day_obs) : `${nights.length} nights`}, ${nights[0]?.run ?? ""}: ${sum("n_exposures")} exposures, ${raws}, ${sum("n_results")} results, ${sum("n_missing")} missing${sum("n_excluded") ? `, ${sum("n_excluded")} excluded` : ""}`);
+    setText(note, `${nights.length === 1 ? day(nights[0].day_obs) : `${nights.length} nights`}, ${nights[0]?.run ?? ""}: ${pluralize(sum("n_exposures"), "exposure")}, ${raws}, ${pluralize(sum("n_results"), "result")}, ${sum("n_missing")} missing${sum("n_excluded") ? `, ${sum("n_excluded")} excluded` : ""}`);
     const holes = nights.flatMap((night) => night.holes);
     $("#holes").replaceChildren(
       el("thead", {}, el("tr", {}, ["Exposure", "Type", "Pipeline", "Missing", "Reason"].map((text) => el("th", { scope: "col" }, text)))),
@@ -119,7 +120,7 @@ export class Reports {
     const counts = Object.entries(found.counts).map(([kind, n]) => `${n} ${kind}`).join(", ");
     const note = $("#compare-note");
     if (!found.is_good) note.dataset.state = "bad";
-    note.replaceChildren(`${found.before} and ${found.after}: ${found.n_exposures} exposures, ${found.n_values} values, ${found.is_good ? "all differences are within the tolerance" : counts} `, el("a", { href: page, target: "_blank", rel: "noopener" }, "with plots"));
+    note.replaceChildren(`${found.before} and ${found.after}: ${pluralize(found.n_exposures, "exposure")}, ${pluralize(found.n_values, "value")}, ${found.is_good ? "all differences are within the tolerance" : counts} `, el("a", { href: page, target: "_blank", rel: "noopener" }, "with plots"));
     const text = (value, key) => number(value, Math.max(quantityOf(key, this.camera).decimals, 3));
     $("#changes").replaceChildren(
       el("thead", {}, el("tr", {}, ["Metric", "Values", "Outside tolerance", "Largest difference / tolerance", found.before, found.after, "Change"].map((title, at) => el("th", { scope: "col", class: at ? "num" : null }, title)))),

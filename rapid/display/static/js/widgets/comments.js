@@ -5,7 +5,7 @@ import { $, el, getJSON, setText } from "../shared/dom.js";
 import { clock, seq, utcMs } from "../shared/format.js";
 
 const FLAGS = ["", "questionable", "junk", "none"];
-const WORDS = { "": "no flag", none: "remove the flag", questionable: "questionable", junk: "junk" };
+const WORDS = { "": "no flag", none: "remove the flag", questionable: "flag as questionable", junk: "flag as junk" };
 
 /** One entry of the list; `onGone` is called after its withdrawal. */
 export function entryOf(entry, { withExposure = true } = {}) {
@@ -32,11 +32,11 @@ export function entryOf(entry, { withExposure = true } = {}) {
 export function commentForm({ about, dayObs }) {
   const text = el("textarea", { id: "comment-text", maxlength: 4000, "aria-label": "Comment" });
   const flag = el("select", { id: "comment-flag", "aria-label": "Flag" }, FLAGS.map((name) => el("option", { value: name }, WORDS[name])));
-  const number = el("input", { id: "comment-seq", type: "number", min: 0, max: 99999, class: "short", placeholder: "the night", "aria-label": "Sequence number; empty for the night" });
+  const number = el("input", { id: "comment-seq", type: "number", min: 0, max: 99999, class: "short", placeholder: "none", title: "Sequence number of the exposure. Leave it empty for a note on the whole night.", "aria-label": "Sequence number; empty for the night" });
   const rest = el("p", { class: "error", role: "alert", hidden: true });
   const form = el("form", { class: "comment-form", novalidate: true },
     el("div", { "data-field": "text" }, text, el("p", { class: "error", role: "alert", hidden: true })),
-    el("div", { class: "row" }, about ? null : el("label", { for: "comment-seq" }, "On exposure"), about ? null : el("span", { "data-field": "exposure_id" }, number, el("p", { class: "error", role: "alert", hidden: true })),
+    el("div", { class: "row" }, about ? null : el("label", { for: "comment-seq" }, "Exposure number (optional)"), about ? null : el("span", { "data-field": "exposure_id" }, number, el("p", { class: "error", role: "alert", hidden: true })),
       el("span", { "data-field": "flag" }, flag, el("p", { class: "error", role: "alert", hidden: true })), el("button", { class: "primary" }, "Save")), rest);
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
@@ -58,7 +58,7 @@ export function mountComments(box, exposureId, onVerdicts = () => {}) {
   const list = el("div");
   const count = el("span", { class: "dim" });
   box.replaceChildren(el("header", {}, el("h2", {}, "Comments"), count, el("span", { class: "push", id: $("#who") ? null : "who" })), list,
-    el("details", {}, el("summary", {}, "Comment or flag"), commentForm({ about: () => ({ exposure_id: exposureId }), dayObs: () => Math.floor(exposureId / 100_000) })));
+    el("details", {}, el("summary", {}, "Add a comment or a flag"), commentForm({ about: () => ({ exposure_id: exposureId }), dayObs: () => Math.floor(exposureId / 100_000) })));
   const load = async () => {
     const { entries, flags, verdicts } = await getJSON(`/api/exposures/${exposureId}/log`);
     onVerdicts(verdicts);

@@ -4,6 +4,7 @@ import { clearErrors, showError } from "../shared/access.js";
 import { $, el, setText } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
 import { expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
 const BY_RULES = "";
 
@@ -67,7 +68,7 @@ export class ControlForm {
   }
 
   pipeline(path, title, names) {
-    const input = el("select", {}, el("option", { value: BY_RULES }, "automatic"), names.map((name) => el("option", { value: name }, name)));
+    const input = el("select", {}, el("option", { value: BY_RULES }, "automatic"), names.map((name) => el("option", { value: name }, pipelineTitle(name))));
     return this.add(path, title, input, {
       read: () => input.value || null,
       write: (value) => {
@@ -95,27 +96,28 @@ export class ControlForm {
     this.root.replaceChildren(
       this.add("pattern", "Pattern", pattern, { read: () => pattern.value.trim() }),
       el("datalist", { id: "pattern-names" }), el("div", { class: "saved", id: "common-patterns", role: "group", "aria-label": "Common patterns" }), this.saved,
-      el("p", { class: "dim" }, "Numbers count CCDs. “all” is the science CCDs; “everything” adds wavefront sensors and guiders."),
+      el("p", { class: "dim" }, "Click a pattern to preview it; its number is the count of CCDs. “all” means the science CCDs, and “everything” adds wavefront sensors and guiders."),
       this.choice("visit_mode", "Alternation", visits),
-      el("p", { class: "dim" }, "A pattern marked 4/5 has two sets of CCDs, here 4 and 5. Keep the first set, or switch with every exposure or every second one."),
+      el("p", { class: "dim" }, "A pattern marked 4/5 has two sets, of 4 and of 5 CCDs. Constant: always the first set. Alternating: switch after each exposure. By twos: after every second one."),
       this.choice("worker_mode", "Worker mode", modes),
-      el("p", { class: "dim" }, "Workers leave the backlog (waiting), process it when idle (consuming), or also interrupt it for a new exposure (preempting)."),
+      el("p", { class: "dim" }, "The backlog is unfinished work on older exposures. Waiting: it is not processed. Consuming: idle workers process it. Preempting: likewise, but a new exposure interrupts them."),
       el("details", {}, el("summary", {}, "Pipelines by image type"),
-        el("div", { class: "fields" }, types.map((type) => this.pipeline(`pipelines.${type}`, type, pipelines)), this.pipeline("wavefront_pipeline", "corner sensors", pipelines))),
+        el("p", { class: "dim" }, "A pipeline is the list of steps that is run on each CCD. “automatic” is the usual one for the image type."),
+        el("div", { class: "fields" }, types.map((type) => this.pipeline(`pipelines.${type}`, imageTypeTitle(type), pipelines)), this.pipeline("wavefront_pipeline", "wavefront sensors", pipelines))),
       el("details", {}, el("summary", {}, "Timeouts"),
-        el("p", { class: "dim" }, "How long the summary of an exposure waits for missing CCDs. The first and the updated summary count from the first CCD's result. The deadline counts from when the jobs are queued, and applies even if no CCD has a result."),
+        el("p", { class: "dim" }, "The summary of an exposure is its verdict and mosaic. If CCDs are missing, a first summary and later an updated one are made at these times after the first CCD's result. At the deadline, which counts from the exposure's arrival, a summary is made even without any result."),
         el("div", { class: "fields" }, this.number("timeouts.gather_s", "first summary", wait("gather_s")), this.number("timeouts.regather_s", "updated summary", wait("regather_s")), this.number("timeouts.deadline_s", "summary deadline", wait("deadline_s")))),
-      el("details", {}, el("summary", {}, "Load shedding"),
-        el("p", { class: "dim" }, "Fewer CCDs are processed when processing cannot keep up. The two thresholds are the predicted processing time of an exposure divided by the cadence, the time between exposures."),
+      el("details", {}, el("summary", {}, "Load shedding: skip CCDs to keep up"),
+        el("p", { class: "dim" }, "The predicted processing time of an exposure is compared with the cadence, the time between exposures. Above the first threshold, a smaller pattern is used. After some exposures below the second, the larger one returns."),
         el("div", { class: "fields" },
-          this.add("shedding.enabled", "enabled", enabled, { read: () => enabled.checked, write: (value) => { enabled.checked = Boolean(value); } }),
+          this.add("shedding.enabled", "load shedding", enabled, { read: () => enabled.checked, write: (value) => { enabled.checked = Boolean(value); } }),
           this.number("shedding.cadence_s", "cadence", { placeholder: "measured", note: "s" }),
           this.number("shedding.step_down_at", "use fewer CCDs above", { note: "× cadence" }),
           this.number("shedding.step_up_at", "use more CCDs below", { note: "× cadence" }),
-          this.number("shedding.calm_exposures", "for this many exposures")),
+          this.number("shedding.calm_exposures", "exposures below, in a row")),
         this.add("shedding.ladder", "patterns to fall back to, in order", ladder, { read: () => list(ladder.value), write: (value) => { ladder.value = (value ?? []).join(", "); } })),
-      el("details", {}, el("summary", {}, "Guaranteed exposures, witness CCD"),
-        el("p", { class: "dim" }, "Guaranteed exposures are processed on every CCD, whatever the pattern. List them, or name a header keyword that marks them. The witness CCD is the one whose image is also published on its own."),
+      el("details", {}, el("summary", {}, "Exposures with all CCDs; sample CCD"),
+        el("p", { class: "dim" }, "These “guaranteed” exposures are processed on every CCD, regardless of the pattern. List them, or name a header keyword that marks them. The witness CCD is a sample CCD whose image is also published on its own."),
         this.text("guaranteed", "exposure ids", { read: (text) => idList(expandExposureNumbers(text, this.facts.day_obs)), write: (value) => (value ?? []).join(" "), placeholder: "12 13, or 2026112000012" }),
         el("div", { class: "fields" },
           this.text("guaranteed_header", "header keyword", { class: "short", maxlength: 8 }),
@@ -144,6 +146,12 @@ export class ControlForm {
     this.review();
   }
 
+  /** The label of a setting in the form, or else its path. */
+  titleOf(path) {
+    const title = this.fields.get(path)?.title.toLowerCase().replace("ccd", "CCD");
+    return title && path.includes("pipeline") ? `pipeline for ${title}` : (title ?? path);
+  }
+
   value(path) {
     return this.fields.get(path).read();
   }
@@ -157,7 +165,7 @@ export class ControlForm {
   review() {
     if (!this.state) return;
     const edits = this.edits();
-    this.diff.replaceChildren(...[...edits].map(([path, value]) => el("li", {}, el("span", { class: "dim" }, `${path} `), `${shown(at(this.state, path))} → `, el("b", {}, shown(value)))));
+    this.diff.replaceChildren(...[...edits].map(([path, value]) => el("li", {}, el("span", { class: "dim", title: path }, `${this.titleOf(path)} `), `${shown(at(this.state, path))} → `, el("b", {}, shown(value)))));
     this.button.disabled = !edits.size || Boolean(this.patternError && edits.has("pattern"));
     this.discard.disabled = !edits.size;
   }
@@ -177,7 +185,7 @@ export class ControlForm {
       this.say("Applied. It takes effect with the next exposure.");
     } catch (error) {
       showError(this.root, error, this.rest);
-      if (error.status === 412) setText(this.rest, "Another user has changed the control state. The form shows the new state; check it before you apply.");
+      if (error.status === 412) setText(this.rest, "Another user has changed the settings. The form shows the new values; check them before you apply.");
     }
     this.review();
   }

@@ -6,13 +6,14 @@ import { clock, number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { productUrl } from "./picture.js";
 import { makeDetectorOverview } from "./detector_overview.js";
+import { describeMetric, detectorStateTitle, pipelineTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
 
-const RESOURCES = { max_rss_mb: "peak memory [MB]", anon_mb: "private memory [MB]", read_bytes: "read [bytes]", written_bytes: "written [bytes]" };
+const RESOURCES = { max_rss_mb: "peak memory [MB]", anon_mb: "memory not shared with other processes [MB]", read_bytes: "read [bytes]", written_bytes: "written [bytes]" };
 
 /** Fill a box with all data of a detector; returns whether there are any. */
 export async function showDetector(box, camera, exposureId, detector, close, viewer = null) {
   const place = camera.detectors.find((one) => one.id === detector);
-  const head = (...rest) => el("header", {}, el("h1", {}, `${place?.name ?? "detector"} `, el("span", { class: "dim" }, `${detector} ${place?.physical_type ?? ""}`)), ...rest,
+  const head = (...rest) => el("header", {}, el("h1", {}, `${place?.name ?? "detector"} `, el("span", { class: "dim" }, `CCD ${detector}${place?.physical_type ? `, type ${place.physical_type}` : ""}`)), ...rest,
     el("button", { class: "push", onclick: close, "aria-label": "Close (Esc)" }, "✕"));
   box.hidden = false;
   box.dataset.detector = detector;
@@ -24,10 +25,10 @@ export async function showDetector(box, camera, exposureId, detector, close, vie
     return false;
   }
   if (box.dataset.detector !== String(detector)) return false; // another one was opened meanwhile
-  const state = el("span", { class: "state", "data-state": found.state }, found.state);
-  const zoom = viewer && !["waiting", "quarantined"].includes(found.state) ? el("button", { id: "zoom-detector", onclick: () => viewer.goTo(detector) }, "Image (Z)") : null;
+  const state = el("span", { class: "state", "data-state": found.state }, detectorStateTitle(found.state));
+  const zoom = viewer && !["waiting", "quarantined"].includes(found.state) ? el("button", { id: "zoom-detector", title: "Zoom the image to this CCD (Z)", onclick: () => viewer.goTo(detector) }, "Show in the image") : null;
   const parts = [head(state, zoom, found.reason ? el("span", {}, found.reason) : null)];
-  for (const failure of found.failures) parts.push(el("p", {}, `${failure.pipeline}: ${failure.message} (${failure.attempts} attempts)`), el("pre", {}, failure.traceback ?? "no traceback was kept"));
+  for (const failure of found.failures) parts.push(el("p", {}, `${failure.pipeline}: ${failure.message} (${pluralize(failure.attempts, "attempt")})`), el("pre", {}, failure.traceback ?? "no traceback was kept"));
   for (const result of found.results) parts.push(resultOf(result, camera));
   if (!found.results.length && !found.failures.length) parts.push(el("p", { class: "dim" }, "No result."));
   box.replaceChildren(...parts);
@@ -53,25 +54,25 @@ function resultOf(result, camera) {
   const { provenance } = result;
   const metrics = Object.entries(result.metrics).filter(([, value]) => value !== null).map(([key, value]) => {
     const quantity = quantityOf(key, camera);
-    return [el("span", { title: key }, quantity.title), `${number(value, typeof value === "number" && Number.isInteger(value) ? 0 : Math.max(quantity.decimals, 3))} ${quantity.unit}`];
+    return [el("span", { title: describeMetric(quantity) }, quantity.title), `${number(value, typeof value === "number" && Number.isInteger(value) ? 0 : Math.max(quantity.decimals, 3))} ${quantity.unit}`];
   });
-  const seconds = Object.entries(result.timings).map(([step, value]) => [step.replace(/_s$/, "").replaceAll("_", " "), `${number(value, 3)} s`]);
+  const seconds = Object.entries(result.timings).map(([step, value]) => [stepTitle(step.replace(/_s$/, "")), `${number(value, 3)} s`]);
   const resources = Object.entries(result.resources).map(([name, value]) => [RESOURCES[name] ?? name.replaceAll("_", " "), number(value, 0)]);
   const history = [
-    ["pipeline", `${provenance.pipeline} ${provenance.pipeline_version}`],
-    ["applied", provenance.applied.join(", ") || "—"],
-    ...Object.entries(provenance.calibs).map(([kind, calib]) => [kind, calib]),
-    ["payloads", Object.entries(provenance.payloads).map(([name, version]) => `${name} ${version}`).join(", ")],
-    ["software", provenance.software_version],
-    ["configuration", el("span", { class: "mono", title: provenance.config_hash }, provenance.config_hash.slice(0, 12))],
-    ["raw", el("span", { class: "mono" }, provenance.raw)],
-    ["raw sha256", el("span", { class: "mono", title: provenance.raw_sha256 }, provenance.raw_sha256.slice(0, 12))],
-    ["host", provenance.host || "—"],
+    ["pipeline", `${provenance.pipeline}, version ${provenance.pipeline_version}`],
+    ["corrections applied", provenance.applied.join(", ").replaceAll("_", " ") || "—"],
+    ...Object.entries(provenance.calibs).map(([kind, calib]) => [`${kind} calib`, calib]),
+    ["pipeline steps", Object.entries(provenance.payloads).map(([name, version]) => `${name} v${version}`).join(", ")],
+    ["software version", provenance.software_version],
+    ["hash of the settings", el("span", { class: "mono", title: provenance.config_hash }, provenance.config_hash.slice(0, 12))],
+    ["raw file", el("span", { class: "mono" }, provenance.raw)],
+    ["SHA-256 of the raw", el("span", { class: "mono", title: provenance.raw_sha256 }, provenance.raw_sha256.slice(0, 12))],
+    ["processed on", provenance.host || "—"],
     ["finished", result.finished_at ? `${clock(Date.parse(result.finished_at))} UTC` : "—"],
   ];
-  const products = Object.entries(result.products).map(([kind, key]) => [kind, el("a", { href: productUrl(key) }, key.split("/").pop())]);
+  const products = Object.entries(result.products).map(([kind, key]) => [productTitle(kind), el("a", { href: productUrl(key) }, key.split("/").pop())]);
   return el("div", {},
-    el("h2", { class: "subhead" }, result.pipeline),
+    el("h2", { class: "subhead" }, `Pipeline ${pipelineTitle(result.pipeline)}`),
     makeDetectorOverview(result, camera),
     ampsOf(result, camera),
     el("details", {}, el("summary", {}, "All metrics, timings, products and provenance"),
@@ -84,6 +85,6 @@ function ampsOf(result, camera) {
   const keys = [...new Set(names.flatMap((name) => Object.keys(result.amps[name])))];
   const quantities = keys.map((key) => quantityOf(key, camera));
   return el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid", id: "amps" },
-    el("thead", {}, el("tr", {}, el("th", {}, "Amplifier"), quantities.map(({ title, unit }) => el("th", { class: "num" }, unit ? `${title} [${unit}]` : title)))),
+    el("thead", {}, el("tr", {}, el("th", {}, "Amplifier"), quantities.map(({ title, unit, description }) => el("th", { class: "num", title: description }, unit ? `${title} [${unit}]` : title)))),
     el("tbody", {}, names.map((name) => el("tr", {}, el("td", {}, name), quantities.map(({ key, decimals }) => el("td", { class: "num" }, number(result.amps[name][key], decimals))))))));
 }

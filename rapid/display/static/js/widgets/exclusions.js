@@ -149,7 +149,7 @@ export class ExclusionPanel {
   table() {
     const active = this.list.filter((one) => one.is_active).length;
     setText($("#n-off"), active ? String(active) : "");
-    const heads = ["Component", "Reason", "Author", "From (UTC)", "To (UTC)", ""];
+    const heads = ["CCD or amplifier", "Reason", "Author", "From (UTC)", "To (UTC)", ""];
     const body = this.shown.map((one) => el("tr", { class: one.is_active ? "" : "dim" },
       el("td", {}, el("span", one.is_active ? { class: "state", "data-state": "excluded" } : {}, nameOf(one))),
       el("td", { title: one.reason, class: "wrap" }, one.reason, one.end_reason ? el("div", { class: "dim" }, `ended: ${one.end_reason}`) : null),

@@ -4,6 +4,7 @@ import { ColourScale, rgb } from "../shared/colours.js";
 import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
 import { number, seq } from "../shared/format.js";
+import { hasPixelScale } from "../shared/sizes.js";
 
 /** @import { Rectangle } from "../shared/types.js" */
 /** @typedef {Rectangle & {detector_name: string, value: ?number}} Cell */
@@ -66,7 +67,7 @@ export async function makeFieldMap(exposureId, quantity) {
   const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
   const [low, high] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
   const scale = Object.assign(new ColourScale(values), { low, high });
-  const [title, unit] = isFwhm ? ["FWHM", "″"] : ["Transparency", ""];
+  const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", ""];
   const spread = `${title} ${number(min)} to ${number(max)}${unit}`;
   const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}` });
   paintable(canvas, () => draw(cells, scale, canvas));
@@ -75,6 +76,6 @@ export async function makeFieldMap(exposureId, quantity) {
   return [
     el("div", { class: "fill" }, canvas),
     el("div", { class: "colour-bar" }, number(scale.low), bar, `${number(scale.high)}${unit}`),
-    el("p", { class: "caption" }, referenceId ? `${spread}, relative to ${seq(referenceId % 100_000)}` : spread),
+    el("p", { class: "caption" }, referenceId ? `${spread}, relative to exposure ${seq(referenceId % 100_000)}` : spread),
   ];
 }

@@ -43,7 +43,7 @@ export class Gantt {
     this.rowPx = Math.max(2.2, Math.min(18, 400 / Math.max(this.lanes.length, 1)));
     this.canvas.style.height = `${Math.ceil(this.lanes.length * this.rowPx + TOP + FOOT + 4)}px`;
     const last = Number.isFinite(this.range[1]) ? number(this.range[1], 1) : "0";
-    this.canvas.setAttribute("aria-label", `${this.lanes.length} rows; processing ended after ${last} s, counted from: ${this.zeroIs}`);
+    this.canvas.setAttribute("aria-label", `${this.lanes.length} rows; processing ended after ${last} s, counted from the ${this.zeroIs === "posted" ? "arrival of the first file" : this.zeroIs}`);
     this.paint();
     return this.steps.map((name, at) => [name, HUES[at % HUES.length]]);
   }

@@ -2,6 +2,7 @@
 
 import { el } from "../shared/dom.js";
 import { quantityOf } from "../shared/quantities.js";
+import { describeMetric, detectorStateTitle } from "../shared/titles.js";
 
 export class MetricMenu {
   constructor(select, camera, onChange) {
@@ -21,7 +22,7 @@ export class MetricMenu {
       const labels = keys.map((key) => quantityOf(key, this.camera)).map(({ title, unit }) => (unit ? `${title} [${unit}]` : title));
       this.select.replaceChildren(...keys.map((key, at) => {
         const isAmbiguous = labels.indexOf(labels[at]) !== labels.lastIndexOf(labels[at]);
-        return el("option", { value: key }, isAmbiguous ? `${labels[at]} (${key})` : labels[at]);
+        return el("option", { value: key, title: describeMetric(quantityOf(key, this.camera)) }, isAmbiguous ? `${labels[at]} (${key})` : labels[at]);
       }));
     }
     this.select.disabled = !keys.length;
@@ -46,8 +47,6 @@ export class MetricMenu {
 
 const STATES = ["finished", "running", "queued", "waiting", "failed", "quarantined", "superseded", "excluded"];
 
-const WORDS = { finished: "processed", queued: "waiting", waiting: "not arrived", quarantined: "file cannot be read", superseded: "in backlog" };
-
 /** @param key the number that colours the cells; finished detectors without it are shown separately. */
 export function drawLegend(box, cells, key = null) {
   const counts = new Map();
@@ -60,5 +59,5 @@ export function drawLegend(box, cells, key = null) {
   if (box.dataset.text === text) return;
   box.dataset.text = text;
   const plain = without ? [el("span", {}, el("i", { "data-state": "queued" }), `${without} of them not measured`)] : [];
-  box.replaceChildren(...shown.flatMap((state) => [el("span", {}, el("i", { "data-state": state }), `${WORDS[state] ?? state} ${counts.get(state)}`), ...(state === "finished" ? plain : [])]));
+  box.replaceChildren(...shown.flatMap((state) => [el("span", {}, el("i", { "data-state": state }), `${counts.get(state)} ${detectorStateTitle(state)}`), ...(state === "finished" ? plain : [])]));
 }

@@ -7,7 +7,7 @@ import { askForChange } from "./change_dialog.js";
 
 /** @import { NightState } from "../shared/alerts.js" */
 
-export const STATE_NAMES = { observing: "Observing", paused: "Paused", ended: "Night ended" };
+export const STATE_NAMES = { observing: "Observing", paused: "Night paused", ended: "Night ended" };
 const ACTIONS = { paused: "Pause night", ended: "End night", observing: "Resume" };
 
 /** @param {NightState} night */
@@ -31,7 +31,7 @@ function askForState(night) {
 
 /** @param {NightState} night */
 export function makeNightButton(night) {
-  const label = night.state === "observing" ? "Pause / End night" : `${STATE_NAMES[night.state]} · Change`;
+  const label = night.state === "observing" ? "Pause / End night" : `${STATE_NAMES[night.state]} · Resume…`;
   const attributes = { type: "button", "data-night": night.state, title: describeNightState(night) || null };
   return el("button", { ...attributes, onclick: () => askForState(night) }, label);
 }

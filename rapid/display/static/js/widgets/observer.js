@@ -51,6 +51,6 @@ export function showObserver(row, verdicts) {
   const box = $("#observer");
   const own = verdicts[row?.exposure_id];
   box.classList.toggle("unused", !row?.version || !row.is_sky);
-  setText($("span", box), own ? (own === row.headline.mark ? "Confirmed" : "Overridden") : "Agree?");
+  setText($("span", box), own ? (own === row.headline.mark ? "Confirmed" : "Overridden") : "Your grade");
   for (const button of box.querySelectorAll("button")) button.setAttribute("aria-pressed", String(button.dataset.mark === own));
 }

@@ -25,7 +25,7 @@ export class PlaneFrame {
     for (const button of this.buttons) {
       const isAltaz = button.dataset.frame === "altaz";
       button.disabled = isAltaz && zenith === null;
-      button.title = button.disabled ? (row ? UNKNOWN : NOTHING) : "";
+      button.title = button.disabled ? (row ? UNKNOWN : NOTHING) : isAltaz ? "Rotate the map so that the zenith is up" : "Orient the map along the camera's x and y axes";
       button.setAttribute("aria-pressed", String(isAltaz === isTurned));
     }
     this.plane.setZenith(isTurned ? zenith : null);

@@ -40,7 +40,7 @@ export class Plot {
     Object.assign(this, { marks: marks.filter(({ x }) => Number.isFinite(x)), bands, range, empty, under: null, cursor: -1 });
     this.spots = this.series.filter((one) => !["line", "steps"].includes(one.shape)).flatMap((one) => one.points.map((point) => ({ ...point, name: one.name })));
     this.spots.sort((a, b) => a.x - b.x);
-    const counts = this.series.map((one) => `${one.name} ${one.points.length} points`).join(", ");
+    const counts = this.series.map((one) => `${one.name} ${one.points.length} point${one.points.length === 1 ? "" : "s"}`).join(", ");
     this.canvas.setAttribute("aria-label", `${this.name}: ${this.spots.length || counts ? counts : empty}`);
     this.canvas.dataset.points = this.spots.length;
     this.paint();

@@ -31,10 +31,10 @@ export class PsfPanel {
     if (!canTurn) this.isAltaz = false;
     this.panel.querySelectorAll("#frames button").forEach((button) => {
       button.disabled = button.dataset.frame === "altaz" && !canTurn;
-      button.title = button.disabled ? "The headers do not give the direction of the zenith" : "";
+      button.title = button.disabled ? "The headers do not give the direction of the zenith" : button.dataset.frame === "altaz" ? "Rotate the map so that the zenith is up" : "Orient the map along the camera's x and y axes";
       button.setAttribute("aria-pressed", String((button.dataset.frame === "altaz") === this.isAltaz));
     });
     this.plot.show(this.map, this.isAltaz);
-    setText($("#psf-note"), `PSF ellipticity at ${this.map.whiskers.length} positions`);
+    setText($("#psf-note"), `Lines: PSF ellipticity at ${this.map.whiskers.length} positions. Colour: FWHM.`);
   }
 }

@@ -5,6 +5,7 @@ import { number, seq } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { makeBars } from "./bars.js";
 import { makeCard } from "./cards.js";
+import { formatSize } from "../shared/sizes.js";
 
 /** @import { Camera } from "../shared/types.js" */
 /**
@@ -22,7 +23,7 @@ function makeFocusCards(focus) {
     ? `${number(focus.best_focus_position, 0)} ${focus.focuser_unit}`
     : `${number(focus.best_focus_mm, 3)} ± ${number(focus.best_focus_error_mm, 3)} mm`;
   const hasFwhm = typeof focus.best_fwhm_arcsec === "number";
-  return [makeCard("Best focus", position), hasFwhm && makeCard("Best FWHM", `${number(focus.best_fwhm_arcsec, 2)}″`)];
+  return [makeCard("Best focus", position), hasFwhm && makeCard("Best FWHM", formatSize(focus.best_fwhm_arcsec))];
 }
 
 /**

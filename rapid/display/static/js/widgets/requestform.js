@@ -3,8 +3,9 @@
 import { change, clearErrors, showError } from "../shared/access.js";
 import { $, el, setText } from "../shared/dom.js";
 import { checkExposureNumbers, expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { combinationTitle, imageTypeTitle, pipelineTitle, priorityTitle } from "../shared/titles.js";
 
-const WAYS = [["exposures", "exposures"], ["group", "group"], ["next", "next exposures"], ["sequence", "sequence"], ["time", "time range"]];
+const WAYS = [["exposures", "numbers"], ["group", "GROUPID"], ["next", "next exposures"], ["sequence", "whole sequence"], ["time", "time range"]];
 const OF_ANY_REQUEST = /^(select|analysis|label|deadline_s|client_key|config)/;
 
 export class RequestForm {
@@ -27,8 +28,8 @@ export class RequestForm {
     return el("div", { class: "field", "data-field": path }, el("label", { for: input.id }, title), input, note && el("span", { class: "dim" }, note), el("p", { class: "error", role: "alert", hidden: true }));
   }
 
-  options(first, names) {
-    return [el("option", { value: "" }, first), ...names.map((name) => el("option", { value: name }, name.replaceAll("_", " ")))];
+  options(first, names, titleOf = (name) => name.replaceAll("_", " ")) {
+    return [el("option", { value: "" }, first), ...names.map((name) => el("option", { value: name }, titleOf(name)))];
   }
 
   build() {
@@ -39,38 +40,38 @@ export class RequestForm {
     const example = dayObs ? `20-24, or ${dayObs}00020` : "2026112000012-2026112000020";
     this.ways = {
       exposures: this.field("select.exposures", "exposures", text({ placeholder: example })),
-      group: el("div", {}, this.field("select.group.group_id", "GROUPID", text({})), this.field("select.group.n", "number", text({ class: "short", inputmode: "numeric", placeholder: "MAXINDEX" }))),
-      next: el("div", {}, this.field("select.next.n", "number", text({ class: "short", inputmode: "numeric", value: "1" })), this.field("select.next.image_type", "image type", el("select", {}, this.options("any", types)))),
+      group: el("div", {}, this.field("select.group.group_id", "GROUPID", text({})), this.field("select.group.n", "how many", text({ class: "short", inputmode: "numeric" }), "default: MAXINDEX of the header")),
+      next: el("div", {}, this.field("select.next.n", "how many", text({ class: "short", inputmode: "numeric", value: "1" })), this.field("select.next.image_type", "image type", el("select", {}, this.options("any", types, imageTypeTitle)))),
       sequence: this.field("select.sequence.of", "any exposure in the sequence", text({ inputmode: "numeric" })),
       time: el("div", {},
         this.field("analysis", "analysis to run", el("select", {}, this.options("", analyses).slice(1))),
-        this.field("select.time.0", "from", text({ value: "30m" }), "time ago, or UTC: 2026-11-21 03:00"),
+        this.field("select.time.0", "from", text({ value: "30m" }), "an age, or UTC: 2026-11-21 03:00"),
         this.field("select.time.1", "to", text({ value: "now" }))),
     };
     this.body = el("pre", { id: "body" });
     this.rest = el("p", { class: "error", id: "form-error", role: "alert", hidden: true });
     this.note = el("p", { class: "note", id: "form-note", role: "status" });
     this.root.replaceChildren(
-      el("div", { class: "field", "data-field": "select" }, el("span", { class: "label" }, "select by"), way, el("p", { class: "error", role: "alert", hidden: true })),
+      el("div", { class: "field", "data-field": "select" }, el("span", { class: "label" }, "select exposures by"), way, el("p", { class: "error", role: "alert", hidden: true })),
       ...Object.values(this.ways),
-      this.field("combine", "combine into", el("select", {}, this.options("nothing", combines))),
-      this.field("pipeline", "pipeline", el("select", {}, this.options("automatic: by image type", pipelines))),
-      this.field("detectors", "CCDs", text({ placeholder: "a pattern; default: all science CCDs" })),
+      this.field("combine", "combine into", el("select", {}, this.options("nothing: process each one", combines, combinationTitle))),
+      this.field("pipeline", "pipeline", el("select", {}, this.options("automatic: by image type", pipelines, pipelineTitle))),
+      this.field("detectors", "CCDs", text({ placeholder: "all science CCDs, or e.g. R22_S11" })),
       this.field("label", "label", text({ maxlength: 200, placeholder: "a note, shown in the list" })),
       el("details", {}, el("summary", {}, "More"),
-        this.field("priority", "priority", el("select", {}, priorities.map((name) => el("option", { value: name, selected: name === "normal" }, name)))),
-        this.field("deadline_s", "timeout", text({ class: "short", inputmode: "decimal", placeholder: "3600" }), "s"),
+        this.field("priority", "priority", el("select", {}, priorities.map((name) => el("option", { value: name, selected: name === "normal" }, priorityTitle(name))))),
+        this.field("deadline_s", "give up after", text({ class: "short", inputmode: "decimal", placeholder: "3600" }), "s"),
         this.field("when_whole", "wait until complete", el("input", { type: "checkbox" }), "start only after all raws have arrived"),
-        this.field("arrival_s", "arrival timeout", text({ class: "short", inputmode: "decimal", placeholder: "none" }), "s"),
-        this.field("on_missing", "if some are missing", el("select", {}, [["answer", "report what is missing"], ["process", "process the others"]].map(([value, title]) => el("option", { value }, title)))),
-        this.field("guaranteed", "every CCD", el("input", { type: "checkbox" }), "regardless of the CCD pattern"),
-        this.field("reuse", "reuse results", el("input", { type: "checkbox", checked: true }), "from the prompt processing"),
-        this.field("client_key", "key against duplicates", text({ maxlength: 128, placeholder: "the same key returns the same request" })),
-        this.field("requirements", "requirements", text({ placeholder: "image_quality=0.8 sky=4" }), "for the verdict, instead of the site's"),
-        this.field("config", "settings", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"isr": {"flat": false}}' }), "")),
+        this.field("arrival_s", "wait for raws at most", text({ class: "short", inputmode: "decimal", placeholder: "no limit" }), "s"),
+        this.field("on_missing", "if raws are still missing", el("select", {}, [["answer", "stop, and report them"], ["process", "process the others"]].map(([value, title]) => el("option", { value }, title)))),
+        this.field("guaranteed", "every CCD", el("input", { type: "checkbox" }), "ignore the pattern set on the Control page"),
+        this.field("reuse", "reuse results", el("input", { type: "checkbox", checked: true }), "skip CCDs that are already processed"),
+        this.field("client_key", "unique key", text({ maxlength: 128, placeholder: "optional; prevents a duplicate request" })),
+        this.field("requirements", "own limits for the verdict", text({ placeholder: "image_quality=0.8 ellipticity=0.1", title: "image_quality is the maximum FWHM at the zenith, in arcsec. Others: ellipticity, transparency, sky, usable." })),
+        this.field("config", "pipeline settings (JSON)", el("textarea", { rows: 2, spellcheck: "false", placeholder: '{"isr": {"flat": false}}' }), "")),
       el("div", { class: "buttons" }, el("button", { class: "primary", id: "send" }, "Submit")),
       this.rest, this.note,
-      el("details", { id: "as-json" }, el("summary", {}, "As JSON, for a script"), this.body));
+      el("details", { id: "as-json" }, el("summary", {}, "This form as JSON, for scripts"), this.body));
   }
 
   way() {
@@ -137,7 +138,7 @@ export class RequestForm {
     try {
       if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, this.facts.day_obs, "select.exposures");
       const { request } = await change("POST", "/api/requests", this.spec());
-      setText(this.note, request.state === "posted" ? "Submitted. It starts when the head accepts it." : `The request is ${request.state}. Its progress is in the list.`);
+      setText(this.note, request.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `The request is ${request.state}. Its progress is in the list.`);
       this.onSent(request);
     } catch (error) {
       showError(this.root, error, this.rest);

@@ -2,6 +2,7 @@
 
 import { el, getJSON } from "../shared/dom.js";
 import { number } from "../shared/format.js";
+import { formatSize } from "../shared/sizes.js";
 
 /**
  * @typedef {object} Stamp
@@ -41,12 +42,12 @@ export async function makeStarStamps(exposureId) {
         title: `${name}, x ${number(x, 0)}, y ${number(y, 0)}. Open this star in the viewer.`,
       },
       drawStamp(pixels),
-      el("span", {}, `${number(fwhm)}″`),
+      el("span", {}, formatSize(fwhm)),
     ),
   );
   // The grid puts these into the cells that no star has taken.
   const gaps = Array.from({ length: 9 - links.length }, () => el("p", {}, "no star"));
-  const caption = [`Stars across the field, ${number(grid.side_arcsec, 0)}″ boxes`, ...grid.problems].join(". ");
+  const caption = [`Stars and their FWHM, in ${formatSize(grid.side_arcsec, 0)} cutouts`, ...grid.problems].join(". ");
   return [
     el("div", { class: "fill stamp-area" }, el("div", { class: "stamps" }, links, gaps)),
     el("p", { class: "caption", title: caption }, caption),

@@ -4,6 +4,7 @@ import { el } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { decText, raText } from "../viewer/skyplane.js";
+import { sizeUnit } from "../shared/sizes.js";
 
 const MOST = 400; // most rows; the file has all stars
 const FIRST = ["x", "y", "ra_deg", "dec_deg", "instrument_mag", "snr", "fwhm_arcsec", "e1", "e2", "peak_e", "background_e", "is_psf_star"];
@@ -12,7 +13,7 @@ const SKY = { ra_deg: { title: "RA", text: raText }, dec_deg: { title: "Dec", te
 
 const TITLES = {
   x: { title: "x", unit: "px" }, y: { title: "y", unit: "px" }, instrument_mag: { title: "Instrumental magnitude" }, snr: { title: "S/N" },
-  fwhm_arcsec: { title: "FWHM", unit: "″" }, e1: { title: "e1" }, e2: { title: "e2" }, is_psf_star: { title: "PSF star" },
+  fwhm_arcsec: { title: "FWHM", unit: sizeUnit() }, e1: { title: "e1" }, e2: { title: "e2" }, is_psf_star: { title: "PSF star" },
 };
 
 function stepOrPick(event) {

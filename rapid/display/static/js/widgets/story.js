@@ -9,7 +9,7 @@ function chapter(one, onPick) {
   const n = one.exposures.length;
   const time = one.begin ? `${[...new Set([minute(one.begin), minute(one.end)])].join("–")} ` : "";
   const text = one.text.charAt(0).toLowerCase() + one.text.slice(1);
-  const lost = one.hours ? `, ${span(one.hours * 3_600_000)} lost` : "";
+  const lost = one.hours ? `, ${span(one.hours * 3_600_000)} of exposure lost` : "";
   return el("article", { class: "chapter" },
     el("button", { class: "plain", title: "Show these exposures in the table", onclick: () => onPick(one.first, one.last) },
       el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : one.n_usable ? "usable" : "good_but" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),

@@ -3,8 +3,9 @@
 import { el } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { partsOf, quantityOf } from "../shared/quantities.js";
+import { describeMetric } from "../shared/titles.js";
 
-const KINDS = [["median", "median"], ["mean", "mean"], ["scatter", "scatter"], ["total", "total"], ["", "value"], ["error", "± error"], ["detectors", "detectors"]];
+const KINDS = [["median", "Median of CCDs"], ["mean", "Mean of CCDs"], ["scatter", "Scatter of CCDs"], ["total", "Sum of CCDs"], ["", "Whole exposure"], ["error", "± error"], ["detectors", "CCDs used"]];
 
 /** A table of them; null if there are none. */
 export function summaryNumbers(metrics, camera) {
@@ -28,7 +29,7 @@ export function summaryNumbers(metrics, camera) {
     return twice(quantity.title) ? [title, el("span", { class: "dim" }, ` ${base}`)] : [title];
   };
   const decimals = (kind, quantity) => (kind === "detectors" ? 0 : quantity.decimals + (kind === "scatter" || kind === "error" ? 1 : 0));
-  return el("div", { class: "span" }, el("h2", {}, "Focal plane"), el("table", { class: "grid numbers" },
+  return el("div", { class: "span" }, el("h2", {}, "All metrics"), el("table", { class: "grid numbers" },
     el("thead", {}, el("tr", {}, el("th", {}, "Quantity"), kinds.map(([, title]) => el("th", { class: "num" }, title)))),
-    el("tbody", {}, shown.map((line) => el("tr", {}, el("td", { title: line.base }, ...word(line)), kinds.map(([kind]) => el("td", { class: "num" }, kind in line.values ? number(line.values[kind], decimals(kind, line.quantity)) : "")))))));
+    el("tbody", {}, shown.map((line) => el("tr", {}, el("td", { title: describeMetric(line.quantity) }, ...word(line)), kinds.map(([kind]) => el("td", { class: "num" }, kind in line.values ? number(line.values[kind], decimals(kind, line.quantity)) : "")))))));
 }

@@ -34,7 +34,7 @@ export function showTile(box, tile, row) {
   unit.dataset.unit = tile.unit;
   const note = $(".note", box);
   const notes = tile.notes.filter((quantity) => typeof row?.metrics?.[quantity.key] === "number" && (row.n_expected > 1 || !quantity.key.endsWith("_scatter")))
-    .map((quantity) => `${quantity.title} ${number(row.metrics[quantity.key], quantity.decimals)}${quantity.unit && ` ${quantity.unit}`}`);
+    .map((quantity) => `${quantity.title} ${number(row.metrics[quantity.key], quantity.decimals)}${/^[″°]?$/.test(quantity.unit) ? "" : " "}${quantity.unit}`);
   box.toggleAttribute("data-empty", value === null);
   const judged = stateOf(tile, value, row?.headline);
   for (const node of [note, box]) {
@@ -54,7 +54,7 @@ async function requirementOf(tile, row) {
   if (!row?.version || !REQUIREMENTS[tile.id]) return [];
   const { verdict } = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
   const check = verdict?.checks.find((one) => one.requirement === REQUIREMENTS[tile.id]);
-  if (!check) return [el("div", { class: "dim" }, "no requirement for this exposure")];
+  if (!check) return [el("div", { class: "dim" }, "No limit applies to this exposure.")];
   return [el("div", {}, `${check.title}: ${limitOf(check)}`), el("div", { class: "dim" }, check.source)];
 }
 

@@ -117,7 +117,7 @@ export function findEvents(rows, entries) {
     }
     if (Math.abs(move) >= MIN_FOCUS_MOVE_UM) {
       const amount = `${move > 0 ? "+" : ""}${number(move, 0)} µm`;
-      events.push({ time: between, kind: "focus", label: `focus ${amount}`, text: `Focus moved by ${amount}` });
+      events.push({ time: between, kind: "focus", label: `focus moved ${amount}`, text: `Focus moved by ${amount}` });
     }
   });
   for (const { row, time } of rows) {

@@ -13,6 +13,10 @@ let metrics = [];
 const wanted = { metric: null, detector: null, amp: "" };
 
 const idOf = (one) => [one.metric, one.image_type, one.condition, one.pipeline].join("|");
+const labelOf = (one) => {
+  const { title, unit } = quantityOf(one.metric, camera);
+  return `${title}${unit || one.unit ? ` [${unit || one.unit}]` : ""}, ${one.pipeline.startsWith("build_") ? "master " : ""}${one.image_type}${one.condition ? ` ${one.condition}` : ""}`;
+};
 const dayMs = (dayObs) => Date.UTC(Math.floor(dayObs / 10_000), (Math.floor(dayObs / 100) % 100) - 1, dayObs % 100, 12);
 
 export function startTrends(theCamera, { detector }) {
@@ -36,7 +40,7 @@ async function load() {
     metrics = [];
   }
   const select = $("#trend-metric");
-  select.replaceChildren(...metrics.map((one) => el("option", { value: idOf(one) }, `${quantityOf(one.metric, camera).title}, ${one.image_type}${one.condition ? ` ${one.condition}` : ""}${one.unit ? ` [${one.unit}]` : ""}`)));
+  select.replaceChildren(...metrics.map((one) => el("option", { value: idOf(one), title: quantityOf(one.metric, camera).description }, labelOf(one))));
   if (!metrics.length) select.replaceChildren(el("option", {}, "no trend yet"));
   select.disabled = !metrics.length;
   wanted.metric ??= metrics.length ? idOf(metrics.find((one) => /read_noise/.test(one.metric)) ?? metrics[0]) : null;
@@ -66,7 +70,7 @@ export async function showTrend(change_) {
   }
   if (asked !== `${wanted.metric} ${wanted.detector}`) return;
   const quantity = quantityOf(one.metric, camera);
-  Object.assign(plot.y, { title: quantity.title, unit: one.unit || quantity.unit, decimals: Math.max(quantity.decimals, 3) });
+  Object.assign(plot.y, { title: quantity.title, unit: quantity.unit || one.unit, decimals: Math.max(quantity.decimals, 3) });
   plot.name = `${quantity.title} of ${found.detector_name ?? wanted.detector}`;
   draw(found);
 }
@@ -105,7 +109,7 @@ export async function showAlarms() {
   }
   setText($("#n-alarms"), `${alarms.length} open`);
   $("#alarms").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Since", "Component", "Metric", "Kind", "Change", "Description", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
+    el("thead", {}, el("tr", {}, ["Since", "CCD or amplifier", "Metric", "Kind", "Change", "Description", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, alarms.length ? alarms.map((alarm) => el("tr", {}, el("td", {}, String(alarm.onset_day)),
       el("td", {}, alarm.detector === null || alarm.detector === undefined ? alarm.raft || "the camera" : el("button", { type: "button", class: "plain", onclick: () => showTrend({ metric: metrics.map(idOf).find((id) => id.startsWith(`${alarm.metric}|${alarm.image_type}|`)) ?? wanted.metric, detector: alarm.detector, amp: alarm.amp ?? "" }) }, [alarm.detector_name, alarm.amp].filter(Boolean).join(" "))),
       el("td", {}, quantityOf(alarm.metric, camera).title), el("td", {}, alarm.kind), el("td", { class: "num" }, `${number(alarm.size, 3)} ± ${number(alarm.size_error, 3)}`), el("td", { class: "wrap" }, alarm.text),

@@ -98,7 +98,7 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
   ]);
   const section = (title, lines, body) => (lines.length ? [el("section", {}, el("h2", { class: "subhead" }, title), body)] : []);
   const limits = [
-    ...section("Requirements", checks, table(checks, ["Check", "Measured", "Limit", "Source of the limit"])),
+    ...section("Requirements", checks, table(checks, ["Check", "Measured", "Limit", "Reason for the limit"])),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   return [
