@@ -222,7 +222,8 @@ class NotFoundError(RapidError):
     def __init__(self, kind: str, name: object, known: str = "", *, owner: str = "", advice: str = "") -> None:
         name = _shorten(str(name), MAX_NAME)
         hint = f" (known: {known})" if known else ""
-        prefix = f"{owner} has no {kind}" if owner else f"no {kind} named"
+        prefix = f"there is no {kind}" if name.isdecimal() else f"no {kind} named"
+        prefix = f"{owner} has no {kind}" if owner else prefix
         super().__init__(f"{prefix} {name!s}{hint}{advice and f'. {advice}'}", kind=kind, name=str(name))
 
 

@@ -313,7 +313,9 @@ class Demo:
         results = open_results(self.settings.results)
         # The simulated camera waits for the system, so turn off load shedding, which would skip CCDs.
         control = AsyncControlStore(board.connection, self.simulator.camera, default_pipeline_registry())
-        await control.change({"shedding": {"enabled": False}}, by="demo", door="cli", reason="The demo processes every CCD.")
+        await control.change(
+            {"shedding": {"enabled": False}}, by="demo", door="cli", reason="The demo processes every CCD."
+        )
         camera_thread = threading.Thread(target=self._deliver_raws, name="camera", daemon=True)
         camera_thread.start()
         loop = asyncio.get_running_loop()

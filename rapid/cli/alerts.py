@@ -207,6 +207,7 @@ def check(rules: RulesFile = None) -> None:
 
     settings = make_settings(alerts=rules)
     alerts_file = read_alerts(settings)
+    print(f"{'Rule':24} {'Severity':8}  Quantity")
     for rule in alerts_file.alerts:
         missing_settings = [
             name for name in ("telemetry", "kafka") if getattr(rule, name) and not getattr(settings, name)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.calib_build import DEADLINE_S as DEADLINE_S
 from rapid.cli.calib_build import MAX_LINES_SHOWN, build
 from rapid.cli.calib_import import import_calibs
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from rapid.stores.results.models import CalibRecord, CalibState
 
 
-calib_app = typer.Typer(help="Build, verify, certify and replace calibs.", no_args_is_help=True)
+calib_app = typer.Typer(help="Build, verify, certify and replace master calibs.", no_args_is_help=True)
 
 AuthorOption = Annotated[str, typer.Option(help="Author of the change; your user name by default.")]
 
@@ -159,7 +160,7 @@ def certify(
     override: Annotated[
         bool, typer.Option("--override", help="Also certify calibs that failed verification; needs --reason.")
     ] = False,
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     by: AuthorOption = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,
@@ -178,7 +179,7 @@ def certify(
 
 def reject(
     ids: Annotated[list[str], typer.Argument(help="Calib ids; * is a wildcard.")],
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")],
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")],
     by: AuthorOption = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,
@@ -323,7 +324,7 @@ def show(
     print(f"  file {stores.settings.calibs.absolute() / record.path}")
     print(f"  sha256 {record.sha256}")
     if record.inputs:
-        print(f"  built from {len(record.inputs)} exposures, {record.inputs[0]} to {record.inputs[-1]}")
+        print(f"  built from {pluralize(len(record.inputs), 'exposure')}, {record.inputs[0]} to {record.inputs[-1]}")
     for event in events:
         reason = f": {one_line(event.reason)}" if event.reason else ""
         print(

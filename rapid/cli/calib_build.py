@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE, open_client, wait_for_request
@@ -104,7 +105,7 @@ def _is_certified(result: "CalibAnswer") -> bool:
 def _format_result(result: "CalibAnswer") -> str:
     outcome_text = "passed" if result.passed else f"did not pass ({result.outcome.replace('_', ' ')})"
     lines = [
-        f"{result.kind} of {len(result.inputs)} exposures, {len(result.calib_ids)} detectors, {result.n_amps} amps: {outcome_text}"
+        f"{result.kind} of {pluralize(len(result.inputs), 'exposure')}, {pluralize(len(result.calib_ids), 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
     ]
     lines += [
         f"  {name}: {calib_id} {result.states.get(name, '')}"

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
@@ -37,14 +38,14 @@ def _check_calib_or_exposure(calib_id: str, exposure: int | None) -> None:
 def _format_affected(affected: "AffectedCalibsAndResults") -> str:
     bad_inputs = ", ".join(map(str, (*affected.calibs, *affected.exposures)[:5]))
     lines = [f"bad: {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}"]
-    lines.append(f"{len(affected.derived_calibs)} affected calibs")
+    lines.append(f"{pluralize(len(affected.derived_calibs), 'affected calib')}")
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.state:10} with {', '.join(calib.because_of[:3])}"
         for calib in affected.derived_calibs[:MAX_LINES_SHOWN]
     ]
-    lines.append(f"{affected.n_results} affected results of {affected.n_exposures} exposures")
+    lines.append(f"{pluralize(affected.n_results, 'affected result')} of {pluralize(affected.n_exposures, 'exposure')}")
     lines += [
-        f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {len(batch.detectors)} detectors"
+        f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {pluralize(len(batch.detectors), 'detector')}"
         for batch in affected.batches[:MAX_LINES_SHOWN]
     ]
     if len(affected.derived_calibs) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
@@ -87,7 +88,7 @@ def affected(
 
 def exclude(
     calib_id: CalibId,
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Undo the withdrawal, and certify the calib again.")] = False,
     camera: CameraName = None,
     redis: RedisUrlOption = None,
@@ -126,7 +127,7 @@ def exclude(
             file=sys.stderr,
         )
     # With --undo, the count also includes the calibs that had been withdrawn because they were built from these.
-    print(f"{len(changed_calibs)} calibs {'certified again' if undo else 'withdrawn'}")
+    print(f"{pluralize(len(changed_calibs), 'calib')} {'certified again' if undo else 'withdrawn'}")
 
 
 def redo(
@@ -169,12 +170,12 @@ def redo(
     if record.answer is not None and record.answer.redo is not None and not as_json:
         redo_result = record.answer.redo
         print(
-            f"{redo_result.n_redone} of {redo_result.n_results} results redone, of {len(redo_result.exposures)} exposures"
+            f"{redo_result.n_redone} of {redo_result.n_results} results redone, of {pluralize(len(redo_result.exposures), 'exposure')}"
         )
         for old_calib_id, new_calib_id in list(redo_result.rebuilt.items())[:MAX_LINES_SHOWN]:
             print(f"  {old_calib_id} -> {new_calib_id}")
         for batch, reasons in list(_group_by_batch(redo_result.not_redone).items())[:MAX_LINES_SHOWN]:
-            print(f"  not redone: {batch}, {len(reasons)} detectors: {reasons[0]}")
+            print(f"  not redone: {batch}, {pluralize(len(reasons), 'detector')}: {reasons[0]}")
     if record.state is not RequestState.DONE or record.answer is None or not record.answer.is_complete:
         raise typer.Exit(EXIT_NOT_DONE)
 

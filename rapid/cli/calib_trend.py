@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
@@ -76,7 +77,7 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
     for history in histories:
         unit = f" [{history.unit}]" if history.unit else ""
         lines.append(
-            f"{history.detector_name}: {history.key.title}{unit}, {len(history.exposures)} exposures, {history.days[0]} to {history.days[-1]}"
+            f"{history.detector_name}: {history.key.title}{unit}, {pluralize(len(history.exposures), 'exposure')}, {history.days[0]} to {history.days[-1]}"
         )
         for amp, values in sorted(history.amps.items()):
             sorted_values = sorted(value for value in values if value is not None)
@@ -154,7 +155,9 @@ def trend(
     if rebuild:
         n_results = trend_search.trends.rebuild(camera_definition.name, first_day=first_day, last_day=last_day)
         trend_search.run(camera_definition.name)
-        print_json({"results": n_results}) if as_json else print(f"{n_results} results are in the trends")
+        print_json({"results": n_results}) if as_json else print(
+            f"The trends now contain {pluralize(n_results, 'result')}."
+        )
         return
     detector_id = parse_detector(camera_definition, detector) if detector else None
     if alarms:
@@ -220,7 +223,9 @@ def trend(
 
 
 def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
-    """Return a line for each metric, with the days and the image types for which it was measured."""
+    """Return a line for each metric, with the days and the image types for which it was measured, and its title."""
+    from rapid.definitions.metrics import describe
+
     lines = []
     for metric, series_group in groupby(all_series, lambda series: series.metric):
         metric_series = list(series_group)
@@ -232,7 +237,7 @@ def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
         days = (
             f"{min(series.first_day for series in metric_series)} to {max(series.last_day for series in metric_series)}"
         )
-        lines.append(f"{metric:34} {days}  {image_types}")
+        lines.append(f"{metric:34} {days}  {image_types:24}  {describe(metric).title}")
     return lines
 
 
@@ -269,7 +274,9 @@ def _print_map(drift: Any, quantity: str, plot: Path | None) -> None:
         if getattr(amp_drift, quantity) is not None
     ]
     rows.sort(key=lambda row: -abs(row[0]))
-    print(f"{drift.key.title}, {drift.n_exposures} exposures, {drift.first_day} to {drift.last_day}; largest first")
+    print(
+        f"{drift.key.title}, {pluralize(drift.n_exposures, 'exposure')}, {drift.first_day} to {drift.last_day}; largest first"
+    )
     for value, name, amp_drift in rows[:20]:
         print(f"  {name:16} {quantity} {value:+.4g}   {amp_drift.first:.6g} -> {amp_drift.last:.6g} {drift.unit}")
     if plot is not None:

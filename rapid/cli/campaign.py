@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.base.text.site_files import read_word_list
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.board.requests.models import RequestSpec
@@ -214,7 +215,7 @@ def _format_details(record: "RequestRecord") -> str:
     result = record.answer.campaign if record.answer is not None else None
     if result is not None:
         lines.append(
-            f"  {result.n_done} of {result.n_exposures} exposures done, {result.n_results} results, {result.n_failed} detectors without a result"
+            f"  {result.n_done} of {result.n_exposures} exposures done, {pluralize(result.n_results, 'result')}, {pluralize(result.n_failed, 'detector')} without a result"
         )
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE
@@ -131,11 +132,13 @@ def compare(
 
 
 def _format_missing(report: "MissingResultsReport") -> str:
-    raws_note = f"{report.n_raws} raws, " if report.n_raws is not None else "raws not checked (give --raws), "
+    raws_note = (
+        f"{pluralize(report.n_raws, 'raw')}, " if report.n_raws is not None else "raws not checked (give --raws), "
+    )
     heading = f"{report.day_obs} {report.run}: "
     if not report.n_exposures:
         return f"{heading}there are no raws and no results for this night"
-    heading += f"{report.n_exposures} exposures, {raws_note}{report.n_results} results, "
+    heading += f"{pluralize(report.n_exposures, 'exposure')}, {raws_note}{pluralize(report.n_results, 'result')}, "
     lines = [f"{heading}{report.n_missing} missing, {report.n_excluded} excluded"]
     exposures_with_missing_results = report.holes
     for exposure in exposures_with_missing_results:

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
 from rapid.errors import ConfigurationError
@@ -60,14 +61,16 @@ def make(
         )
     except ValueError as error:
         raise ConfigurationError("table", str(error)) from error
-    print(f"wrote {len(stars.ra_deg)} stars in {n_tiles} tiles to {into}")
+    print(f"wrote {pluralize(len(stars.ra_deg), 'star')} in {pluralize(n_tiles, 'tile')} to {into}")
 
 
 @app.command("learn")
 def learn(
     files: Annotated[list[Path], typer.Argument(help="Raws from a good night; each must have a single filter.")],
     into: Annotated[Path, typer.Option(help="New directory of the catalogue.")],
-    calibs: Annotated[Path | None, typer.Option(help="Data folder of `rapid up` with certified calibs.")] = None,
+    calibs: Annotated[
+        Path | None, typer.Option(help="Apply the certified calibs in this data folder of `rapid up`.")
+    ] = None,
     name: Annotated[str, typer.Option(help="Name of the catalogue.")] = "own",
 ) -> None:
     """Make a reference catalogue from your own exposures. Transparency is then measured relative to them.
@@ -97,10 +100,10 @@ def learn(
         name=name,
         system="instrument",
         made_on=datetime.now(UTC).date(),
-        source=f"{n_frames} raws, first {files[0].name}",
+        source=f"{pluralize(n_frames, 'raw')}, first {files[0].name}",
         parity=parity,
     )
-    print(f"found {len(ra)} stars in {n_frames} raws, {n_tiles} tiles in {into}")
+    print(f"found {pluralize(len(ra), 'star')} in {pluralize(n_frames, 'raw')}, {pluralize(n_tiles, 'tile')} in {into}")
 
 
 @app.command("show")
@@ -134,6 +137,6 @@ def show(
         return
     print("\n".join(f"{key:8} {value}" for key, value in metadata.items()))
     if ra is not None and dec is not None:
-        print(f"{len(rows)} stars within {radius} deg")
+        print(f"{pluralize(len(rows), 'star')} within {radius} deg")
         for row in rows[:20]:
             print(f"{row['ra_deg']:11.6f} {row['dec_deg']:+10.6f} {row['mag']:7.3f}")

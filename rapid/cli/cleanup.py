@@ -106,12 +106,12 @@ def cleanup(
 def _format_totals(
     totals: "dict[FileCategory, CategoryTotals]", policy: "RetentionPolicy", *, is_deleted: bool
 ) -> list[str]:
-    lines = [f"{'':20}{'kept for':>10}{'files':>10}{'size':>10}  nights"]
+    lines = [f"{'':20}{'retention':>10}{'files':>10}{'size':>10}  nights"]
     for category, total in totals.items():
         period = (
             f"{policy.days[category]} days"
             if category in policy.days
-            else "ever"
+            else "forever"
             if category.needs_retention_period
             else "-"
         )

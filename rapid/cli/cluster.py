@@ -9,6 +9,7 @@ from typing import Annotated, Any
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -195,7 +196,7 @@ def drain(
     if missing or not selected:
         raise ConfigurationError("pods", f"no such pod: {', '.join(sorted(missing)) or f'on node {node}'}")
     drain_pods(cluster, selected, timeout_s=timeout, report=_print_progress)
-    print(f"{len(selected)} pods drained")
+    print(f"{pluralize(len(selected), 'pod')} drained")
 
 
 @cluster_app.command()
@@ -366,7 +367,7 @@ def plan(
     other_pods = ", ".join(f"{n} {role}" for role, n in cluster_plan.pods.items() if role != "worker")
     job_s = costs.core_s + costs.fixed_s
     print(
-        f"{camera_definition.name}: {n_detectors} detectors every {cadence:g} s, {job_s:.2f} s of worker time each ({costs.source})"
+        f"{camera_definition.name}: {pluralize(n_detectors, 'detector')} every {cadence:g} s, {job_s:.2f} s of worker time each ({costs.source})"
     )
     print(f"pods        {cluster_plan.workers} workers, {normal_latency.busy:.0%} of their time used; {other_pods}")
     print(f"cores       {cluster_plan.cores:.0f}")

@@ -65,8 +65,6 @@ def describe_disk(forecast: "DiskForecast") -> str:
         if not nights
         else f"about {nights} night{'s' * (nights > 1)}"
     )
-    sizes = (
-        f"{format_size(forecast.free_bytes)} free, {format_size(forecast.bytes_per_night)} per night with local raws"
-    )
+    sizes = f"{format_size(forecast.free_bytes)} free, {format_size(forecast.bytes_per_night)} per night, including any raws on this disk"
     action = " Run `rapid cleanup`, or move raws away." if is_nearly_full(forecast) else ""
     return f"The disk of {forecast.folder} will last {duration} ({sizes}).{action}"

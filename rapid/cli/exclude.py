@@ -109,7 +109,7 @@ def end(
     ],
     at: Annotated[str, typer.Option(help="End: a time, or the last observing day; the next exposure by default.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Remove the exclusion retroactively, as a mistake.")] = False,
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,
     data: DataFolderOption = None,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
@@ -151,7 +152,7 @@ def list_exposures(
 
 def include(
     numbers: Annotated[list[int], typer.Argument(help="Exclusion ids from `rapid exclude exposures`.")],
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,
     data: DataFolderOption = None,
@@ -210,7 +211,7 @@ def add_rule(
             return
         for entry, finding in matches[:MAX_LINES_SHOWN]:
             print(f"{entry.exposure}/{entry.detector_name}  {finding}")
-        print(f"the rule would exclude {len(matches)} exposures of single detectors")
+        print(f"the rule would exclude {pluralize(len(matches), 'exposure')} of single detectors")
         return
     rule, added = store.add(
         stores.camera.name,
@@ -258,7 +259,7 @@ def _format_rule(rule: "ExclusionRule") -> str:
 def end_rule(
     number: Annotated[int, typer.Argument(help="Rule id from `rapid exclude rule list`.")],
     undo: Annotated[bool, typer.Option("--undo", help="Also end the exclusions that the rule has made.")] = False,
-    reason: Annotated[str, typer.Option(help="Reason, for the history.")] = "",
+    reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,
     data: DataFolderOption = None,

@@ -38,7 +38,7 @@ def judge(
         bool, typer.Option("--null", "-0", help="Like --keep, but end each file name with NUL, for xargs -0.")
     ] = False,
     sky_only: Annotated[
-        bool, typer.Option("--sky-only", help="Use biases, darks and flats, but do not list them.")
+        bool, typer.Option("--sky-only", help="Apply biases, darks and flats, but list only the sky exposures.")
     ] = False,
     workers: Annotated[
         int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")

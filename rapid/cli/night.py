@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
@@ -52,7 +53,7 @@ def report(
     efficiency = report_data.efficiency
     fraction = "" if efficiency.open_fraction is None else f", {100 * efficiency.open_fraction:.1f} % of the night"
     print(
-        f"{report_data.camera} {day_obs}: {report_data.n_exposures} exposures, {efficiency.n_sky} on the sky; {efficiency.open_hours:.2f} h open{fraction}"
+        f"{report_data.camera} {day_obs}: {pluralize(report_data.n_exposures, 'exposure')}, {efficiency.n_sky} on sky; shutter open for {efficiency.open_hours:.2f} h{fraction}"
     )
     fault_periods = report_data.story
     for period in fault_periods:
@@ -60,12 +61,12 @@ def report(
     for count in report_data.counts:
         print(f"  {count.n:5d} {count.image_type:10} {count.physical_filter or '-':8} {count.exposure_time_s:9.1f} s")
     for statistics in report_data.quality:
-        name = f"{statistics.title} {statistics.physical_filter or 'all'}"
+        name = f"{statistics.title}, {statistics.physical_filter or 'all filters'}"
         print(
-            f"  {name:36} {statistics.median:.{statistics.decimals}f} {statistics.unit} (best {statistics.best:.{statistics.decimals}f})"
+            f"  {name:42} median {statistics.median:.{statistics.decimals}f} {statistics.unit} (best {statistics.best:.{statistics.decimals}f})"
         )
     print(
-        f"{report_data.n_complete} complete, {report_data.n_partial} partial, {report_data.n_failed} failed; {len(report_data.comments)} comments, {len(report_data.flags)} flagged"
+        f"{report_data.n_complete} fully processed, {report_data.n_partial} in part, {report_data.n_failed} failed; {pluralize(len(report_data.comments), 'comment')}, {len(report_data.flags)} flagged"
     )
 
 

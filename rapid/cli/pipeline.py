@@ -29,9 +29,10 @@ def pipeline(
         if as_json:
             print_json([_describe_pipeline(definition, registry) for definition in registry.pipelines])
         else:
+            print(f"{'Pipeline':16} {'Version':8} {'Payloads':25} Description")
             for definition in registry.pipelines:
                 payloads = ", ".join(step.payload for step in definition.steps)
-                print(f"{definition.name:14} {definition.version:4} {payloads:24} {definition.description}")
+                print(f"{definition.name:16} {definition.version:8} {payloads:25} {definition.description}")
         return
     definition = load_pipeline(name, registry)
     steps = resolved_steps(definition)

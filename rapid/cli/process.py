@@ -29,12 +29,14 @@ def process(
         typer.Option("--json", help="Print one line of JSON per raw; the default if the output is not a terminal."),
     ] = False,
     write_images: Annotated[
-        Path | None, typer.Option(help="Write the images as FITS, and files of the payloads, to this folder.")
+        Path | None, typer.Option(help="Write the processed images (FITS) and other products to this folder.")
     ] = None,
     camera: Annotated[
         str | None, typer.Option(help="Camera that took the raws; by default it is read from the headers.")
     ] = None,
-    calibs: Annotated[Path | None, typer.Option(help="Data folder of `rapid up` with certified calibs.")] = None,
+    calibs: Annotated[
+        Path | None, typer.Option(help="Apply the certified calibs in this data folder of `rapid up`.")
+    ] = None,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print all metrics, with their names.")] = False,
 ) -> None:
     """Run a pipeline on raws and print the results.

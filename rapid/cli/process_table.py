@@ -45,7 +45,7 @@ def format_result(document: Mapping[str, Any], *, verbose: bool) -> str:
             f"  Exposure {document['exposure']}, CCD {document['detector_name']}, {document['image_type']}; "
             f"pipeline {document['pipeline']} took {document['timings']['total_s']:.2f} s"
         ),
-        f"  Applied: {', '.join(document['provenance']['applied']) or 'nothing'}",
+        f"  Corrections applied: {', '.join(document['provenance']['applied']).replace('_', ' ') or 'none'}",
         *(
             f"  {metric.title:{width}}  {value:>10} {metric.symbol:8} {name if verbose else ''}".rstrip()
             for metric, value, name in rows

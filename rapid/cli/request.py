@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState, request_schema
 from rapid.board.requests.selection import Selection
 from rapid.board.requests.time_span import LAST_HALF_HOUR
@@ -31,7 +32,7 @@ PayloadConfigOption = Annotated[
     list[str] | None, typer.Option("--config", "-c", help="PAYLOAD.SETTING=VALUE; may be repeated.")
 ]
 
-request_app = typer.Typer(help="Request work on chosen exposures.", no_args_is_help=True)
+request_app = typer.Typer(help="Request extra processing of chosen exposures.", no_args_is_help=True)
 
 
 @contextmanager
@@ -321,7 +322,7 @@ def _format_details(record: RequestRecord) -> str:
             best_focus_text = f"{focus['best_focus_position']:.0f} +- {focus['best_focus_position_error']:.0f} {unit}"
         else:
             best_focus_text = f"{focus['best_focus_mm']:.4f} +- {focus['best_focus_error_mm']:.4f} mm"
-        lines.append(f"  best focus {best_focus_text}, from {focus['n_points']} exposures")
+        lines.append(f"  best focus {best_focus_text}, from {pluralize(focus['n_points'], 'exposure')}")
     if report := result.analysis:
         lines.append(f"  {one_line(report.text)}")
         formatted_numbers = {
@@ -335,7 +336,7 @@ def _format_details(record: RequestRecord) -> str:
         calib = result.calib
         outcome_text = "passed" if calib.passed else "FAILED"
         lines.append(
-            f"  {calib.kind} of {len(calib.inputs)} exposures, {len(calib.calib_ids)} detectors: {outcome_text} ({calib.n_amps} amps)"
+            f"  {calib.kind} of {len(calib.inputs)} exposures, {pluralize(len(calib.calib_ids), 'detector')}: {outcome_text} ({pluralize(calib.n_amps, 'amplifier')})"
         )
         lines += [f"      {name}: {', '.join(amps)}" for name, amps in calib.failing_amps.items()]
         lines += [f"      {name}: not tested, {reason}" for name, reason in calib.not_tested.items()]

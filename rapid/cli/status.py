@@ -12,6 +12,7 @@ from rapid.cli.disk_space import describe_disk, is_nearly_full, read_disk_foreca
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
+from rapid.cli.status_labels import label_detector_state
 from rapid.cli.stores import Stores, open_job_queue
 
 if TYPE_CHECKING:
@@ -73,14 +74,16 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
 
 def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None) -> list[str]:
     if not newest_exposure:
-        return ["no exposure has arrived yet"]
-    counts = ", ".join(f"{count} {state}" for state, count in newest_exposure["detectors"].items())
+        return ["No exposure has arrived yet."]
+    counts = ", ".join(
+        f"{count} {label_detector_state(state)}" for state, count in newest_exposure["detectors"].items()
+    )
     counts += f"; {newest_exposure['rows_note']}" if newest_exposure["rows_note"] else ""
     lines = [
-        f"newest exposure {newest_exposure['exposure_id']} ({newest_exposure['image_type']}, {newest_exposure['pipeline']}): {counts}"
+        f"Newest exposure {newest_exposure['exposure_id']} ({newest_exposure['image_type']}, pipeline {newest_exposure['pipeline']}). CCDs: {counts}"
     ]
     if (verdict := newest_exposure["verdict"]) is not None:
-        lines.insert(0, f"verdict on {verdict['exposure_id']}: {verdict['text']}")
+        lines.insert(0, f"Verdict on {verdict['exposure_id']}: {verdict['text']}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():
@@ -105,23 +108,23 @@ def _format_problems_and_alerts(problems: list[str], alerts: list[str] | None) -
 def _format_queues_and_workers(status: Any) -> list[str]:
     """Return the state of the job queue and the workers."""
     lines = [
-        (
-            f"mode {status.mode.value}   leader {status.leader or '(none)'}   running {status.running}   "
-            f"delayed {status.delayed}   gathers due {status.gathers_due} running {status.gathers_running}   "
-            f"failed jobs {status.dead_letters}"
-        ),
+        f"Active head: {status.leader or 'none'}",
+        f"Worker mode: {status.mode.value}",
+        f"Jobs: {status.running} running, {status.delayed} to be retried, {status.dead_letters} failed",
+        f"Summaries: {status.gathers_running} being made, {status.gathers_due} waiting",
         "",
-        f"{'pool':14}{'current':>9}{'backlog':>9}{'idle workers':>14}",
+        f"{'Pool':14}{'Queued':>9}{'Backlog':>9}{'Idle workers':>14}",
     ]
     # queue.current counts the jobs of the newest exposure, and queue.parked the idle workers.
     lines += [f"{queue.pool:14}{queue.current:>9}{queue.backlog:>9}{queue.parked:>14}" for queue in status.queues]
-    lines += ["", f"{'worker':28}{'state':8}{'seen':>9}  job"]
+    lines += ["", f"{'Worker':28}{'State':8}{'Last heartbeat':>16}  Job"]
     lines += [
-        f"{worker.worker_id:28}{worker.state:8}{(status.now_ms - worker.seen_ms) / 1000:>7.1f} s  {worker.job_id or '-'}"
+        f"{worker.worker_id:28}{'idle' if worker.state == 'parked' else worker.state:8}"
+        f"{(status.now_ms - worker.seen_ms) / 1000:>10.1f} s ago  {worker.job_id or '-'}"
         for worker in status.workers
     ]
     if status.counters:
-        lines += ["", "  ".join(f"{name} {value}" for name, value in sorted(status.counters.items()))]
+        lines += ["", "Counters: " + ", ".join(f"{name} {value}" for name, value in sorted(status.counters.items()))]
     return lines
 
 

@@ -8,6 +8,7 @@ from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
 from rapid.board.requests.models import PROMPT
 from rapid.cli.options import read_exposure
+from rapid.cli.status_labels import label_detector_state
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
@@ -15,10 +16,7 @@ from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
 from rapid.outside.arrival.inspect_file import inspect_file
-from rapid.stores.results.models import DetectorState, DetectorStatus
-
-STATE_LABELS = {DetectorState.WAITING: "not arrived yet", DetectorState.SUPERSEDED: "in the backlog"}
-"""Labels of the detector states whose names in the API are not self-explanatory."""
+from rapid.stores.results.models import DetectorStatus
 
 
 def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
@@ -72,7 +70,7 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     summaries = {summary.pipeline: summary for summary in versions if summary.run == PROMPT}
     for summary in summaries.values():
         if summary.verdict is not None:
-            yield f"verdict on {exposure_id}: {summary.verdict.text}"
+            yield f"Verdict on {exposure_id}: {summary.verdict.text}"
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}
@@ -88,7 +86,7 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
         delay_reasons += [] if status.leader else [NO_HEAD]
         delay_reasons += [NO_GATHER] if stores.job_queue.execute(count_overdue_summaries, status) else []
     for pipeline, detectors in statuses_by_pipeline.items():
-        yield f"exposure {exposure_id} ({pipeline}): {_count_states(detectors)}"
+        yield f"Exposure {exposure_id} (pipeline {pipeline}). CCDs: {_count_states(detectors)}"
     if not statuses_by_pipeline:
         yield f"exposure {exposure_id} has no results, and is not in the job queue"
     yield from delay_reasons
@@ -97,6 +95,6 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
 def _count_states(detectors: Mapping[int, DetectorStatus]) -> str:
     states = Counter((status.state, status.reason) for status in detectors.values())
     return ", ".join(
-        f"{count} {STATE_LABELS.get(state, state.value)}" + (f" ({reason})" if reason else "")
+        f"{count} {label_detector_state(state.value)}" + (f" ({reason})" if reason else "")
         for (state, reason), count in states.most_common()
     )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -159,7 +160,7 @@ def _print_rejected_images(rejected_images: "list[RejectedImage]") -> None:
     for reason, n_images in Counter(image.reason for image in rejected_images).most_common():
         first_exposure_id = min(exposures_by_reason[reason])
         print(
-            f"left out: {n_images} images of {len(exposures_by_reason[reason])} exposures, first {first_exposure_id}: {reason}"
+            f"left out: {pluralize(n_images, 'image')} of {pluralize(len(exposures_by_reason[reason]), 'exposure')}, first {first_exposure_id}: {reason}"
         )
 
 

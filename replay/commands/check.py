@@ -21,17 +21,19 @@ ExpectedArgument = Annotated[Path, typer.Argument(help="The expected night: a re
 ActualArgument = Annotated[
     Path, typer.Argument(metavar="ACTUAL", help="The night to check: the recording of a replay.")
 ]
-TolerancesOption = Annotated[Path | None, typer.Option("--tolerances", "-t", help="Tolerances, YAML.")]
+TolerancesOption = Annotated[
+    Path | None, typer.Option("--tolerances", "-t", help="YAML file with the allowed differences.")
+]
 
 
 def check(
     expected: ExpectedArgument,
     found: ActualArgument,
     tolerances: TolerancesOption = None,
-    report: Annotated[Path | None, typer.Option(help="Write a report with plots, one HTML file.")] = None,
+    report: Annotated[Path | None, typer.Option(help="Write a report with plots to this HTML file.")] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
 ) -> None:
-    """Compare two nights; status 0 if they agree, 1 if not.
+    """Compare two recordings. The exit status is 1 if they differ.
 
     Example: rapid replay check night.zip replayed.zip
     """

@@ -15,7 +15,7 @@ def demo(
             help="Exit after the night, with status 1 if an exposure is incomplete or a verdict is wrong.",
         ),
     ] = False,
-    plan: Annotated[Path | None, typer.Option(help="Plan of the night, YAML.")] = None,
+    plan: Annotated[Path | None, typer.Option(help="YAML file with the plan of the simulated night.")] = None,
     folder: Annotated[Path, typer.Option(help="Folder for all files; emptied first.")] = Path("demo-night"),
     workers: Annotated[int, typer.Option(min=1, help="Number of workers.")] = min(os.cpu_count() or 2, 4),
     port: Annotated[int, typer.Option(help="Port of the display; 0 for a free one.")] = 0,

@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 
 
@@ -17,17 +18,19 @@ def incident(
     ],
     out: Annotated[Path, typer.Option(help="Folder or .zip to write.")],
     camera: Annotated[str | None, typer.Option(help="Name or file of the camera.")] = None,
-    data: Annotated[Path | None, typer.Option(help="The system's data folder: its results store.")] = None,
+    data: Annotated[Path | None, typer.Option(help="Data folder that contains the results store.")] = None,
     results: Annotated[str | None, typer.Option(help="URL of the results store, if it is elsewhere.")] = None,
     raws: Annotated[str | None, typer.Option(help="Where raws arrive: a directory or s3://bucket/prefix.")] = None,
-    truth: Annotated[Path | None, typer.Option(help="Folder truth/ of simulated raws; beside them by default.")] = None,
+    truth: Annotated[
+        Path | None, typer.Option(help="The truth/ folder of simulated raws; next to the raws by default.")
+    ] = None,
     with_raw: Annotated[
         bool, typer.Option("--with-raw", help="Keep the pixels without loss; otherwise they are simulated.")
     ] = False,
     alone: Annotated[bool, typer.Option("--alone", help="Leave out the other exposures that delayed it.")] = False,
     overwrite: Annotated[bool, typer.Option("--overwrite", help="Replace an existing recording.")] = False,
 ) -> None:
-    """Record an incident.
+    """Record what is needed to reproduce a failure.
 
     Example: rapid replay incident prompt.2026112000017.quicklook.094 --raws raws --out bug.zip
     """
@@ -66,7 +69,9 @@ def incident(
         )
     finally:
         store.close()
-    print(f"{out}: {recording.n_raws} raws of {len(recording.exposures)} exposures. {recording.manifest.story}")
+    print(
+        f"{out}: {pluralize(recording.n_raws, 'raw')} of {pluralize(len(recording.exposures), 'exposure')}. {recording.manifest.story}"
+    )
     if (
         not recording.manifest.is_exact
         and recording.manifest.incident is not None

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import get_raw_stdout
+from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -34,24 +35,31 @@ def play(
     to: Annotated[
         str,
         typer.Option(
-            help="Destination of the raws: a directory or s3://bucket/prefix; with --system a bucket or nothing."
+            help="Destination of the raws: a directory or s3://bucket/prefix. With --system, it is optional and must be a bucket."
         ),
     ] = "",
     system: Annotated[
-        Path | None, typer.Option(help="Start a system of its own in this empty folder, and play into it.")
+        Path | None, typer.Option(help="Start a separate installation in this empty folder, and send the raws to it.")
     ] = None,
     straight: Annotated[
         bool,
         typer.Option("--direct", help="With --system: give raws to the head directly, without a watched folder."),
     ] = False,
     out: Annotated[Path | None, typer.Option(help="With --system: record the results here.")] = None,
-    speed: Annotated[str, typer.Option(help="1 for real cadence, 10 for ten times as fast, max.")] = "1",
-    step: Annotated[bool, typer.Option("--step", help="Stop before every event; '.' or `ctl step` continue.")] = False,
+    speed: Annotated[
+        str, typer.Option(help="Playback speed: 1 for real time, 10 for ten times as fast, or max.")
+    ] = "1",
+    step: Annotated[
+        bool,
+        typer.Option("--step", help="Pause before every event; type '.' or run `rapid replay ctl step` to continue."),
+    ] = False,
     redis: Annotated[
         str | None,
-        typer.Option(help="URL of the Redis that gets control changes and requests; its clock runs with the night."),
+        typer.Option(
+            help="URL of the Redis server that receives control changes and requests. Its simulated clock follows the night."
+        ),
     ] = None,
-    data: Annotated[Path | None, typer.Option(help="Data folder of that system, for exclusions.")] = None,
+    data: Annotated[Path | None, typer.Option(help="Data folder of the target installation, for exclusions.")] = None,
     notify: Annotated[
         str,
         typer.Option(help="With S3: URL /notify of the head or of ingest, which gets a notification for every object."),
@@ -59,15 +67,17 @@ def play(
     seed: Annotated[
         int | None, typer.Option(help="Shuffle the raws of each exposure; the same seed gives the same order.")
     ] = None,
-    loops: Annotated[int, typer.Option(min=0, help="Number of rounds; 0 repeats forever.")] = 1,
-    max_gap: Annotated[float | None, typer.Option(min=0, help="Skip longer pauses between two events [s].")] = None,
+    loops: Annotated[int, typer.Option(min=0, help="Number of times to play the night; 0 repeats forever.")] = 1,
+    max_gap: Annotated[float | None, typer.Option(min=0, help="Maximum pause between two events [s].")] = None,
     begin: Annotated[float, typer.Option("--from", min=0, help="Start at this time of the night [s].")] = 0.0,
     workers: Annotated[
         int | None, typer.Option(min=1, help="With --system: number of workers; the recording's by default.")
     ] = None,
-    threads: Annotated[int, typer.Option(min=1, help="Raws rendered at a time.")] = 1,
+    threads: Annotated[int, typer.Option(min=1, help="Number of raws simulated in parallel.")] = 1,
     plain: Annotated[bool, typer.Option("--uncompressed", help="Write raws without tile compression.")] = False,
-    faults: Annotated[Path | None, typer.Option(help="Additional faults, YAML; see docs/howto/replay.md.")] = None,
+    faults: Annotated[
+        Path | None, typer.Option(help="YAML file with additional faults to inject; see docs/howto/replay.md.")
+    ] = None,
     control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = DEFAULT_SOCKET,
 ) -> None:
     """Play a recorded night.
@@ -240,7 +250,7 @@ def _play_with_controls(player: "Player", clock: "NightClock", control: Path) ->
             clock.stop()
     progress = player.progress
     rounds = f" in {progress.n_loops} rounds" if progress.n_loops > 1 else ""
-    print(f"{progress.n_raws} raws delivered{rounds}, {progress.n_done} of {progress.n_steps} steps")
+    print(f"{pluralize(progress.n_raws, 'raw')} delivered{rounds}, {progress.n_done} of {progress.n_steps} steps")
     if player.progress.late_s > LATE_WARNING_S:
         print(
             f"rapid: up to {player.progress.late_s:.0f} s late, because raws are rendered or accepted too slowly; "
@@ -274,7 +284,7 @@ class _ProgressLine:
             speed = f"{self._clock.rate:g}x" if math.isfinite(self._clock.rate) else "max"
             print(
                 f"\r\033[K{self._clock.position_s:8.1f} of {progress.duration_s:.0f} s  {speed}  "
-                f"{self._clock.state.value}  {progress.n_raws} raws  {progress.last}",
+                f"{self._clock.state.value}  {pluralize(progress.n_raws, 'raw')}  {progress.last}",
                 end="",
                 flush=True,
                 file=get_raw_stdout(),
@@ -303,7 +313,7 @@ def _play_in_system(
         state.update(steps=progress.n_done, of=progress.n_steps, raws=progress.n_raws, last=progress.last)
         if progress.n_done % 50 == 0 or progress.n_done == progress.n_steps:
             print(
-                f"{progress.position_s:8.1f} of {progress.duration_s:.0f} s  {progress.n_raws} raws  {progress.last}",
+                f"{progress.position_s:8.1f} of {progress.duration_s:.0f} s  {pluralize(progress.n_raws, 'raw')}  {progress.last}",
                 flush=True,
             )
 
@@ -380,7 +390,7 @@ def ctl(
     control: Annotated[Path, typer.Option(help="Control socket of the running replay.")] = DEFAULT_SOCKET,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
 ) -> None:
-    """Control a playing night.
+    """Control a running replay.
 
     Example: rapid replay ctl seek 120
     """

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plain_text import get_raw_stdout
+from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from replay.commands.arguments import read_day
 from replay.recording.models import PixelKind
@@ -24,15 +25,15 @@ def record(
     out: Annotated[Path, typer.Option(help="Folder or .zip to write.")],
     from_results: Annotated[
         int | None,
-        typer.Option(parser=read_day, metavar="DAY", help="Record this past day (20261120) from the stores."),
+        typer.Option(parser=read_day, metavar="DAY", help="Record this past night (20261120) from the results store."),
     ] = None,
     camera: Annotated[str | None, typer.Option(help="Name or file of the camera.")] = None,
     redis: Annotated[str | None, typer.Option(help="URL of the system's Redis, whose events are recorded.")] = None,
-    data: Annotated[Path | None, typer.Option(help="The system's data folder: its results store.")] = None,
+    data: Annotated[Path | None, typer.Option(help="Data folder that contains the results store.")] = None,
     results: Annotated[str | None, typer.Option(help="URL of the results store, if it is elsewhere.")] = None,
     raws: Annotated[str | None, typer.Option(help="Where raws arrive: a directory or s3://bucket/prefix.")] = None,
     truth: Annotated[
-        Path | None, typer.Option(help="Folder truth/ of simulated raws, so that a replay has the same pixels.")
+        Path | None, typer.Option(help="The truth/ folder of simulated raws, so that a replay has the same pixels.")
     ] = None,
     day_obs: Annotated[
         int | None, typer.Option(parser=read_day, metavar="DAY", help="Record only this night's exposures.")
@@ -41,10 +42,11 @@ def record(
         float, typer.Option(min=0, help="End after this time without a new raw [s]; 0 for never.")
     ] = 0.0,
     pixels: Annotated[
-        PixelKind, typer.Option(help="How pixels are kept; seed: not kept, but simulated in a replay.")
+        PixelKind,
+        typer.Option(help="How to store the pixels. With `seed`, they are not stored, and a replay simulates them."),
     ] = PixelKind.SEED,
     binning: Annotated[int, typer.Option(min=2, max=64, help="Binning factor, with --pixels binned.")] = 8,
-    no_results: Annotated[bool, typer.Option("--no-results", help="Leave results out.")] = False,
+    no_results: Annotated[bool, typer.Option("--no-results", help="Do not record the results.")] = False,
     title: Annotated[str, typer.Option(help="Title of the recording.")] = "",
     overwrite: Annotated[bool, typer.Option("--overwrite", help="Replace an existing recording.")] = False,
 ) -> None:
@@ -87,7 +89,7 @@ def record(
         out.stat().st_size if out.is_file() else sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
     )
     print(
-        f"{out}: {len(recording.exposures)} exposures, {recording.n_raws} raws, {len(recording.results)} tables of results, "
+        f"{out}: {pluralize(len(recording.exposures), 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {len(recording.results)} tables of results, "
         f"{recording.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
     )
     if not no_results and (unfinished := _find_unfinished_exposures(recording)):

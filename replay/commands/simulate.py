@@ -7,6 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from replay.commands.arguments import read_day
 
@@ -23,24 +24,26 @@ def simulate(
         Path | None, typer.Option(help="Write a recording of the night, folder or .zip, instead of its raws.")
     ] = None,
     plan_option: Annotated[Path | None, typer.Option("--plan", hidden=True)] = None,
-    camera: Annotated[str | None, typer.Option(help="Instead of a plan: science exposures of this camera.")] = None,
+    camera: Annotated[
+        str | None, typer.Option(help="Simulate science exposures of this camera, without a plan.")
+    ] = None,
     exposures: Annotated[
         int, typer.Option("--exposures", "-n", min=1, help="With --camera: number of exposures.")
     ] = 10,
     physical_filter: Annotated[
-        str | None, typer.Option("--filter", help="With --camera: the filter; one of band r by default.")
+        str | None, typer.Option("--filter", help="With --camera: the filter; an r filter by default.")
     ] = None,
     seeing: Annotated[float, typer.Option(min=0.1, help="With --camera: the seeing [arcsec].")] = 0.8,
     calibs: Annotated[
         int, typer.Option(min=0, help="With --camera: number of biases, of darks and of flats at the start.")
     ] = 0,
     day_obs: Annotated[
-        int, typer.Option(parser=read_day, metavar="DAY", help="With --camera: 20261120, 2026-11-20.")
+        int, typer.Option(parser=read_day, metavar="DAY", help="With --camera: the observing day, such as 20261120.")
     ] = 20261120,
     stars: Annotated[int, typer.Option(min=0, help="With --camera: stars per detector.")] = 100,
     cadence: Annotated[float, typer.Option(min=0, help="Seconds between exposures; 0 for as fast as possible.")] = 0.0,
-    seed: Annotated[int | None, typer.Option(help="Seed in place of the plan's.")] = None,
-    threads: Annotated[int, typer.Option(min=1, help="CCDs rendered at a time.")] = os.cpu_count() or 2,
+    seed: Annotated[int | None, typer.Option(help="Random seed; overrides the one in the plan.")] = None,
+    threads: Annotated[int, typer.Option(min=1, help="Number of CCDs simulated in parallel.")] = os.cpu_count() or 2,
     plain: Annotated[bool, typer.Option("--uncompressed", help="Write raws without tile compression.")] = False,
     s3: Annotated[str, typer.Option(help="Put raws into s3://bucket/prefix instead of out/raws.")] = "",
 ) -> None:
@@ -110,7 +113,9 @@ def _write_recording(night: Any, path: Path) -> None:
     recording = recording_of_plan(night, title=path.stem)
     write_recording(recording, path, overwrite=True)
     size = path.stat().st_size if path.is_file() else sum(file.stat().st_size for file in path.iterdir())
-    print(f"{path}: {len(recording.exposures)} exposures, {recording.n_raws} raws, {size / 1000:.0f} kB")
+    print(
+        f"{path}: {pluralize(len(recording.exposures), 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {size / 1000:.0f} kB"
+    )
 
 
 def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int, plain: bool) -> None:
@@ -130,6 +135,6 @@ def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int,
             if index and cadence:
                 sleep_event.wait(cadence)
             n_raws = sum(1 for _ in simulator.take(exposure))
-            print(f"{exposure.obs_id}  {exposure.image_type.value:8} {n_raws} raws", flush=True)
+            print(f"{exposure.obs_id}  {exposure.image_type.value:8} {pluralize(n_raws, 'raw')}", flush=True)
     finally:
         simulator.close()

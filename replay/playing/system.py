@@ -386,7 +386,7 @@ def replay_night(
     max_open
         Maximum number of exposures in progress at unlimited speed; the night's by default.
     max_gap_s
-        Skip longer pauses between two events [s].
+        Maximum pause between two events [s].
     wrap_target
         Function that wraps the target of the raws.
     clock

@@ -151,7 +151,7 @@ class NightSimulator:
     truth_dir
         Folder for the ground truth of each exposure; None to write none.
     n_threads
-        Number of CCDs rendered at a time. The kernels release the GIL.
+        Number of Number of CCDs simulated in parallel. The kernels release the GIL.
     """
 
     def __init__(

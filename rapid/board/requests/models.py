@@ -124,19 +124,19 @@ class RequestSpec(RequestModel):
     )
     on_missing: OnMissing = Field(
         default=OnMissing.ANSWER,
-        description="After the arrival timeout: `answer` ends the request, `process` uses what has arrived.",
+        description="After the arrival timeout: `answer` reports what is missing and ends the request; `process` uses what has arrived.",
     )
     requirements: dict[LimitedQuantity, Annotated[float, Field(gt=0, allow_inf_nan=False)]] = Field(
         default_factory=dict, description="Limits for the verdicts, instead of those of the site: {image_quality: 0.8}."
     )
-    guaranteed: bool = Field(default=False, description="Process all their detectors, whatever CCD selection is set.")
+    guaranteed: bool = Field(default=False, description="Process all their detectors, regardless of the CCD pattern.")
     reuse: bool = Field(
         default=True, description="Use results of the normal processing if they fit the request; false processes again."
     )
     run: str | None = Field(
         default=None,
         pattern=RUN_PATTERN,
-        description="Name of the run for the results; made from the request's id if left out.",
+        description="Name of the run for the results; derived from the request's id by default.",
     )
     label: str = Field(default="", max_length=200, description="Note for the list of requests.")
     client_key: str | None = Field(

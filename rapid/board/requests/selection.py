@@ -105,7 +105,7 @@ class CalibSelection(RequestModel):
         "withdraw: do not use, because they are bad."
     )
     override: bool = Field(default=False, description="Also certify calibs that did not pass; needs a reason.")
-    reason: str = Field(default="", max_length=1000, description="Reason, for the history.")
+    reason: str = Field(default="", max_length=1000, description="Reason, which is recorded with the change.")
 
     @model_validator(mode="after")
     def _check_reason(self) -> "CalibSelection":

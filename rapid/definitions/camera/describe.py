@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
@@ -31,7 +32,7 @@ def describe(camera: Camera) -> str:
     n_amps = sum(len(detector.amps) for detector in camera.detectors)
     x_min, x_max, y_min, y_max = extent_mm(camera)
     lines = [
-        f"{camera.name}: {_format_count(len(camera.detectors), 'detector')}, {_format_count(len(rafts), 'raft')}, {n_amps} amps",
+        f"{camera.name}: {pluralize(len(camera.detectors), 'detector')}, {pluralize(len(rafts), 'raft')}, {pluralize(n_amps, 'amplifier')}",
         f"  aliases           {', '.join(camera.aliases) or 'none'}",
         f"  obs id prefix     {camera.code}_",
         f"  focal plane       {x_max - x_min:.1f} x {y_max - y_min:.1f} mm, f/{camera.f_ratio:g}",
@@ -55,7 +56,3 @@ def describe(camera: Camera) -> str:
             slots = " ".join(detector.slot for detector in detectors)
             lines.append(f"  {raft:<5} {ids:<10} {purpose.value.lower():<10} {ccd_types:<8} {size_text:<12} {slots}")
     return "\n".join(lines)
-
-
-def _format_count(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

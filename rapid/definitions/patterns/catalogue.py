@@ -164,7 +164,9 @@ BUILT_INS = (
         ("all_detectors",),
     ),
     BuiltIn(
-        "raft_checkerboard", "every second raft; can alternate with the others", _without_arguments(shapes.raft_checkerboard)
+        "raft_checkerboard",
+        "every second raft; can alternate with the others",
+        _without_arguments(shapes.raft_checkerboard),
     ),
     BuiltIn(
         "ccd_checkerboard",
@@ -192,7 +194,9 @@ BUILT_INS = (
     BuiltIn("horizontal", "the middle row", _with_width(shapes.horizontal), parameters=(_WIDTH_PARAMETER,)),
     BuiltIn("vertical", "the middle column", _with_width(shapes.vertical), parameters=(_WIDTH_PARAMETER,)),
     BuiltIn("cross", "middle row and middle column", _with_width(shapes.cross), ("cardinals",), (_WIDTH_PARAMETER,)),
-    BuiltIn("crosses", "a cross in each raft; can alternate with the rafts' corners", _without_arguments(shapes.crosses)),
+    BuiltIn(
+        "crosses", "a cross in each raft; can alternate with the rafts' corners", _without_arguments(shapes.crosses)
+    ),
     BuiltIn(
         "rings",
         f"n rings around the centre, {DEFAULT_RINGS} by default; can alternate with the gaps",

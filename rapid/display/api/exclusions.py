@@ -154,7 +154,9 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     async def end_exclusion(
         exclusion_id: ExclusionId,
         user: Annotated[Principal, Depends(access.may_change)],
-        reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH, description="Reason, for the history.")] = "",
+        reason: Annotated[
+            str, Query(max_length=MAX_REASON_LENGTH, description="Reason, which is recorded with the change.")
+        ] = "",
         at: Annotated[
             str | None, Query(max_length=64, description="End of the exclusion; default: the next exposure.")
         ] = None,

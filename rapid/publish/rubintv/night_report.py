@@ -10,6 +10,7 @@ from payloads.focal_plane.time_series_plot import plot_time_series
 from payloads.night.efficiency import compute_efficiency
 from payloads.night.exposures import begin_utc
 from payloads.night.quality import get_reported_metrics
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.stores.nightlog.night import Night
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -33,7 +34,7 @@ def report_texts(night: Night, *, camera: Camera, day_obs: int, links: Mapping[s
 
 
 def _describe_night(night: Night, *, camera: Camera, day_obs: int) -> str:
-    lines = [f"{camera.name}, night of {day_obs}: {len(night.exposures)} exposures"]
+    lines = [f"{camera.name}, night of {day_obs}: {pluralize(len(night.exposures), 'exposure')}"]
     counts = Counter(summary.image_type for summary in night.exposures)
     lines += [f"  {image_type}: {n}" for image_type, n in sorted(counts.items())]
     bands = Counter(summary.metadata.band or "no filter" for summary in night.sky)

@@ -14,6 +14,7 @@ from itertools import groupby
 from pathlib import Path
 
 from payloads.verdict.verdict import Verdict
+from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
@@ -265,5 +266,5 @@ class _CameraProcessor:
         if states - {CalibState.CERTIFIED.value}:
             reasons.append(summary.verdict.reason if summary.verdict else "it failed its verification")
         if reasons:
-            calib = f"{batch.key.pipeline.removeprefix('build_')} from {len(batch.inputs)} exposures"
+            calib = f"{batch.key.pipeline.removeprefix('build_')} from {pluralize(len(batch.inputs), 'exposure')}"
             self._callbacks.on_note(f"The {calib} of {self._camera.name} is not applied: {reasons[0]}")

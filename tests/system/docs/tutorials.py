@@ -39,7 +39,7 @@ def follow_first_night(user: Newcomer, take_picture: TakePicture) -> None:
     with user.running(start) as system:
         user.type(observe)
         assert system.display
-        user.repeat(check, until=r"(?s)verdict on 2026061400016: Good.*PracticeCam-\d+-flat-")
+        user.repeat(check, until=r"(?s)Verdict on 2026061400016: Good.*PracticeCam-\d+-flat-")
         user.repeat("rapid status 2026061400014", until="Bad. Tracking")
         take_picture(f"{system.display}?exposure=2026061400014", "first_night")
         assert "pixel_arcsec: 0.6" in user.type(camera)
@@ -63,8 +63,8 @@ def follow_summit(user: Newcomer, take_picture: TakePicture) -> None:
     with user.running(start) as system:
         assert system.display
         user.type(observe)
-        user.repeat(status, until=r"verdict on 2026112000003: Good(?! \(provisional)")
-        user.repeat("rapid status 2026112000008", until="verdict on 2026112000008")
+        user.repeat(status, until=r"Verdict on 2026112000003: Good(?! \(provisional)")
+        user.repeat("rapid status 2026112000008", until="Verdict on 2026112000008")
         assert re.search(r"(?i)best.focus\D*0\.0[23]", user.type(request))
         take_picture(f"{system.display}focus/20261120", "summit_focus")
         assert "rehearsal" in user.type(steer)
@@ -88,7 +88,7 @@ def follow_write_a_payload(user: Newcomer, take_picture: TakePicture) -> None:
     assert "sky_percentile_e" in user.type(process)
     with user.running(show) as system:
         user.repeat(f"curl -sS {system.display}api/nights/20260614/csv || true", until="sky_percentile_e")
-        user.repeat("rapid status", until="verdict on 2026061400016")
+        user.repeat("rapid status", until="Verdict on 2026061400016")
         take_picture(f"{system.display}night/20260614", "payload_night")
 
 

@@ -116,7 +116,7 @@ def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
 
 def test_a_night_without_focus_says_so(open_page, url):
     page = open_and_wait(open_page, f"{url}/focus/20261119")
-    expect(page.locator("#pairs")).to_contain_text("No donuts in this night")
+    expect(page.locator("#pairs")).to_contain_text("No donuts this night")
     expect(page.locator("#sweep")).to_have_attribute("aria-label", re.compile("No focus sweep"))
 
 
@@ -346,8 +346,8 @@ def test_an_empty_store_has_empty_pages(open_page, make_stage, serve):
     stage = make_stage("LATISS")
     address = serve(stage.settings)
     for path, message_part in (
-        ("/focus", "No donuts in this night"),
-        ("/calibrations", "No calibration exposures in this night"),
+        ("/focus", "No donuts this night"),
+        ("/calibrations", "No calibration exposures this night"),
         ("/cluster", "No worker is running"),
         ("/log", "There is no night yet."),
     ):

@@ -23,7 +23,7 @@ def sequence_numbers(page) -> list[int]:
 
 def test_an_empty_night_says_so(open_page, url):
     page = open_page(f"{url}/night/20261119")
-    expect(page.locator("#empty")).to_have_text("No exposure was taken in this night")
+    expect(page.locator("#empty")).to_have_text("No exposure was taken this night")
 
 
 def test_a_night_fills_live_newest_first(open_page, stage, url):

@@ -127,7 +127,7 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
 
 def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url):
     page = open_page(f"{url}/handover#token={TOKEN}")
-    expect(page.locator("#handover-pattern")).to_contain_text("ccd_checkerboard was used for exposure 000008")
+    expect(page.locator("#handover-pattern")).to_contain_text("Pattern “ccd_checkerboard” for exposure 000008")
     expect(page.locator("#handover-focus")).to_contain_text("Focus position −0.060 mm in 000008")
     expect(page.locator("#handover-transparency")).to_contain_text("Lowest 0.40 in 000003")
     expect(page.locator("#handover-notes")).to_contain_text("<b>Cirrus")
@@ -140,7 +140,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
     page.locator("#nav-report").click()
     for text in (
         "R22_S00 unstable bias",
-        "ccd_checkerboard was used for exposure 000008",
+        "Pattern “ccd_checkerboard” for exposure 000008",
         "The dome is closed.",
         "Lowest 0.40",
     ):

@@ -177,7 +177,7 @@ def test_without_a_head_a_request_is_shown_as_waiting(open_requests):
     page = open_requests()
     page.locator("#q-select-exposures").fill(str(exposure(1)))
     page.locator("#send").click()
-    expect(page.locator("#form-note")).to_contain_text("It starts when the head accepts it")
+    expect(page.locator("#form-note")).to_contain_text("It starts as soon as it has been checked")
     expect(page.locator("#requests tr[data-id] .state")).to_have_text("posted")
 
 

@@ -303,7 +303,7 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
     page.keyboard.press("n")
     expect(page.locator("td .mark")).to_have_text(["Good (with notes)", "Good"])
     expect(page.locator("#story .chapter")).to_contain_text("cloud, 1 exposure")
-    page.get_by_role("button", name="Not good").click()
+    page.get_by_role("button", name="Only problems").click()
     expect(page.locator("td .mark")).to_have_count(1)
     expect(page.locator("td .mark")).to_have_attribute("data-mark", "good_but")
 

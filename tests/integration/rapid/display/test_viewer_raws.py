@@ -127,7 +127,7 @@ def test_many_unprocessed_ccds_load_only_on_request(make_stage, serve, open_page
     assert tiles == []
     save_screenshot(page, "no_worker")
     page.get_by_text("more ▾", exact=True).click()
-    page.get_by_role("button", name="All unprocessed CCDs").click()
+    page.get_by_role("button", name="Show unprocessed CCDs").click()
     expect(page.locator("#zoom-note")).to_contain_text("and 17 more: not measured")
     assert len({url.partition("/values/")[0] for url in tiles}) == 18
 
@@ -138,7 +138,7 @@ def test_overscans_show_the_raw_counts_and_pixels_keep_their_coordinates(exposur
     page.mouse.move(*find_viewer_centre(page))
     before, position = read_pixel_value(page), read_sky_position(page)
     page.get_by_text("more ▾", exact=True).click()
-    page.get_by_role("combobox", name="Correction").select_option("raw with overscans")
+    page.get_by_role("combobox", name="Processing stage").select_option("raw with overscans")
     expect(page.locator("#zoom-note")).to_contain_text("raw with overscans")
     page.keyboard.press("Escape")
     page.mouse.move(*find_viewer_centre(wait_until_drawn(page)))

@@ -80,7 +80,7 @@ def test_cloud_is_measured_against_a_catalogue_learnt_from_a_clear_exposure(tmp_
     good, cloudy = tmp_path / f"{exposure.obs_id}_R22_S11.fits.fz", tmp_path / "cloudy.fits.fz"
     good.write_bytes(observatory.take(exposure)[0])
     cloudy.write_bytes(observatory.take(exposure.model_copy(update={"transparency": 0.5}))[0])
-    assert "stars in 1 raws" in rapid("catalogue", "learn", good, "--into", tmp_path / "own")
+    assert "stars in 1 raw," in rapid("catalogue", "learn", good, "--into", tmp_path / "own")
     site = tmp_path / "pipelines"
     site.mkdir()
     (site / "site.yaml").write_text(

@@ -97,7 +97,7 @@ def test_a_map_lists_the_largest_drift_first_and_is_plotted(data, tmp_path):
 
 
 def test_a_rebuild_keeps_what_is_stored(data):
-    assert "1 results" in rapid(data, "--rebuild", "--since", "20261101")
+    assert "1 result." in rapid(data, "--rebuild", "--since", "20261101")
     assert "mean_e" in rapid(data, "mean_e", "-d", "90")
 
 

@@ -180,7 +180,7 @@ export const testTitle = makeAnnotator({
   PIXELS: "fraction without data",
   RATIO: "amplifier level relative to the CCD",
   READ_NOISE: "measured / nominal",
-  READ_NOISE_CONSISTENT: "change since the gains were measured",
+  READ_NOISE_CONSISTENT: "deviation from the calibrated value",
   RESIDUAL: "error left after the correction",
   SATURATED: "fraction of saturated pixels",
   SCATTER: "between amplifiers or CCDs",

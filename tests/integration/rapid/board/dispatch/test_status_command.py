@@ -52,7 +52,7 @@ def test_a_camera_that_only_the_roles_have_as_a_file_is_found_in_redis(valkey):
         board.acquire_leadership("head-1", ttl_ms=60_000)
         shown = status(valkey.url, "HutCam", "--verbose")
     assert shown.exit_code == 0
-    assert "leader head-1" in shown.output
+    assert "Active head: head-1" in shown.output
     assert isinstance(status(valkey.url, "HutCan").exception, NotFoundError)
 
 
@@ -77,7 +77,7 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
             publish_verdict(2026101000001 + number, "1.9″ long ago")
         shown = status(valkey.url, "TestCam205").output
     first, *_, attention = shown.split("\n\n")
-    assert first.startswith("verdict on 2026112000005: Bad")
+    assert first.startswith("Verdict on 2026112000005: Bad")
     assert "1.6″ tonight" in first
     assert attention.startswith("Needs attention:\n  no head is running")
     assert "leader" not in shown

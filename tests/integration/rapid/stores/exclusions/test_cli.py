@@ -101,7 +101,7 @@ def test_displays_are_notified(rapid, board):
         (["add", "R22_S12", "R22_S11", "--reason", "x"], ExcludedAlreadyError, "R22_S11 is excluded already: noisy"),
         (["end", "R22_S12"], ExclusionError, "R22_S12 is not excluded"),
         (["end", "2"], EndedAlreadyError, "was ended by"),
-        (["end", "99"], RapidError, "no exclusion named 99"),
+        (["end", "99"], RapidError, "there is no exclusion 99"),
     ],
 )
 def test_an_error_is_reported_in_one_line_and_changes_nothing(rapid, arguments_or_message, error, says):
@@ -126,7 +126,7 @@ def test_status_says_how_many_rows_were_measured_and_names_ccds_with_one_reason_
         )
     )
     text = rapid("status")
-    assert "2 excluded, 2 finished; 60 % of the rows measured to keep up" in text
+    assert "2 excluded, 2 processed; 60 % of the rows measured to keep up" in text
     assert "excluded R22_S10 R22_S11: no power" in text
 
 
@@ -144,7 +144,10 @@ def test_status_names_what_is_excluded_in_the_newest_exposure(rapid, board):
             )
         )
     text = rapid("status")
-    assert "newest exposure 2026112000002 (science, quicklook): 1 excluded, 1 queued, 1 waiting" in text
+    assert (
+        "Newest exposure 2026112000002 (science, pipeline quicklook). CCDs: 1 excluded, 1 queued, 1 not arrived yet"
+        in text
+    )
     assert "excluded R22_S11: noisy (ann)" in text
     assert "excluded R22_S12/C00: dead (bob)" in text
     assert "old" not in text
@@ -164,7 +167,7 @@ def test_an_old_exposure_that_is_processed_again_is_not_the_newest(rapid, board)
                 info={"begin": begin},
             )
         )
-    assert "newest exposure 2026112000002" in rapid("status")
+    assert "Newest exposure 2026112000002" in rapid("status")
     rapid("exclude", "add", "R22_S11", "--reason", "noisy")
     assert datetime.fromisoformat(listed(rapid)[0]["valid_from"]) > BEGIN_UTC
 

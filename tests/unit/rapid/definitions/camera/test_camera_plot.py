@@ -30,6 +30,6 @@ def test_json_has_every_detector_with_amps_and_corners():
 
 def test_the_summary_counts_and_lists_rafts():
     text = describe(load_camera("LSSTCam"))
-    assert "205 detectors, 25 rafts, 3216 amps" in text
+    assert "205 detectors, 25 rafts, 3216 amplifiers" in text
     assert "R22   90-98      science    E2V      4096x4004" in text
     assert "R44   203-204    wavefront  ITL_WF   4072x2000    SW0 SW1" in text

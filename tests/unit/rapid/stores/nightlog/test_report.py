@@ -38,7 +38,7 @@ def test_a_night_without_exposures_is_empty_and_says_so(results):
     report = night_report(CAMERA, results, DAY, now=NOW)
     assert (report.n_exposures, report.counts, report.quality, report.series) == (0, [], [], [])
     assert report.efficiency.open_fraction == 0.0
-    assert "No exposures in this night." in render_report(report)
+    assert "No exposures were taken this night." in render_report(report)
 
 
 def test_hours_counts_and_gaps_are_those_of_the_exposures(results):
