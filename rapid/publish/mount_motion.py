@@ -12,6 +12,7 @@ from pathlib import Path
 import structlog
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC, add_fwhm_share, get_time_span
+from rapid.base.text.plurals import pluralize
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
@@ -73,7 +74,7 @@ class MountMotionDestination(ResultsDestination):
     @property
     def notes(self) -> list[str]:
         """Messages about missing telemetry that the status shows."""
-        return [f"{self._n_timeouts} exposures without telemetry"] if self._n_timeouts else []
+        return [f"{pluralize(self._n_timeouts, 'exposure')} without telemetry"] if self._n_timeouts else []
 
     def _measure_and_draw(self, name: str, begin: datetime, end: datetime) -> tuple[dict[str, Scalar], bytes | None]:
         record = read_mount(self._reader, self._reader.config, begin, end)

@@ -103,9 +103,7 @@ class CampaignSelection(RequestModel):
         description="Only exposures that meet an expression on header values and metrics of the summary: "
         "physical_filter == 'r_57' and psf_fwhm_arcsec_median > 1.2",
     )
-    holes: bool = Field(
-        default=False, description="Only detectors without a result in the run that the field `of` names."
-    )
+    holes: bool = Field(default=False, description="Only detectors without a result in the run given by `of`.")
     of: str = Field(
         default="prompt",
         min_length=1,

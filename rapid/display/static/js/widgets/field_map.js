@@ -76,6 +76,10 @@ export async function makeFieldMap(exposureId, quantity) {
   return [
     el("div", { class: "fill" }, canvas),
     el("div", { class: "colour-bar" }, number(scale.low), bar, `${number(scale.high)}${unit}`),
-    el("p", { class: "caption" }, referenceId ? `${spread}, relative to exposure ${seq(referenceId % 100_000)}` : spread),
+    el(
+      "p",
+      { class: "caption" },
+      referenceId ? `${spread}, relative to exposure ${seq(referenceId % 100_000)}` : spread,
+    ),
   ];
 }

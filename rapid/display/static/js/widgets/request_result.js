@@ -3,9 +3,9 @@
 import { el } from "../shared/dom.js";
 import { number, seq } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
+import { formatSize } from "../shared/sizes.js";
 import { makeBars } from "./bars.js";
 import { makeCard } from "./cards.js";
-import { formatSize } from "../shared/sizes.js";
 
 /** @import { Camera } from "../shared/types.js" */
 /**
@@ -23,7 +23,7 @@ function makeFocusCards(focus) {
     ? `${number(focus.best_focus_position, 0)} ${focus.focuser_unit}`
     : `${number(focus.best_focus_mm, 3)} ± ${number(focus.best_focus_error_mm, 3)} mm`;
   const hasFwhm = typeof focus.best_fwhm_arcsec === "number";
-  return [makeCard("Best focus", position), hasFwhm && makeCard("Best FWHM", formatSize(focus.best_fwhm_arcsec))];
+  return [makeCard("Best focus", position), hasFwhm && makeCard("Best FWHM", formatSize(Number(focus.best_fwhm_arcsec)))];
 }
 
 /**

@@ -12,7 +12,15 @@ import { componentName } from "./component_map.js";
 /** @param {number} correctionUm */
 function makeCopyButton(correctionUm) {
   const label = `Copy offset ${correctionUm > 0 ? "+" : ""}${number(correctionUm, 0)} µm`;
-  const button = el("button", { type: "button", id: "copy-offset", title: "Copy the focus correction to the clipboard. The telescope is not moved." }, label);
+  const button = el(
+    "button",
+    {
+      type: "button",
+      id: "copy-offset",
+      title: "Copy the focus correction to the clipboard. The telescope is not moved.",
+    },
+    label,
+  );
   /** @param {string} outcome */
   const tell = (outcome) => setText(button, outcome);
   button.addEventListener("click", () => copyText(correctionUm.toFixed(0), { tell }));

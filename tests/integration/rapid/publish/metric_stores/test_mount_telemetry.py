@@ -254,7 +254,7 @@ async def test_telemetry_that_never_arrives_times_out_visibly(serving, changes):
     mount.put(summary(3, begin=BEGIN + timedelta(hours=5)))
     changed = await mount.next()
     assert changed.metrics[IMAGE_MOTION_METRIC] is None
-    assert "1 exposures without telemetry" in mount.delivery.status.notes
+    assert "1 exposure without telemetry" in mount.delivery.status.notes
 
 
 @pytest.mark.parametrize(
