@@ -83,7 +83,7 @@ def field(page, path: str):
 def test_the_page_shows_the_active_settings_and_their_author(open_control, control):
     control.change({"pattern": "R22_S11,R22_S00", "visit_mode": "alternating"}, by="bob", door="cli", reason="cirrus")
     page = open_control(token="")
-    expect(page.locator("#in-force")).to_contain_text("version 1 by bob")
+    expect(page.locator("#in-force")).to_contain_text("version 1 set by bob")
     expect(page.locator("#in-force")).to_contain_text("cirrus")
     expect(page.locator("#f-pattern")).to_have_value("R22_S11,R22_S00")
     expect(field(page, "visit_mode").get_by_role("radio", name="alternating", exact=True)).to_be_checked()
@@ -117,7 +117,7 @@ def test_a_change_is_previewed_applied_with_the_token_and_read_back(open_control
     assert (actual.state.pattern, actual.state.worker_mode.value) == ("ccd_checkerboard", "preempting")
     assert (actual.state.pipelines, actual.state.timeouts.gather_s) == ({"science": "donut"}, 8.0)
     assert (actual.changed_by, actual.reason) == ("ann (token)", "clouds")
-    expect(page.locator("#in-force")).to_contain_text("version 1 by ann (token)")
+    expect(page.locator("#in-force")).to_contain_text("version 1 set by ann (token)")
     expect(page.locator("#log tbody tr").first).to_contain_text("clouds")
     expect(diff).to_have_count(0)
     expect(page.locator("#apply")).to_be_disabled()
@@ -192,10 +192,10 @@ def test_the_second_of_two_concurrent_operators_gets_a_conflict(open_control, co
     assert control.read().state.pattern == "all"
     page.unroute("**/api/control")
     control.change({"witness_detector": 5}, by="bob", door="cli")
-    expect(page.locator("#in-force")).to_contain_text("version 2 by bob")
+    expect(page.locator("#in-force")).to_contain_text("version 2 set by bob")
     expect(page.locator("#f-pattern")).to_have_value("R22_S11")  # the draft is kept
     page.locator("#apply").click()
-    expect(page.locator("#in-force")).to_contain_text("version 3 by ann")
+    expect(page.locator("#in-force")).to_contain_text("version 3 set by ann")
     assert control.read().state.worker_mode.value == "waiting"
 
 

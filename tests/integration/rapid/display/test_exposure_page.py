@@ -65,11 +65,11 @@ def test_all_versions_of_the_summary_are_listed(open_page, stage, url):
     stage.finish([0, 1])
     stage.gather()
     page = open_page(f"{url}/exposure/{EXPOSURE}")
-    expect(page.locator("#about")).to_contain_text("quicklook v1")
+    expect(page.locator("#about")).to_contain_text("quicklook, version 1")
     stage.finish(range(2, 9))
     stage.gather()
-    expect(page.locator("#about")).to_contain_text("quicklook v2")
-    expect(page.locator("#about")).to_contain_text(re.compile("2/9, timeout"))
+    expect(page.locator("#about")).to_contain_text("quicklook, version 2")
+    expect(page.locator("#about")).to_contain_text(re.compile("2/9 CCDs, timeout"))
 
 
 def test_nothing_is_wider_than_the_page(open_page, stage, url):
@@ -79,7 +79,7 @@ def test_nothing_is_wider_than_the_page(open_page, stage, url):
     for width in (1600, 1200, 390):
         page = open_page(f"{url}/exposure/{EXPOSURE}?detector=4", width=width)
         expect(page.locator("#detail h1")).to_be_visible()
-        expect(page.locator("#about")).to_contain_text("quicklook v1")
+        expect(page.locator("#about")).to_contain_text("quicklook, version 1")
         assert page.evaluate("document.documentElement.scrollWidth") <= width
 
 
@@ -113,7 +113,7 @@ def test_an_unknown_exposure_gives_an_error_page_with_a_link_back(open_page, url
     expect(page.locator("html")).to_have_attribute("data-theme", "light")
     page.locator("#nav-system summary").click()
     page.locator("#help").click()
-    expect(page.get_by_role("dialog", name="Keys")).to_be_visible()
+    expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
 
 
 def test_the_cluster_page_shows_queues_workers_and_failed_jobs(open_page, stage, url):

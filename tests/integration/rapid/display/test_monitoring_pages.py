@@ -114,6 +114,18 @@ def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
     assert key.exposure_id == EXPOSURE + 20
 
 
+def test_the_focus_page_gives_sizes_in_pixels_without_a_pixel_scale(
+    open_page, make_stage, serve, tmp_path, monkeypatch
+):
+    (tmp_path / "Unscaled.yaml").write_text("name: Unscaled\nbase: LSSTComCam\nhas_pixel_scale: false\n")
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
+    stage = make_stage("Unscaled")
+    write_sample_night(stage)
+    page = open_and_wait(open_page, f"{serve(stage.settings)}/focus/{DAY_OBS}")
+    expect(page.locator("#sweep-facts")).to_contain_text("0.70 px")
+    expect(page.locator("#sweep-facts")).not_to_contain_text("″")
+
+
 def test_a_night_without_focus_says_so(open_page, url):
     page = open_and_wait(open_page, f"{url}/focus/20261119")
     expect(page.locator("#pairs")).to_contain_text("No donuts this night")
@@ -373,7 +385,7 @@ def test_a_lost_connection_dims_every_page_then_they_catch_up_without_a_reload(o
     for page in pages:
         expect(page.locator("#lost")).to_contain_text(re.compile(r"Connection lost since \d\d:\d\d:\d\d UTC"))
         expect(page.locator("main")).to_have_css("opacity", "0.45")
-        expect(page.locator("#live")).to_have_text("lost")
+        expect(page.locator("#live")).to_have_text("offline")
     # The pages get no event for this change. They see it when they reload their data.
     write_sweep_point(stage, 20, 0.14, has_fit=True)
     write_bias(stage, 21, is_bad=False)

@@ -139,8 +139,8 @@ def test_the_keyboard_leads_to_an_exposure(open_page, stage, serve):
     page.keyboard.press("ArrowDown")
     page.keyboard.press("ArrowDown")
     expect(page.locator("tr[aria-selected=true]")).to_contain_text("4")
-    page.locator("th[title=seq_num] button").first.press("Enter")  # On a button, the key activates the button.
-    expect(page.locator("th[title=seq_num]")).to_have_attribute("aria-sort", "ascending")
+    page.locator("th[title$='(seq_num)'] button").first.press("Enter")  # On a button, the key activates the button.
+    expect(page.locator("th[title$='(seq_num)']")).to_have_attribute("aria-sort", "ascending")
     page.keyboard.press("Enter")
     page.wait_for_url(f"**/exposure/{DAY_OBS}00004")
 
@@ -182,10 +182,10 @@ def test_night_log_flags_are_a_live_column_that_can_be_filtered(open_page, stage
     response = httpx.post(f"{address}/api/log", json=body, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=20.0)
     assert response.is_success, response.text
     expect(page.locator("tr[data-id] .flag")).to_have_text(["questionable", "junk"])
-    page.get_by_label("Filter Flag").fill("junk")
+    page.get_by_label("Filter Observer flag").fill("junk")
     expect(page.locator("#count")).to_have_text("1 of 5")
     assert sequence_numbers(page) == [2]
-    page.get_by_label("Filter Flag").fill("-")
+    page.get_by_label("Filter Observer flag").fill("-")
     expect(page.locator("#count")).to_have_text("3 of 5")
     assert sequence_numbers(page) == [5, 3, 1]
     assert "f.flag=-" in page.url

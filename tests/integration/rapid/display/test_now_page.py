@@ -166,7 +166,7 @@ def test_the_page_follows_the_newest_unless_the_user_stepped_back(open_page, sta
     expect(page.locator("#seq")).to_have_text("000002")
     page.keyboard.press("ArrowLeft")
     expect(page.locator("#seq")).to_have_text("000001")
-    expect(page.locator("#live")).to_have_text("paused")
+    expect(page.locator("#live")).to_have_text("not live")
     stage.post(3)
     expect(page.locator("#night-note")).to_have_text("3 exposures")
     expect(page.locator("#seq")).to_have_text("000001")

@@ -85,7 +85,7 @@ def test_the_gantt_has_bars_for_plots_and_publishing(open_page, stage, url):
     assert [bar["kind"] for bar in bars] == ["gather", "plots", "publish"]
     assert [bar["name"] for bar in bars][1:] == ["plots", "to rubintv"]
     page = open_page(f"{url}/exposure/{EXPOSURE}")
-    for name in ("gather", "plots", "publish"):
+    for name in ("summary", "plots", "publishing"):
         expect(page.locator("#gantt-legend")).to_contain_text(name)
 
 
