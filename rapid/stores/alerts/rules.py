@@ -238,7 +238,7 @@ class AlertRule(FrozenModel):
         """Whether a value is *clear*: it does not meet ``when``, and meets ``until`` if there is one."""
         return not self.is_met(value) and (self.until is None or is_met(self.until, value))
 
-    def counts(self, value: Any) -> bool:
+    def is_usable_reading(self, value: Any) -> bool:
         """Whether a value is recorded as a reading of this rule.
 
         A missing value neither fires nor resolves an alert, unless `when` tests for the presence of a value.
