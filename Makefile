@@ -51,11 +51,11 @@ screenshots: install ## Take the screenshots of the README and the manual again
 	@$(BIN)/python docs/images/make.py $(ARGS)
 	@$(if $(ARGS),true,$(BIN)/python docs/images/tutorials.py)
 
-quick: install ## Ruff, the import contracts and the unit tests; no server is needed
+quick: install ## Ruff, the import contracts and the fast unit tests; no server is needed
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 	@$(BIN)/lint-imports
-	@$(BIN)/python -m pytest -q -n auto --dist loadfile -m "not slow" tests/unit $(ARGS)
+	@$(BIN)/python -m pytest -q -n auto --dist loadfile -m "not (slow or hypothesis or shared_data)" tests/unit $(ARGS)
 
 test: install ## Everything: lint, types, architecture, unit, integration, browser
 	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/run_all.py $(ARGS)

@@ -13,6 +13,8 @@ import rapid
 from rapid.stores.alerts.site_file import load_alerts
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.slow("generates the manual's reference from the whole code")
+
 EXPECTED_TEXT_BY_SECTION = {
     "alert_rules": "## `full_disk`",
     "causes": "## `clouds`",

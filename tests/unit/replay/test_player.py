@@ -189,7 +189,7 @@ def test_the_queue_clock_resumes_when_a_paused_night_is_stopped(recording, rate,
 
 def test_an_invalid_request_is_reported_and_the_night_continues(recording):
     system_target = FakeSystemTarget()
-    system_target.ask = lambda event: RequestSpec.model_validate(event.spec)
+    system_target.submit_request = lambda event: RequestSpec.model_validate(event.spec)
     request = RequestEvent(at_s=40.0, request_id="1-1", spec={"select": {"exposures": "all"}})
     keys, player = play(with_events(recording, request), system_target=system_target)
     assert len(keys) == 9

@@ -13,6 +13,8 @@ from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan
 from replay.simulated.render import Renderer, donut_radius_px, donut_template
 
+pytestmark = pytest.mark.slow("renders whole raws")
+
 CAMERA = load_camera("LSSTComCam")
 PLAN = NightPlan.model_validate(
     {

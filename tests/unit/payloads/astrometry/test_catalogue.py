@@ -25,6 +25,7 @@ def write_test_catalogue(folder, ra, dec, mag, **catalogue_fields):
     )
 
 
+@pytest.mark.slow("writes a catalogue of many tiles")
 @pytest.mark.parametrize(
     ("ra", "dec"),
     [(60.0, -30.0), (0.001, 0.0), (359.99, -0.01), (123.0, 89.7), (10.0, -89.9), (200.0, 60.0), (5.0, -90.0)],

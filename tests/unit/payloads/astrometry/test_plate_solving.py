@@ -27,6 +27,8 @@ from rapid.outside.gaia.cache import GaiaCache
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.run import PipelineRunner, RawInput
 
+pytestmark = pytest.mark.slow("simulates star fields, and runs astrometry.net")
+
 RA_DEG, DEC_DEG, SHAPE, TODAY = 100.3, 20.4, (500, 700), date(2026, 11, 20)
 ZERO_POINT_MAG = 20.0
 TYCHO_INDEX = Path("/usr/share/astrometry/index-tycho2-10.littleendian.fits")

@@ -21,7 +21,7 @@ from tests.unit.payloads.difference.sky_scene import (
     to_pixels,
 )
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.slow("builds templates, and subtracts them from simulated images"), pytest.mark.timeout(900)]
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
 
 DITHERS = ((0, 0), (8, -5), (-11, 4), (3, 13))

@@ -38,7 +38,7 @@ from tests.unit.payloads.difference.sky_scene import (
     subtract_from,
 )
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.slow("builds templates of 26 MB each"), pytest.mark.timeout(900)]
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
 
 

@@ -85,6 +85,7 @@ def test_detectors_without_a_psf_are_skipped(products):
     assert make_psf_map(LSSTCAM, results, products, {}).whiskers == []
 
 
+@pytest.mark.slow("draws plots with matplotlib")
 def test_plots_are_reproducible_pictures(products):
     psf_map = make_psf_map(LSSTCAM, [make_result(1, d, metrics=METRICS) for d in (0, 94, 200)], products, INFO)
     for is_altaz in (False, True):

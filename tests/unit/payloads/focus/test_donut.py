@@ -20,6 +20,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
 from tests.unit.payloads.focus.focus_images import add_donut, make_frame, with_noise
 
+pytestmark = pytest.mark.slow("renders and fits donuts")
+
 SHAPE = (1200, 1300)
 DONUT_POSITIONS = [(250.3, 300.8), (700.0, 280.5), (1050.6, 350.1), (300.2, 850.9), (760.7, 900.4)]
 

@@ -233,6 +233,7 @@ def test_a_failed_pair_is_noted_and_the_time_budget_is_kept(monkeypatch):
     assert report.notes[-1] == "2 pairs skipped after the timeout of 10 s"
 
 
+@pytest.mark.slow("starts a child process")
 async def test_the_child_process_returns_a_report(tmp_path):
     path = tmp_path / "a.fits"
     path.write_bytes(to_fits(make_donut_file(make_donut(BLANK_STAMP))))

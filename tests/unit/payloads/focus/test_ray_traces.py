@@ -15,6 +15,8 @@ from replay.simulated.render import donut_template
 from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
 from tests.unit.payloads.focus.focus_images import make_frame, with_noise
 
+pytestmark = pytest.mark.slow("traces rays through the telescope")
+
 CORNER_FIELD_ANGLE_RAD = float(np.deg2rad(1.19))
 
 

@@ -16,6 +16,7 @@ def compute_focus_curve(z, *, best=0.05, fwhm=0.8):
     return np.hypot(fwhm, BLUR_ARCSEC_PER_MM * (z - best))
 
 
+@pytest.mark.slow("fits hundreds of sweeps")
 @pytest.mark.parametrize(
     ("reach_mm", "best_mm", "parabola_bias_um"),
     [
@@ -51,6 +52,7 @@ def test_a_perfect_sweep_returns_its_curve():
     np.testing.assert_allclose(fit.fwhm_at(z), compute_focus_curve(z), rtol=1e-6)
 
 
+@pytest.mark.slow("fits many sweeps")
 def test_given_errors_set_chi2_and_the_weights():
     rng = np.random.default_rng(6)
     z = np.linspace(-0.1, 0.1, 12)

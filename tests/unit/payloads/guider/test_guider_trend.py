@@ -19,6 +19,8 @@ from rapid.errors import CorruptRawError, PayloadError
 from tests.support import paths
 from tests.support.guider import GUIDER_NAME, make_guider_raw, make_stamps
 
+pytestmark = pytest.mark.slow("writes guider files of forty compressed stamps")
+
 SHARED_DATA = paths.SHARED / "data"
 PIXEL_SCALE_ARCSEC = 0.2
 N_STAMPS = 40

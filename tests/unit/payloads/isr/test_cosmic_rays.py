@@ -139,6 +139,7 @@ def test_the_compiled_search_matches_the_numpy_reference(fwhm, seed):
     assert search_result.n_rays == ndimage.label(flagged, np.ones((3, 3)))[1]
 
 
+@pytest.mark.slow("runs the slow reference implementation")
 @pytest.mark.parametrize("sharpest", [0.3, 0.5, 1.5])
 @pytest.mark.parametrize("sky", [0.0, 30.0, 300.0, 3000.0])
 def test_marginal_hits_match_the_numpy_reference(sky, sharpest):

@@ -229,6 +229,7 @@ def test_an_amp_with_a_different_overscan_is_refused():
         make_amp_layout((*det.amps[:3], odd, *det.amps[4:]), height=det.height, width=det.width)
 
 
+@pytest.mark.slow("writes a raw for each format and width")
 @pytest.mark.parametrize("first_format", range(4))
 @pytest.mark.parametrize("amp_width", [15, 16, 37])
 def test_every_stored_format_gives_the_same_pixels_for_any_width_of_an_amplifier(amp_width, first_format):

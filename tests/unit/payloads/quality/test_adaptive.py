@@ -35,6 +35,7 @@ def measure_with_galsim(stamp, guess):
     return moments.moments_centroid.x, moments.moments_centroid.y, moments.moments_sigma, e1, e2
 
 
+@pytest.mark.slow("loads GalSim")
 @pytest.mark.parametrize("noise", [0.0, 3.0], ids=["without noise", "with noise"])
 @pytest.mark.parametrize("profile", PROFILES)
 def test_moments_are_those_of_galsim(profile, noise):

@@ -10,6 +10,8 @@ from rapid.worker.run import PipelineRunner
 from tests.support.changed_pixels import with_detectors
 from tests.support.tall_raws import CAMERA, make_raw
 
+pytestmark = pytest.mark.slow("measures tall simulated images")
+
 
 def run_quick_look(raw, fraction=0.25, *, pipeline="quicklook", needs_all_rows=False, camera=CAMERA, **config):
     chosen = load_pipeline(pipeline).with_config({"isr": {"row_fraction": fraction}, **config})

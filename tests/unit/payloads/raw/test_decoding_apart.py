@@ -14,6 +14,8 @@ from payloads.raw.segments import decode_image, image_shape
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
 
+pytestmark = pytest.mark.slow("starts decoder processes")
+
 IMAGE = np.random.default_rng(1).poisson(300, (24, 60)).astype(np.int32)
 
 

@@ -45,6 +45,7 @@ def test_reads_every_type(stack, dtype):
     np.testing.assert_array_equal(segments.pixels, pixels)
 
 
+@pytest.mark.slow("compresses raws, and starts a decoder process")
 @pytest.mark.parametrize("kind", ["GZIP_1", "GZIP_2", "HCOMPRESS_1", "PLIO_1"])
 def test_other_compressions(stack, kind):
     def recompress(hdus):
@@ -56,6 +57,7 @@ def test_other_compressions(stack, kind):
     np.testing.assert_array_equal(segments.pixels, stack)
 
 
+@pytest.mark.slow("compresses raws in many small tiles")
 @pytest.mark.parametrize("tile", [(1, 100), (16, 16), (3, 0)], ids=["part of a row", "squares", "three rows"])
 def test_rice_tiles_of_any_shape(stack, tile):
     shape = (tile[0], tile[1] or stack.shape[2])

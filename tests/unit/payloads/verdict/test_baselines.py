@@ -53,6 +53,7 @@ def test_an_obvious_fault_is_reported_in_the_first_exposure(fields, judgement, k
     assert (verdict.judgement, verdict.main_cause) == (judgement, kind)
 
 
+@pytest.mark.slow("judges long series of exposures")
 @pytest.mark.parametrize("step", [0.05, 0.1])
 def test_wandering_seeing_is_hardly_ever_reported(step):
     verdicts = [verdict for seed in range(3) for verdict in judge_records(make_random_walk_series(70, step, seed))]

@@ -12,6 +12,8 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
 from rapid.worker.verify import CalibVerifier
 
+pytestmark = pytest.mark.slow("builds and verifies calibs from simulated raws")
+
 GAIN, NOISE_E, OFFSET_ADU, SCAN = 0.35, 8.0, 500, 32
 NY, NX = 200, 260
 

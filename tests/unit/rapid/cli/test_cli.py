@@ -18,6 +18,8 @@ from tests.support import paths
 from tests.support.fork_server import run_rapid
 from tests.support.small_cameras import write_small_camera
 
+pytestmark = pytest.mark.slow("runs commands as processes")
+
 SHARED = paths.SHARED / "data"
 FIELDS = {
     "exposure", "day_obs", "seq_num", "detector", "detector_name", "image_type", "pipeline", "metrics", "amps", "timings",

@@ -57,6 +57,7 @@ def test_a_command_that_compiles_nothing_prints_nothing(capsys):
     assert capsys.readouterr() == ("", "")
 
 
+@pytest.mark.slow("loads every kernel in a new interpreter")
 def test_the_second_compiling_process_succeeds():
     # A command does not wait for it, and would only take longer if it failed.
     done = subprocess.run([sys.executable, "-c", SECOND_COMPILER_CODE], stderr=subprocess.PIPE, text=True, check=False)

@@ -4,6 +4,10 @@ import json
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.slow("starts new interpreters")
+
 FULL_DISK_SCRIPT = """
 import resource, sys
 import structlog

@@ -4,7 +4,11 @@ import gc
 import subprocess
 import sys
 
+import pytest
+
 from rapid.worker.child import work
+
+pytestmark = pytest.mark.slow("starts new interpreters")
 
 ROLE_SCRIPT = """
 import asyncio, gc, sys

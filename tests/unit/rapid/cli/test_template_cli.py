@@ -17,7 +17,7 @@ from rapid.worker.messages import ChildSettings, Preload
 from replay.simulated import render
 from tests.integration.payloads.truth.observatory import DETECTOR, FILTER, make_observatory
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.slow("builds templates of 26 MB each"), pytest.mark.timeout(900)]
 """Compiling the kernels takes a minute of CPU time, and longer on a busy machine."""
 
 RUNNER = CliRunner()
@@ -164,7 +164,7 @@ def test_missing_inputs_are_reported(night, monkeypatch) -> None:
     night.process(night.exposures[0], "quicklook")
     output = night.build("-e", night.ids(0, 1), code=1)
     assert "keep_calibrated" in output
-    assert "no result of it in run prompt" in output
+    assert "has no result in run prompt" in output
     document = json.loads(night.build("-e", night.ids(0, 0), "--json", code=1))
     assert document["tiles"] == []
     assert document["left_out"][0]["detector_name"] == "R22_S11"

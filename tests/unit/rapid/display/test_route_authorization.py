@@ -11,6 +11,8 @@ from pydantic import SecretStr
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
 
+pytestmark = pytest.mark.slow("builds the whole display and its OpenAPI document")
+
 TOKEN = "a-token-of-some-length"
 READ_ONLY_POST_ROUTES = {("post", "/api/exclusion-rules/preview")}
 """Routes that take a body but change nothing."""

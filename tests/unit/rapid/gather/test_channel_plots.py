@@ -15,6 +15,8 @@ from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.test_active_optics import make_report
 from tests.support.records import make_result, make_summary
 
+pytestmark = pytest.mark.slow("draws plots with matplotlib")
+
 SPECTRUM = {
     "along_px": [0, 1, 2],
     "flux_e": [5.0, None, 7.0],

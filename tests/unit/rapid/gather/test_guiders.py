@@ -20,6 +20,8 @@ from rapid.worker.run import PipelineRunner, RawInput
 from tests.support.guider import make_guider_raw, make_stamps
 from tests.support.records import make_summary
 
+pytestmark = pytest.mark.slow("writes guider files, and encodes a movie")
+
 N_STAMPS = 12
 EXPECTED_COLUMNS = {
     "Exposure time", "Image type", "Target", "Number of tracked stars", "Number of tracked stars measurements",

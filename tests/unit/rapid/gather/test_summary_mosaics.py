@@ -66,6 +66,7 @@ def test_a_mosaic_has_no_dark_stripes_and_a_coarse_one_offers_all_scales_on_requ
         assert picture[middle, middle].mean(axis=1).min() > MIN_LEVEL + 30
 
 
+@pytest.mark.slow("draws every tile of a mosaic")
 @pytest.mark.parametrize("kind", ["mosaic", "mosaic_calibrated"])
 def test_tiles_drawn_on_request_are_those_of_the_whole_mosaic(tmp_path, kind):
     random = np.random.default_rng(2)

@@ -129,6 +129,7 @@ def test_a_plot_with_missing_points_raises_an_error_that_names_them(stores):
         PlotMaker(results, products).run(task)
 
 
+@pytest.mark.slow("starts a new interpreter")
 def test_making_summaries_does_not_import_matplotlib():
     code = "import sys, rapid.gather.role, rapid.gather.wavefront; print('matplotlib' in sys.modules)"
     reported = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120, check=True)

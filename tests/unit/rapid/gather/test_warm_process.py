@@ -8,6 +8,8 @@ import pytest
 from rapid.base.runtime.line_process import ChildProcessFailedError
 from rapid.gather.warm_process import WarmProcess
 
+pytestmark = pytest.mark.slow("starts child processes")
+
 CHILD_SOURCE = """
 import os
 from pathlib import Path

@@ -148,6 +148,7 @@ def check_products(summary, night) -> JointReport:
     return report
 
 
+@pytest.mark.slow("fits donuts in a child process")
 @pytest.mark.slow("a joint fit in a process of its own")
 def test_a_corner_of_a_science_exposure_is_fitted_jointly(night, tmp_path):
     night.add(1, "R00_SW0", render_stamp(defocus_mm=1.5))
@@ -170,6 +171,7 @@ def test_a_corner_of_a_science_exposure_is_fitted_jointly(night, tmp_path):
         assert image.size == (1440, 660)
 
 
+@pytest.mark.slow("fits donuts in a child process")
 @pytest.mark.slow("a joint fit in a process of its own")
 @pytest.mark.parametrize("order", [(1, 2), (2, 1)], ids=["in order", "the first half ends last"])
 def test_the_wavefront_of_a_pair_is_stored_with_the_later_exposure(night, order):

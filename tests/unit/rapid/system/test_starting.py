@@ -101,6 +101,7 @@ def test_a_display_that_exits_repeatedly_is_reported_with_its_log(supervisor):
         _ = supervisor.display_url
 
 
+@pytest.mark.slow("starts a role")
 def test_the_log_tail_of_a_role_excludes_earlier_starts(supervisor):
     supervisor.get_log_path("head").write_text("an old error\n")
     role = RoleProcess("head", ["no-such-role"])

@@ -11,6 +11,8 @@ from payloads.focal_plane.detectors import plot_camera
 from rapid.definitions.camera.describe import camera_to_json, describe
 from rapid.definitions.camera.store import load_camera
 
+pytestmark = pytest.mark.slow("draws focal planes with matplotlib")
+
 
 def test_the_picture_shows_every_kind_of_detector_on_a_dark_ground():
     png = plot_camera(load_camera("LSSTCam"), dpi=40)

@@ -37,6 +37,7 @@ def test_ranges_are_those_of_the_content(compress, monkeypatch):
         assert ranges.fetch(offset, length) == CONTENT[offset : offset + length]
 
 
+@pytest.mark.slow("compresses and expands a large file")
 def test_a_file_with_a_large_content_needs_little_memory(compress):
     data = compress(bytes(60_000_000))
     tracemalloc.start()

@@ -10,6 +10,8 @@ from payloads.focal_plane.detectors import draw_text_map, plot_pattern, plot_she
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.patterns import parse_pattern
 
+pytestmark = pytest.mark.slow("draws focal planes with matplotlib")
+
 AMBER, GREEN, VIOLET, OFF = (0xF0, 0xA6, 0x3C), (0x41, 0xB8, 0x83), (0xB4, 0x7A, 0xE0), (0x1A, 0x1F, 0x29)
 
 

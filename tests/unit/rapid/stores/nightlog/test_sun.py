@@ -24,6 +24,7 @@ def true_altitude_deg(moment: datetime) -> float:
         return float(get_sun(time).transform_to(AltAz(obstime=time, location=position)).alt.deg)
 
 
+@pytest.mark.slow("loads astropy's tables of the Earth's rotation")
 @pytest.mark.parametrize("month", [1, 4, 7, 11])
 @pytest.mark.filterwarnings("ignore::astropy.utils.exceptions.AstropyWarning")
 def test_the_sun_altitude_agrees_with_astropy(month):

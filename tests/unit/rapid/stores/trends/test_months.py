@@ -15,6 +15,8 @@ from rapid.stores.trends.search import TrendSearch
 from rapid.stores.trends.update import mark_unsearched
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
 
+pytestmark = pytest.mark.slow("simulates months of calibrations")
+
 FIRST_DAY = date(2026, 7, 20)
 N_DAYS = 120
 NOW = datetime(2026, 11, 21, 12, tzinfo=UTC)
