@@ -46,6 +46,8 @@ MARKER_DEFAULTS: dict[str, Any] = {
     "strict": True,
 }
 """Options of the marker, with their defaults."""
+OPTIONS = MARKER_DEFAULTS
+"""The former name of `MARKER_DEFAULTS`."""
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -15,6 +15,7 @@ from rapid.errors import ConfigurationError
 if TYPE_CHECKING:
     from payloads.difference.align import RejectedImage
     from payloads.difference.build import TileReport
+    from payloads.difference.template_file import TemplateRecord
     from rapid.definitions.camera.models import Camera
     from rapid.system.settings import RoleSettings
 
@@ -149,8 +150,10 @@ def _format_tile(report: "TileReport") -> str:
     )
 
 
-def _serialize_tile(report: "TileReport") -> dict[str, Any]:
-    return {**vars(report), "tile": report.tile.name}
+def _serialize_tile(report: "TileReport | TemplateRecord") -> dict[str, Any]:
+    """Return the fields of a tile's report or template under their names in JSON."""
+    fields = {"fraction" if name == "covered_fraction" else name: value for name, value in vars(report).items()}
+    return fields | {"tile": report.tile.name}
 
 
 def _print_rejected_images(rejected_images: "list[RejectedImage]") -> None:
@@ -183,8 +186,7 @@ def list_templates(
         print_json(
             [
                 {
-                    **vars(record),
-                    "tile": record.tile.name,
+                    **_serialize_tile(record),
                     "path": str(record.path),
                     "exposures": list(record.exposures),
                 }

@@ -164,10 +164,10 @@ def list_keys() -> Iterator[str]:
     """Yield the Redis keys of the job queue, of RubinTV, and of the lists that observing scripts push to."""
     from rapid.control.spelling import KNOWN_KEYS
     from rapid.dispatch.keys import KEYS, prefix
-    from rapid.publish.cluster import STREAM
+    from rapid.publish.cluster import STREAM_KEY_PREFIX
     from rapid.requests.pushed import PUSHED_LISTS
 
     yield from (f"{prefix('CAMERA')}{key.name} {key.type}" for key in KEYS)
     yield from KNOWN_KEYS
     yield from (one.key("CAMERA") for one in PUSHED_LISTS)
-    yield f"{STREAM}NAME"
+    yield f"{STREAM_KEY_PREFIX}NAME"

@@ -199,9 +199,9 @@ class BlockingConnection(_Connection):
         self._closing.set()
         self._client.close()
 
-    def run(self, operation: RedisOperation[T]) -> T:
+    def run(self, talk: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
-        return self._run_steps(self._make_steps(operation))
+        return self._run_steps(self._make_steps(talk))
 
     def load_library(self) -> None:
         """Load this release's Lua functions into the server, or wait until a process with that permission has done so."""
@@ -251,9 +251,9 @@ class AsyncConnection(_Connection):
         self.closing.set()
         await self._client.aclose()
 
-    async def run(self, operation: RedisOperation[T]) -> T:
+    async def run(self, talk: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
-        return await self._run_steps(self._make_steps(operation))
+        return await self._run_steps(self._make_steps(talk))
 
     async def load_library(self) -> None:
         """See `BlockingConnection`."""

@@ -86,17 +86,17 @@ class operation(Generic[P, T]):  # noqa: N801 - a decorator, like `property`
     The method blocks in subclasses of `BlockingClient`, and is a coroutine in subclasses of `AsyncClient`.
     """
 
-    def __init__(self, make_commands: Callable[Concatenate[Any, P], RedisOperation[T]]) -> None:
-        @functools.wraps(make_commands)
+    def __init__(self, talk: Callable[Concatenate[Any, P], RedisOperation[T]]) -> None:
+        @functools.wraps(talk)
         def blocking_method(client: BlockingClient, *args: P.args, **kwargs: P.kwargs) -> T:
-            return client.connection.run(make_commands(client, *args, **kwargs))
+            return client.connection.run(talk(client, *args, **kwargs))
 
-        @functools.wraps(make_commands)
+        @functools.wraps(talk)
         async def async_method(client: AsyncClient, *args: P.args, **kwargs: P.kwargs) -> T:
-            return await client.connection.run(make_commands(client, *args, **kwargs))
+            return await client.connection.run(talk(client, *args, **kwargs))
 
-        self._generator, self._blocking_method, self._async_method = make_commands, blocking_method, async_method
-        self.__doc__ = make_commands.__doc__
+        self._generator, self._blocking_method, self._async_method = talk, blocking_method, async_method
+        self.__doc__ = talk.__doc__
 
     @overload
     def __get__(self, client: BlockingClient, owner: Any = None) -> Callable[P, T]: ...
