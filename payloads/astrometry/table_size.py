@@ -1,4 +1,4 @@
-"""Refuse files of stars that are too large for memory, before astropy reads them."""
+"""Refuse star catalogue files that are too large for memory, before astropy reads them."""
 
 import os
 from pathlib import Path

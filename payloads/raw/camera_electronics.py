@@ -129,7 +129,7 @@ def read_pixels(structure: FitsStructure, image: Hdu) -> NDArray[Any]:
 
 
 def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure], amp: InferredAmp) -> float | None:
-    """Return the first amp's gain [electron/ADU] from the noise of two flats; None if they are unsuitable.
+    """Return the gain of ``amp`` [electron/ADU] from the noise of two flats; None if they are unsuitable.
 
     The variance of a pixel's number of electrons equals its mean (photon transfer; Janesick 2001). Each colour of a
     colour sensor has a different level, so only one pixel of every 2 x 2 block is used.
@@ -212,7 +212,7 @@ def estimate_saturation_adu(files: Sequence[FitsStructure]) -> float:
 def make_amp_table(
     layout: InferredLayout, primary: Mapping[str, Any], *, default_saturation_adu: float
 ) -> list[dict[str, Any]]:
-    """Return the rows of the definition's table ``amps``; no rows if the headers give no gain for each amplifier.
+    """Return the rows of the camera definition's ``amps`` table; no rows if the headers give no gain for each amplifier.
 
     Parameters
     ----------

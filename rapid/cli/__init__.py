@@ -43,9 +43,8 @@ def rapid(
 ) -> None:
     """Quick-look analysis for telescopes: whether an exposure is good, seconds after the shutter closes."""
     del version
-    if config_file := os.environ.get(
-        "RAPID_CONFIG"
-    ):  # some commands read no settings, but need the cameras that it defines
+    # Read the settings file here, because even commands without settings need the cameras that it defines.
+    if config_file := os.environ.get("RAPID_CONFIG"):
         from rapid.config import read_config_file
 
         read_config_file(Path(config_file))

@@ -12,7 +12,7 @@ from rapid.errors import StoreError
 from rapid.outside.arrival.models import Arrival
 
 MAX_WAITING_RAWS = 1000
-"""Maximum number of raws that wait to be enqueued, at 10 kB each. This is five exposures of LSSTCam."""
+"""Maximum number of raws that wait to be enqueued: five exposures of LSSTCam. Each keeps 10 kB of header in memory."""
 
 MAX_QUEUED_ARRIVALS = 64
 """Maximum number of arrivals that were read but not yet added to an exposure."""

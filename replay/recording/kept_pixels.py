@@ -174,12 +174,18 @@ def _unpack(data: bytes, detector: Detector, *names: str) -> dict[str, NDArray[A
     except (OSError, ValueError, KeyError) as error:
         raise ConfigurationError("pixels", f"{detector.name}: {error}") from error
     if len(arrays["levels"]) != len(detector.amps):
-        raise ConfigurationError("pixels", f"{detector.name}: kept of {len(arrays['levels'])} amps")
+        raise ConfigurationError(
+            "pixels",
+            f"the recording has {len(arrays['levels'])} amplifiers, but {detector.name} has {len(detector.amps)}",
+        )
     return arrays
 
 
 def pack_pixels_for_recording(kind: str, data: bytes, detector: Detector, *, binning: int) -> bytes:
-    """Return the pixel data to store for a raw. ``kind`` is a `replay.recording.models.PixelKind` other than ``seed``."""
+    """Return the pixel data to store for a raw.
+
+    ``kind`` is any `replay.recording.models.PixelKind` except ``seed``, whose pixels are simulated and not stored.
+    """
     structure = scan(data)
     if kind == "rice":
         return encode_rice(structure, bytes(structure.data), detector)

@@ -22,7 +22,7 @@ from replay.recording.events import RawsEvent
 from replay.recording.models import Recording
 
 DEFINITIONS_FOLDER = "definitions"
-"""Folder below the night's folder."""
+"""Folder inside the replay's folder."""
 
 
 @contextlib.contextmanager

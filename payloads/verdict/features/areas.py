@@ -1,8 +1,8 @@
 """Compare each area (a cell of the grid into which every CCD is divided) with the best part of the field.
 
-The comparison finds the dome in the beam, frost, cloud on one side, a partial readout or a sticking shutter. A shadow needs
-evidence that a target cannot produce: fainter or missing stars, or a sky that is darker than the darkest possible one.
-`payloads.verdict.features.regions` groups the areas by the kind of their loss.
+The comparison finds the dome in the beam, frost, cloud on one side, a partial readout or a sticking shutter. A shadow is
+reported only on evidence that an extended object could not mimic: fainter or missing stars, or a sky that is darker than
+the darkest possible one. `payloads.verdict.features.regions` groups the areas by the kind of their loss.
 """
 
 import math
@@ -24,11 +24,11 @@ BEST_PERCENTILE = 75.0
 MIN_GOOD_PIXEL_FRACTION = 0.9
 """Minimum good-pixel fraction of an intact area. Every CCD has bad columns and saturated stars."""
 MIN_NORMAL_FLUX = 0.91
-"""Minimum flux of stars, relative to the best part of the field, that errors of flats and catalogues can explain."""
+"""Flux ratios to the best part of the field above this are normal, because flat and catalogue errors can cause them."""
 MIN_NORMAL_SHARPNESS = 0.8
-"""Minimum inverse squared FWHM, relative to the best part of the field, that normal optics can explain."""
+"""Ratios of 1 / FWHM² to the best part of the field above this are normal, because any optics can cause them."""
 MIN_NORMAL_SKY = 0.72
-"""Minimum sky ratio between areas that a gradient of moonlight explains."""
+"""Ratios of the sky level between areas above this are normal, because a gradient of moonlight can cause them."""
 MIN_EVEN_SKY = 0.86
 """Minimum sky ratio within one CCD, across which moonlight hardly changes."""
 MIN_VIGNETTED_FLUX = 0.55
@@ -41,8 +41,10 @@ MIN_SKY_E = 50.0
 """Sky level below which read noise dominates, so that ratios of the level mean little [electron]."""
 MIN_MISSING_STARS = 2.0
 """Minimum number of missing stars. One may be variable, or may have moved."""
-STARLESS_FRACTION, MIN_STARS_ELSEWHERE = 0.25, 12
-"""A CCD is starless below this fraction of the other CCDs' stars, if they have at least this number."""
+STARLESS_FRACTION = 0.25
+"""A CCD is starless if it has fewer stars than this fraction of the number on a typical CCD."""
+MIN_STARS_ELSEWHERE = 12
+"""Minimum number of stars on a typical CCD for the test of starless CCDs."""
 
 
 @dataclass(frozen=True)
@@ -142,7 +144,7 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         streaked=column("streaked", 0.0),
         sky_e=np.where(is_broken, math.nan, column("sky_e", metric("sky_level_e"))),
         dark=column("dark", 1.0),
-        # The number of measured stars is capped, so it cannot compare strips with whole CCDs. Sources are used instead.
+        # If only some rows of a CCD were measured, use the number of sources. That of stars is capped and cannot be scaled.
         n_stars=n_sources if (measured_row_fraction < 1.0).any() else np.sqrt(column("n_stars", math.nan) * n_sources),
         # The ratio of total to core flux also reveals trailed and doubled stars, for which no FWHM is measured.
         fwhm_arcsec=np.where(np.isfinite(core_flux), fwhm * total_flux / core_flux, column("fwhm_arcsec", fwhm)),
@@ -274,7 +276,10 @@ def _compare_flux(
 
 
 def _find_sky_dips(sky_e: Array, dark_sky_e: float | None) -> Array:
-    """Return the sky ratio of areas that are darker than both their CCD and a dark sky: a shadow between the stars."""
+    """Return the sky ratio of areas that are darker than both their CCD and a dark sky.
+
+    This finds a small shadow that covers no star, and therefore shows only in the sky level.
+    """
     ccd_sky_e = np.minimum(np.median(sky_e, axis=1, keepdims=True), dark_sky_e or 0.0)
     return _keep_if_below(sky_e / np.where(ccd_sky_e > MIN_SKY_E, ccd_sky_e, math.nan), MIN_EVEN_SKY)
 

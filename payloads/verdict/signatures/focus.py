@@ -30,7 +30,7 @@ The fit attributes a part of any round blur to defocus.
 MAX_USUAL_FWHM_RATIO = 1.3
 """Maximum FWHM, relative to the usual one, up to which disc-shaped or ring-shaped stars count as normal."""
 MAX_ROUND_MOTION = 0.17
-"""Maximum fraction of the PSF's area from motion for stars to count as round: an axis ratio of 1.2."""
+"""Stars count as round if image motion contributes at most this fraction of FWHM². That is an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
 """Loss of effective exposure time above which a focus sweep is worth its time."""
 MAX_TILT_FRACTION = 0.5
@@ -87,7 +87,10 @@ def _find_rings(comparison: BaselineComparison) -> Finding | None:
 
 
 def _has_usual_size(comparison: BaselineComparison) -> bool:
-    """Return whether the stars are no wider than in the better exposures. Some telescopes always have flat-topped stars."""
+    """Return whether the FWHM is close to the smaller of tonight's lower quartile and the long-term baseline.
+
+    Some telescopes always have flat-topped stars, which must not be reported as rings.
+    """
     psf, usual = comparison.features.psf, comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
     if psf is None or usual is None:
         return False

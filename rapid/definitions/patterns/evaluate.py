@@ -44,7 +44,7 @@ class PatternEvaluator:
     ----------
     layout
         Layout of the camera.
-    named
+    saved_patterns
         The expressions of the saved patterns, by name.
     """
 
@@ -112,8 +112,8 @@ class PatternEvaluator:
             return (layout.ids_by_vendor[name],)
         if node.text.lower() in self._saved_patterns:
             return self._evaluate_saved(node.text.lower(), node, text)
-        # Saved patterns were tried first, because a saved name may equal a detector's name without its underscore.
-        # Otherwise such a name means the detector, as in all commands: r22s11 is R22_S11.
+        # Accept a detector's name without its underscore, as all commands do: r22s11 is R22_S11. This comes last, so that
+        # a saved pattern with such a name takes precedence.
         by_compact_name = {
             detector_name.replace("_", ""): number for detector_name, number in layout.id_by_name.items()
         }

@@ -15,7 +15,7 @@ from rapid.head.services.protocol import LeaderService
 from rapid.head.services.timers import QueueTimers
 
 SERVICES: tuple[type[LeaderService], ...] = (
-    ControlBackupService,  # first, so that the other services prepare under the restored control state
+    ControlBackupService,  # first, so that the operators' settings are restored before the other services start
     RequestServer,
     QueueTimers,
     AlertService,
