@@ -29,6 +29,9 @@ LOW_VARIANCE_PERCENTILE = 1.0
 MIN_PACKED_PIXELS = 10_000
 """Minimum size of a calib that is packed. Smaller ones, such as brighter-fatter kernels, are stored exactly."""
 
+MIN_BYTE_BIAS_PIXELS = 4_000_000
+"""Minimum size of a bias that may be stored in 8 bits. A smaller one would save too little for its coarser rounding."""
+
 SAMPLED_ROWS = (3, 12)
 """Rows of a block that are sampled for its median. Odd and even rows differ in colour sensors, so both are used."""
 
@@ -105,6 +108,7 @@ def pack_calib(
     elif (
         block_variances is not None
         and kind == "bias"
+        and image.size >= MIN_BYTE_BIAS_PIXELS
         and (scaling := choose_scaling(low, high, block_variances, MAX_STORED_BYTE))
     ):
         step, offset = scaling

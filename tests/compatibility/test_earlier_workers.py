@@ -31,7 +31,8 @@ np.savez(folder / "loaded.npz", **{kind: calib.image for kind, calib in calibs.i
 """
 
 
-def test_the_previous_release_reads_the_same_pixels_from_new_calibs(tmp_path):
+def test_the_previous_release_reads_the_same_pixels_from_new_calibs(tmp_path, monkeypatch):
+    monkeypatch.setattr("payloads.calib_packing.MIN_BYTE_BIAS_PIXELS", 0)
     (tmp_path / "release").mkdir()
     release = check_out("2dc2454f", tmp_path / "release")
     noise = np.random.default_rng(1).standard_normal(SHAPE, dtype=np.float32)

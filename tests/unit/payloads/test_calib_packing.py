@@ -18,6 +18,11 @@ SHAPE = (300, 410)
 READ_NOISE_E, DARK_TIME_S, FLAT_LEVEL_E = 5.0, 30.0, 40_000.0
 
 
+@pytest.fixture(autouse=True)
+def small_biases_may_have_8_bits(monkeypatch):
+    monkeypatch.setattr("payloads.calib_packing.MIN_BYTE_BIAS_PIXELS", 0)
+
+
 def make_masters(n_inputs: int, hottest_e: float) -> dict[str, tuple[np.ndarray, np.ndarray, np.ndarray]]:
     """Return the truth, the measured master and its variance for each kind. Each has one extreme pixel."""
     rng = np.random.default_rng(4)
