@@ -11,16 +11,12 @@ FIRST = (
     "tests/system/replay",
     "tests/system/cluster",
     "tests/system/rapid",
-    "tests/integration/rapid/head/calibs",
-    "tests/unit/payloads/focus",
-    "tests/integration/rapid/board/dispatch/test_board_stateful.py",
     "tests/integration/rapid/display",
     "tests/compatibility",
-    "tests/integration/rapid/board/control",
-    "tests/integration/rapid/publish",
-    "tests/integration/rapid/stores",
-    "tests/unit/rapid/gather",
-    "tests/unit/rapid/cli",
+    "tests/system/examples",
+    "tests/integration/rapid/head",
+    "tests/integration/rapid/board",
+    "tests/integration/payloads",
 )
 """Folders and files in the order in which they start. All others follow in the order of collection."""
 

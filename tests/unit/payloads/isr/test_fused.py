@@ -82,6 +82,7 @@ def test_memory_is_reused_only_when_no_view_of_it_remains():
     assert pool.array("image", (5, 7), np.float32).ctypes.data == buffer_address
 
 
+@pytest.mark.slow("processes large images")
 def test_no_plane_is_allocated_for_the_next_image():
     camera = load_camera("LSSTCam")
     det = camera.by_id[94]

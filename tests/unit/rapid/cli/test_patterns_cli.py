@@ -72,6 +72,7 @@ def test_a_picture_is_written(tmp_path, name, head):
     assert (tmp_path / name).read_bytes().startswith(head)
 
 
+@pytest.mark.slow("draws every pattern with matplotlib")
 def test_a_plot_does_not_disturb_the_json_output(tmp_path):
     document = json.loads(rapid("R22", "--json", "--plot", tmp_path / "a.png"))
     assert document["plot"] == str(tmp_path / "a.png")

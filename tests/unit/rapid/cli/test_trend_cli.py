@@ -55,8 +55,8 @@ def test_the_tracked_metrics_are_listed(data):
     listed = json.loads(rapid(data, "--json"))
     assert {entry["metric"]: entry["n_exposures"] for entry in listed} == {"gain_electron_per_adu": 90, "mean_e": 1}
     assert [line.split() for line in rapid(data).splitlines()] == [
-        ["gain_electron_per_adu", "20260801", "to", "20261029", "flat"],
-        ["mean_e", "20261120", "to", "20261120", "bias"],
+        ["gain_electron_per_adu", "20260801", "to", "20261029", "flat", "Gain"],
+        ["mean_e", "20261120", "to", "20261120", "bias", "Mean", "pixel", "value"],
     ]
     assert json.loads(rapid(data, "--image-type", "bias", "--json"))[0]["metric"] == "mean_e"
 

@@ -78,6 +78,7 @@ def test_a_table_without_rows_has_its_columns():
     assert result.colnames == ["exposure_id", "seq_num"]
 
 
+@pytest.mark.slow("loads pandas")
 def test_a_frame_keeps_units_and_what_is_missing(table):
     frame = as_frame(table)
     assert frame.attrs["units"] == {"psf_fwhm_arcsec_median": "arcsec"}
