@@ -27,6 +27,9 @@ MAX_VALUE = 20_000
 MAX_ANSWERED_VALUE_LENGTH = 4000
 """Maximum length of a pushed value that gets an answer, because the answer's key contains the value."""
 
+ACTIVE_OPTICS_LIST = "CWFS"
+"""The list of MTAOS. Its requests run the pipeline that the operators have chosen for the corners, or ``wavefront``."""
+
 PUSHED_DEADLINE_S = 1800.0
 """Deadline of a pushed request. Its exposures have already been taken, and no client waits for the answer."""
 
@@ -76,7 +79,7 @@ def answer_key(instrument: str, kind: str, value: bytes) -> str:
 PUSHED_LISTS = (
     PushedList("FOCUSSWEEP", Combine.FOCUS_SWEEP),
     PushedList("DONUTPAIR", Combine.DONUT_PAIR),
-    PushedList("CWFS"),
+    PushedList(ACTIVE_OPTICS_LIST),
     PushedList("GROUP"),
     PushedList("EXPOSURES"),
     PushedList("ANALYSIS"),
@@ -105,7 +108,7 @@ def read_pushed(kind: str, value: bytes) -> RequestSpec:
     defaults: dict[str, Any] = {"deadline_s": PUSHED_DEADLINE_S, "label": f"{kind} from the OCS"}
     if pushed_list.combine is not None:
         return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, "combine": pushed_list.combine.value})
-    if kind == "CWFS":
+    if kind == ACTIVE_OPTICS_LIST:
         corner_sensor_fields = {"pipeline": "wavefront", "detectors": "wavefront", "priority": "urgent"}
         return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, **corner_sensor_fields})
     if text.startswith("{"):

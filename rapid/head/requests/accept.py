@@ -22,7 +22,7 @@ from rapid.board.requests.checks import check_run, check_spec
 from rapid.board.requests.commands import REDIS_RETENTION_MS, InboxEntry
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.pushed import PushedList, answer_key, list_spellings, read_pushed
+from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
 from rapid.board.requests.reading import MAX_BYTES, read_request
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
@@ -200,6 +200,8 @@ class RequestIntake:
                 key = answer_key(spelling or self._context.camera.name, kind, entry.fields["value"])
                 draft_record = draft_record.model_copy(update={"outside": {ANSWER_KEY_FIELD: key}})
                 spec = read_pushed(kind, entry.fields["value"])
+                if kind == ACTIVE_OPTICS_LIST and (chosen := (await self._control.read()).state.wavefront_pipeline):
+                    spec = spec.model_copy(update={"pipeline": chosen})
             else:
                 draft_record = draft_record.model_copy(update={"outside": entry.outside})
                 spec = read_request(entry.fields.get("request", b""))

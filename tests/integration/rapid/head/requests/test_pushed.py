@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from rapid.board.control.store import AsyncControlStore
 from rapid.board.requests.checks import check_spec
 from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.store import load_camera
@@ -80,6 +81,14 @@ async def test_the_request_of_the_active_optics_is_read_and_selects_the_corners(
         203,
         204,
     }
+
+
+async def test_the_request_of_the_active_optics_runs_the_pipeline_that_the_operators_have_chosen(client, stage):
+    control = AsyncControlStore(stage.board.connection, load_camera("SmallCam9"), default_pipeline_registry())
+    await control.change({"wavefront_pipeline": "wavefront_fam"}, by="operator", door="test")
+    push_as_the_ocs_does(client, {"SmallCam9-FROM-OCS_CWFS": str(exposure(1))})
+    (record,) = await next_record(stage)
+    assert record.spec.pipeline == "wavefront_fam"
 
 
 async def test_a_script_receives_the_reason_why_its_push_was_refused(client, stage):
