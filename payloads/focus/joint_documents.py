@@ -19,6 +19,12 @@ STAMPS_PRODUCT = "wavefront_stamps"
 """Name of the file with the fitted donuts, for the joint fit of an intra- and an extra-focal one."""
 REPORT_PRODUCT = "wavefront"
 """Name of the summary's product that holds the `JointReport`."""
+DETECTORS_PRODUCT = "wavefront_detectors"
+"""Name of the summary's table with the wavefront that the observatory's ``ts_wep`` has found at each detector.
+
+Its columns are ``detector`` (the name), ``aberration_fwhm_arcsec``, and ``z4``, ``z5``, ... in micrometres. As in ConsDB,
+these are the total wavefront in the axes of the optics.
+"""
 PARTNER_METRIC = "wavefront_partner"
 """Metric with the id of the other exposure of an intra/extra pair."""
 

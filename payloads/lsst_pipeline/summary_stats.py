@@ -8,6 +8,22 @@ from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.measure import SIGMA_TO_FWHM
 from payloads.quality.zero_point import compute_transparency, load_reference_values
 
+FIELDS_BY_METRIC = {
+    "astrometry_offset_mean_arcsec": "astromOffsetMean",
+    "astrometry_offset_std_arcsec": "astromOffsetStd",
+    "psf_model_area_px2": "psfArea",
+    "psf_model_radius_range_px": "psfTraceRadiusDelta",
+    "psf_residual_e1": "psfStarDeltaE1Median",
+    "psf_residual_e2": "psfStarDeltaE2Median",
+    "psf_residual_e1_mad": "psfStarDeltaE1Scatter",
+    "psf_residual_e2_mad": "psfStarDeltaE2Scatter",
+    "psf_residual_size_px": "psfStarDeltaSizeMedian",
+    "psf_residual_size_mad_px": "psfStarDeltaSizeScatter",
+    "psf_residual_scaled_size_mad": "psfStarScaledDeltaSizeScatter",
+    "psf_star_max_distance_px": "maxDistToNearestPsf",
+}
+"""The statistics that are copied unchanged. Our quick look has no PSF model, and does not measure them."""
+
 
 def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> dict[str, Metric]:
     """Return metrics as the payload ``quality`` defines them; None for those that the task could not measure.
@@ -44,6 +60,7 @@ def quality_metrics(stats: Any, frame: Frame, *, gain: float, n_snaps: int) -> d
         "sky_noise_e": stats.skyNoise * gain / math.sqrt(n_snaps),
         "zero_point_mag": zero_point,
         "magnitude_limit_5sigma": stats.magLim - 1.25 * math.log10(n_snaps),
+        **{metric: getattr(stats, field) for metric, field in FIELDS_BY_METRIC.items()},
     }
     clear_sky_reference = load_reference_values().lookup(frame.camera.name, band, info.day_obs)
     if clear_sky_reference is not None and info.airmass is not None:

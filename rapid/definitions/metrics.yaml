@@ -491,3 +491,15 @@ metrics:
   # PipelineTasks
   lsst_n_quanta: {title: Quanta, description: "Number of quanta that a pipeline of PipelineTasks ran."}
   lsst_*_cpu_s: {title: "CPU time of *", decimals: 2, description: "Processor time of a task."}
+  astrometry_offset_mean_arcsec: {title: Mean astrometric offset, description: "Mean distance of the stars from their catalogue positions, from calibrateImage."}
+  astrometry_offset_std_arcsec: {title: Scatter of the astrometric offsets, description: "Standard deviation of the stars' distances from their catalogue positions, from calibrateImage."}
+  psf_model_area_px2: {title: PSF area, decimals: 1, description: "Effective area of the PSF model of calibrateImage."}
+  psf_model_radius_range_px: {title: Range of the PSF radius, description: "Largest minus smallest trace radius of the PSF model on the detector."}
+  psf_residual_e1: {title: PSF residual e1, decimals: 4, around: 0, description: "Median of the stars' e1 minus that of the PSF model."}
+  psf_residual_e2: {title: PSF residual e2, decimals: 4, around: 0, description: "Median of the stars' e2 minus that of the PSF model."}
+  psf_residual_e1_mad: {title: Scatter of the PSF residual e1, decimals: 4, description: "Robust scatter of the stars' e1 about that of the PSF model."}
+  psf_residual_e2_mad: {title: Scatter of the PSF residual e2, decimals: 4, description: "Robust scatter of the stars' e2 about that of the PSF model."}
+  psf_residual_size_px: {title: PSF residual size, decimals: 4, around: 0, description: "Median of the stars' size minus that of the PSF model."}
+  psf_residual_size_mad_px: {title: Scatter of the PSF residual size, decimals: 4, description: "Robust scatter of the stars' size about that of the PSF model."}
+  psf_residual_scaled_size_mad: {title: Scaled scatter of the PSF residual size, decimals: 4, description: "Robust scatter of the stars' size about that of the PSF model, scaled by their median size."}
+  psf_star_max_distance_px: {title: Maximum distance to a PSF star, decimals: 0, description: "Maximum distance of a good pixel from the nearest star of the PSF model."}

@@ -35,7 +35,7 @@ from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
 from payloads.focal_plane.whiskers import PsfMap, make_psf_map
 from payloads.focus.exposures import SweepPoints
-from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
+from payloads.focus.joint_documents import DETECTORS_PRODUCT, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
 from payloads.focus.plot import plot_focus_sweep
 from payloads.guider.pictures import draw_guiding
@@ -155,19 +155,23 @@ class PlotMaker:
             points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
-        if REPORT_PRODUCT in summary.products:
-            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
-            fwhms = {find_site_detector(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
-            if fwhms:
-                yield (
-                    "wavefront_fwhm_map",
-                    "png",
-                    plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]"),
-                )
+        if fwhms := self._read_aberration_fwhms(camera, summary):
+            yield "wavefront_fwhm_map", "png", plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]")
         if spectra := [result.products["spectrum"] for result in results if "spectrum" in result.products]:
             yield "spectrum_plot", "png", plot_spectrum(json.loads(self._products.get(spectra[0])), title=title)
         for kind, extension, render in draw_guiding(camera, summary, results, self._products, title=title):
             yield kind, extension, render()
+
+    def _read_aberration_fwhms(self, camera: Camera, summary: ExposureSummary) -> dict[int, float]:
+        """Return the FWHM that the wavefront predicts at each detector [arcsec], from our fit or from ``ts_wep``."""
+        if REPORT_PRODUCT in summary.products:
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
+            return {find_site_detector(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
+        if DETECTORS_PRODUCT in summary.products:
+            table = json.loads(self._products.get(summary.products[DETECTORS_PRODUCT]))
+            rows = zip(table["detector"], table["aberration_fwhm_arcsec"], strict=True)
+            return {camera.by_name[name].id: fwhm for name, fwhm in rows if name in camera.by_name}
+        return {}
 
     def _put_product(self, summary: ExposureSummary, kind: str, extension: str, data: bytes) -> str:
         key = summary_key(summary, kind=kind, extension=extension)

@@ -8,7 +8,7 @@ from typing import Any
 from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
 from payloads.lsst_pipeline.partners import PipelineTarget
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
-from payloads.lsst_pipeline.zernikes import wavefront_metrics
+from payloads.lsst_pipeline.zernikes import add_wavefront
 from payloads.plugin import Metric, ProductFile
 from rapid.base.runtime.line_process import serve_lines
 from rapid.errors import RapidError
@@ -39,7 +39,7 @@ def handle_request(line: str) -> str:
         outputs.add_to(results, config.visit_outputs)
         for datasets in outputs.datasets.values():
             for dataset in datasets.values():
-                results.metrics |= wavefront_metrics(dataset, summary.camera)
+                add_wavefront(results, dataset, summary.camera)
         keys = _put_products(results, summary, open_products(request["products"]))
     except RapidError as error:
         return json.dumps({"metrics": {NOTE_METRIC: error.message}})

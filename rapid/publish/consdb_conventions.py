@@ -1,8 +1,8 @@
-"""Convert our metrics for the ConsDB columns that are defined differently: effective exposure time and Zernikes."""
+"""Convert our metrics for the ConsDB columns that are defined differently: effective exposure time, Zernikes and task statistics."""
 
 import statistics
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -38,6 +38,22 @@ FIDUCIAL_EXPOSURE_S = 30.0
 
 EFFECTIVE_TIME = ("eff_time", "eff_time_psf_sigma_scale", "eff_time_sky_bg_scale", "eff_time_zero_point_scale")
 
+TASK_STATISTICS_COLUMNS = {
+    "astrom_offset_mean": "astrometry_offset_mean_arcsec",
+    "astrom_offset_std": "astrometry_offset_std_arcsec",
+    "psf_area": "psf_model_area_px2",
+    "psf_star_delta_e1_median": "psf_residual_e1",
+    "psf_star_delta_e2_median": "psf_residual_e2",
+    "psf_star_delta_e1_scatter": "psf_residual_e1_mad",
+    "psf_star_delta_e2_scatter": "psf_residual_e2_mad",
+    "psf_star_delta_size_median": "psf_residual_size_px",
+    "psf_star_delta_size_scatter": "psf_residual_size_mad_px",
+    "psf_star_scaled_delta_size_scatter": "psf_residual_scaled_size_mad",
+    "psf_trace_radius_delta": "psf_model_radius_range_px",
+    "max_dist_to_nearest_psf": "psf_star_max_distance_px",
+}
+"""Metrics by column, for the summary statistics that only the observatory's task ``calibrateImage`` measures."""
+
 
 def effective_time(metrics: Mapping[str, Metric], fiducial: Fiducial, *, exposure_s: float) -> dict[str, float | None]:
     """Return the columns `EFFECTIVE_TIME` of a detector, as ``ComputeExposureSummaryStatsTask`` of pipe_tasks defines them."""
@@ -62,6 +78,16 @@ def zernikes_by_detector(report: JointReport, camera: Camera, *, rotator_deg: fl
             f"z{j}": z for j, z in zip(report.noll, rotated_um, strict=True)
         }
     return columns
+
+
+def zernikes_from_table(table: Mapping[str, Any], camera: Camera) -> dict[int, dict[str, float]]:
+    """Return the columns ``z4``, ``z5``, ... [um] from the table `payloads.focus.joint_documents.DETECTORS_PRODUCT`."""
+    names = [name for name in table if name.removeprefix("z").isdigit()]
+    return {
+        camera.by_name[detector].id: {name: table[name][index] for name in names}
+        for index, detector in enumerate(table["detector"])
+        if detector in camera.by_name
+    }
 
 
 def mean_zernikes(by_detector: Mapping[int, Mapping[str, float]]) -> dict[str, float]:

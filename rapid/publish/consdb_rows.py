@@ -4,6 +4,7 @@ The columns are those of ``cdb_*.yaml`` in lsst/sdm_schemas (bbb8cfd). ``consist
 (87b5eeb) defines which rows the server expects. `rapid.publish.consdb` sends the rows.
 """
 
+import json
 import math
 import statistics
 from collections.abc import Callable, Mapping
@@ -11,7 +12,7 @@ from collections.abc import Callable, Mapping
 import structlog
 from pydantic import Field
 
-from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
+from payloads.focus.joint_documents import DETECTORS_PRODUCT, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import physical_rotator_deg
 from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.definitions.camera.models import DetectorPurpose
@@ -22,10 +23,13 @@ from rapid.errors import NotFoundError
 from rapid.publish.consdb_conventions import (
     EFFECTIVE_TIME,
     FIDUCIALS,
+    TASK_STATISTICS_COLUMNS,
     effective_time,
     mean_zernikes,
     zernikes_by_detector,
+    zernikes_from_table,
 )
+from rapid.publish.science_detectors import is_science_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
@@ -210,14 +214,17 @@ def add_effective_time(
     )
 
 
-def is_science_summary(summary: ExposureSummary) -> bool:
-    """Whether a summary is for the science detectors. Wavefront sensors and guiders have separate summaries."""
-    try:
-        by_id = load_camera(summary.camera).by_id
-    except NotFoundError:
-        return True
-    detectors = [by_id[number] for number in summary.detectors if number in by_id]
-    return not detectors or any(detector.purpose is DetectorPurpose.SCIENCE for detector in detectors)
+def add_task_statistics(results: list[DetectorResult], columns: ConsDBColumns) -> ConsDBColumns:
+    """Add the columns that only ``calibrateImage`` measures, if the results come from it.
+
+    Other pipelines of the exposure write to the same rows, and would clear these columns if they named them.
+    """
+    measured = {
+        column: metric
+        for column, metric in TASK_STATISTICS_COLUMNS.items()
+        if any(metric in result.metrics for result in results)
+    }
+    return columns.model_copy(update={"detector": columns.detector | measured, "visit": columns.visit | measured})
 
 
 def make_tables(
@@ -225,13 +232,14 @@ def make_tables(
 ) -> dict[str, dict[str, Row]]:
     """Return the rows of a summary by table and detector id. The key of a row about the whole exposure is ``""``."""
     exposure = summary.exposure
-    results, columns = add_effective_time(summary, results, columns)
+    results, columns = add_effective_time(summary, results, add_task_statistics(results, columns))
     exposure_time_s = summary.metadata.exposure_time_s
     exposure_s = exposure_time_s if exposure_time_s is not None and exposure_time_s > 0 else None
     is_visit = summary.is_sky and summary.image_type != DEFOCUSED_IMAGE_TYPE
     visit_row = summary_values(summary, columns) if is_visit else {}
-    tables: dict[str, dict[str, Row]] = {VERDICT_TABLE: {"": verdict_values(summary)}}
+    tables: dict[str, dict[str, Row]] = {}
     if is_science_summary(summary):
+        tables[VERDICT_TABLE] = {"": verdict_values(summary)}
         tables["exposure_quicklook"] = {"": exposure_values(summary, results, columns)}
         # ConsDB's consistency check expects a visit row even for exposures that are not visits.
         visit_statistics = visit_values(
@@ -258,29 +266,35 @@ def make_tables(
 
 
 def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], products: ProductsStore | None) -> None:
-    """Add the rotator angle and the Zernikes to a visit's rows.
-
-    Without the angle, the Zernikes cannot be rotated or sent.
-    """
+    """Add the rotator angle and the Zernikes to a visit's rows."""
     if summary.camera not in OPTICS_BY_CAMERA:
         return
     camera = load_camera(summary.camera)
     rotator_deg = physical_rotator_deg(summary.info, camera)
-    if rotator_deg is None:
-        return
-    visit = tables["visit1_quicklook"][""]
-    visit |= {"visit_id": summary.exposure, "physical_rotator_angle": rotator_deg}
-    if products is not None and REPORT_PRODUCT in summary.products:
-        try:
-            report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
-        except NotFoundError:
-            log.warning("the wavefront was deleted: no Zernikes are sent", exposure_id=summary.exposure)
-            return
-        by_detector = zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
-        visit |= mean_zernikes(by_detector)
-        for detector, zernikes in by_detector.items():
-            row = tables["ccdvisit1_quicklook"].setdefault(str(detector), {})
-            row |= {"ccdvisit_id": ccd_id(summary.camera, summary.exposure, detector), **zernikes}
+    try:
+        by_detector = {} if products is None else _read_zernikes(summary, products, rotator_deg=rotator_deg)
+    except NotFoundError:
+        log.warning("the wavefront was deleted: no Zernikes are sent", exposure_id=summary.exposure)
+        by_detector = {}
+    angle = {} if rotator_deg is None else {"physical_rotator_angle": rotator_deg}
+    if angle or by_detector:
+        tables["visit1_quicklook"][""] |= {"visit_id": summary.exposure, **angle, **mean_zernikes(by_detector)}
+    for detector, zernikes in by_detector.items():
+        row = tables["ccdvisit1_quicklook"].setdefault(str(detector), {})
+        row |= {"ccdvisit_id": ccd_id(summary.camera, summary.exposure, detector), **zernikes}
+
+
+def _read_zernikes(
+    summary: ExposureSummary, products: ProductsStore, *, rotator_deg: float | None
+) -> dict[int, dict[str, float]]:
+    """Return the Zernike columns by detector. Those of our own fit need the rotator angle to be rotated."""
+    camera = load_camera(summary.camera)
+    if DETECTORS_PRODUCT in summary.products:
+        return zernikes_from_table(json.loads(products.get(summary.products[DETECTORS_PRODUCT])), camera)
+    if REPORT_PRODUCT in summary.products and rotator_deg is not None:
+        report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
+        return zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
+    return {}
 
 
 def _is_guider(result: DetectorResult) -> bool:

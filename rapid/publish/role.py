@@ -343,7 +343,7 @@ class Publisher:
         state = await self._job_queue.state(key)
         if state is None:
             return
-        queued = make_queued_exposure(state)
+        queued = make_queued_exposure(state, self._camera)
         day_obs = StoredMetadata(queued.info).day_obs or exposure_id_to_day_obs(key.exposure_id)
         self._newest_day_obs = max(self._newest_day_obs or 0, day_obs)
         try:

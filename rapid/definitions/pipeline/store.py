@@ -162,13 +162,16 @@ def main_pipeline(sizes: Mapping[str, int]) -> str:
     sizes
         Number of detectors by pipeline of the exposure.
     """
+    return max(sizes, key=lambda name: rank_pipeline(name, sizes[name]))
+
+
+def rank_pipeline(name: str, n_detectors: int) -> tuple[bool, bool, int, str]:
+    """Return a key that sorts the pipelines of an exposure, in which the `main_pipeline` has the highest value."""
     try:
         additional_pipelines = default_pipeline_registry().beside
     except RapidError:
         additional_pipelines = frozenset()  # starting a pipeline reports the mistake; stored results can still be read
-    return max(
-        sizes, key=lambda name: (not is_calib_build_pipeline(name), name not in additional_pipelines, sizes[name], name)
-    )
+    return not is_calib_build_pipeline(name), name not in additional_pipelines, n_detectors, name
 
 
 @lru_cache(maxsize=1)

@@ -7,6 +7,7 @@ columns:
     - {name: Date begin, kind: time, sources: [info.begin]}
     - {name: Exposure time, sources: [info.exposure_time_s]}
     - {name: Dark time, sources: [info.dark_time_s]}
+    - {name: Time since previous exposure, kind: gap}
     - {name: Image type, kind: image_type}
     - {name: Test type, sources: [info.reason]}
     - {name: Filter, kind: filter}
@@ -20,6 +21,10 @@ columns:
     - {name: Alt, sources: [info.elevation_deg]}
     - {name: Az, sources: [info.azimuth_deg]}
     - {name: Airmass, sources: [info.airmass], digits: 4}
+    - {name: Hour angle, sources: [sky.hour_angle_h], digits: 5}
+    - {name: LST, sources: [sky.sidereal_time_h], digits: 5}
+    - {name: Ecliptic Longitude (deg), sources: [sky.ecliptic_longitude_deg], digits: 5}
+    - {name: Ecliptic Latitude (deg), sources: [sky.ecliptic_latitude_deg], digits: 4}
     - {name: Rotator angle, sources: [info.rotator_angle_deg]}
     - {name: Focus Z, sources: [info.focus_z_mm]}
     - {name: DIMM Seeing, sources: [info.seeing_arcsec], digits: 3}
@@ -52,6 +57,7 @@ cameras:
     cameras:
       - name: lsstcam
         columns: [identity, progress, image_quality, pointing, calibration, everything]
+        pictures: science
         night_report: true
         channels: &imaging
           witness_detector: {make: witness}
@@ -68,7 +74,7 @@ cameras:
         rows: with_products
         channels: &aos
           # The names in camel case are plots of the observatory's donut_viz, made by a `visit_pipeline`.
-          fp_pairing_plot: {products: [mosaic], image_types: [cwfs], pipelines: [donut]}
+          fp_pairing_plot: {products: [pairingPlot, donut/mosaic], image_types: []}
           fp_donut_gallery: {products: [donutPlot, donutPlotExtra, wavefront_donuts_plot], image_types: []}
           zk_measurement_pyramid: {products: [measuredZernikePyramid, wavefront_plot], image_types: []}
           zk_residual_pyramid: {products: [residualZernikePyramid, wavefront_plot], image_types: []}
@@ -95,6 +101,7 @@ cameras:
     cameras:
       - name: comcam
         columns: [identity, progress, image_quality, pointing, calibration, everything]
+        pictures: science
         night_report: true
         channels:
           <<: *imaging
@@ -108,6 +115,7 @@ cameras:
     cameras:
       - name: auxtel
         columns: [identity, progress, auxtel, image_quality, pointing, calibration, everything]
+        pictures: science
         night_report: true
         channels:
           monitor: {products: [mosaic]}
@@ -119,5 +127,6 @@ cameras:
     cameras:
       - name: any
         columns: [identity, progress, image_quality, pointing, calibration, everything]
+        pictures: science
         night_report: true
         channels: *imaging

@@ -4,6 +4,7 @@ The functions are pure. RubinTV renders every value in ``metadata.json``, and on
 page. So a row has only scalars, fold-outs (expandable cells with a flat table of scalars), and null for missing numbers.
 """
 
+import contextlib
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -15,13 +16,17 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import rank_pipeline
 from rapid.errors import NotFoundError
 from rapid.publish.rubintv.models import CELL_INDICATORS, MOVIES, CameraSpec, ChannelSpec, ColumnSpec, RubinTVConfig
+from rapid.publish.rubintv.sky_columns import compute_sky_values
+from rapid.publish.science_detectors import has_science_detectors, is_science_summary
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
 FlatValue = float | int | str | bool | None
 Cell = FlatValue | dict[str, FlatValue]
 Row = dict[str, Cell]
+Precedence = tuple[bool, bool, bool, int, str]
 
 MAX_TEXT_LENGTH = 400
 """Maximum length of a cell's text. A longer one, such as a traceback, would push the others off the screen."""
@@ -52,6 +57,24 @@ class QueuedExposure:
     image_type: str
     info: Mapping[str, Any] = field(default_factory=dict)
     n_expected: int = 0
+    is_science: bool = True
+
+
+def get_precedence(exposure: ExposureSummary | QueuedExposure) -> Precedence:
+    """Return a key that sorts the pipelines of an exposure. RubinTV shows the values and pictures of the highest.
+
+    Science detectors come before wavefront sensors and guiders, whose summaries describe only a few small detectors.
+    """
+    return _is_science(exposure), *rank_pipeline(exposure.pipeline, exposure.n_expected)
+
+
+def _is_science(exposure: ExposureSummary | QueuedExposure) -> bool:
+    return exposure.is_science if isinstance(exposure, QueuedExposure) else is_science_summary(exposure)
+
+
+def shows_pictures_of(camera: CameraSpec, exposure: ExposureSummary | QueuedExposure) -> bool:
+    """Whether a camera's channels show the pictures of one pipeline of an exposure."""
+    return camera.pictures == "all" or _is_science(exposure)
 
 
 def to_scalar(value: object, *, digits: int | None = None) -> FlatValue:
@@ -106,7 +129,7 @@ def make_row(catalogue: RubinTVConfig, camera: CameraSpec, exposure: ExposureSum
         row[column.name] = value
         if colour_class is not None and colour_class in CELL_INDICATORS:
             row[f"_{column.name}"] = colour_class
-    for channel, spec in camera.channels.items():
+    for channel, spec in camera.channels.items() if shows_pictures_of(camera, exposure) else ():
         if isinstance(exposure, ExposureSummary) and find_product(spec, exposure) is not None:
             continue
         text = _choose_placeholder_symbol(spec, exposure)
@@ -116,14 +139,13 @@ def make_row(catalogue: RubinTVConfig, camera: CameraSpec, exposure: ExposureSum
 
 
 def merge_rows(rows: Mapping[str, Row]) -> Row:
-    """Combine the rows of several pipelines into one.
+    """Combine the rows of several pipelines, which are given in descending order of precedence, into one.
 
-    The first pipeline by name has precedence; builds of calibs (``build_``) come last. Fold-outs of the same column are
-    joined. A colour always comes from the same pipeline as its value.
+    Fold-outs of the same column are joined. A colour always comes from the same pipeline as its value.
     """
     merged: Row = {}
-    for pipeline in sorted(rows, key=lambda name: (is_calib_build_pipeline(name), name)):
-        for name, value in rows[pipeline].items():
+    for pipeline, row in rows.items():
+        for name, value in row.items():
             if name[0] == "_":
                 continue
             existing = merged.get(name)
@@ -131,7 +153,7 @@ def merge_rows(rows: Mapping[str, Row]) -> Row:
                 merged[name] = _merge_fold_outs(existing, value, pipeline)
             elif existing is None:
                 merged[name] = value
-                colour_class = rows[pipeline].get(f"_{name}")
+                colour_class = row.get(f"_{name}")
                 if colour_class is not None:
                     merged[f"_{name}"] = colour_class
     return merged
@@ -149,17 +171,17 @@ def _merge_fold_outs(
 
 
 def find_product(spec: ChannelSpec, summary: ExposureSummary) -> tuple[str, str] | None:
-    """Return kind and key of the product that a channel shows for a summary, or None."""
+    """Return the entry of a channel's ``products`` that it shows for a summary, and the product's key; or None."""
     if spec.pipelines and summary.pipeline not in spec.pipelines:
         return None
-    for kind in spec.products:
-        key = summary.products.get(kind)
+    for entry in spec.products:
+        key = summary.products.get(entry.removeprefix(f"{summary.pipeline}/"))
         if key is not None and get_extension(key) is not None:
-            return kind, key
+            return entry, key
     return None
 
 
-def make_queued_exposure(state: BatchState) -> QueuedExposure:
+def make_queued_exposure(state: BatchState, camera: str) -> QueuedExposure:
     """Return the values that are known before an exposure has a summary."""
     return QueuedExposure(
         exposure=state.key.exposure_id,
@@ -168,6 +190,7 @@ def make_queued_exposure(state: BatchState) -> QueuedExposure:
         image_type=state.image_type,
         info=state.info,
         n_expected=len(state.expected),
+        is_science=has_science_detectors(camera, state.expected),
     )
 
 
@@ -227,6 +250,8 @@ def _make_cell(column: ColumnSpec, exposure: ExposureSummary | QueuedExposure) -
             return _state_cell(exposure)
         case "verdict":
             return _verdict_cell(exposure)
+        case "gap":
+            return None, None  # it depends on another exposure, so `PublishedNight` fills it in
         case "missing":
             return _missing_cell(exposure), None
         case "all_metrics":
@@ -252,12 +277,21 @@ def _read_first_available_value(column: ColumnSpec, exposure: ExposureSummary | 
             value = getattr(exposure, name, None)
         elif section == "info":
             value = exposure.info.get(name)
+        elif section == "sky":
+            value = _read_sky_values(exposure).get(name)
         else:
             value = getattr(exposure, section, {}).get(name)
         shown = to_scalar(value, digits=column.digits)
         if shown is not None:
             return shown
     return None
+
+
+def _read_sky_values(exposure: ExposureSummary | QueuedExposure) -> dict[str, float]:
+    if isinstance(exposure, ExposureSummary):
+        with contextlib.suppress(NotFoundError, OverflowError):  # an unknown camera, or an impossible date
+            return compute_sky_values(exposure.info, load_camera(exposure.camera))
+    return {}
 
 
 def _choose_colour(column: ColumnSpec, value: FlatValue) -> str | None:

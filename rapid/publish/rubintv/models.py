@@ -5,6 +5,7 @@ from typing import Literal
 from pydantic import Field, model_validator
 
 from rapid.documents import FrozenModel
+from rapid.publish.rubintv.sky_columns import SKY_SOURCES
 
 CELL_INDICATORS = frozenset(
     {"bad", "warning", "ok", "measured", "white_color", "rainbow_color", "r_stripes", "b_stripes"}
@@ -31,13 +32,13 @@ class ColumnSpec(FrozenModel):
     """One column of RubinTV's table.
 
     ``sources`` are tried in order: ``info.NAME`` (header values), ``metrics.NAME`` (focal-plane numbers),
-    ``summary.NAME`` or ``control.NAME``; the first that has a value is shown.
+    ``summary.NAME``, ``control.NAME`` or ``sky.NAME`` (see `SKY_SOURCES`); the first that has a value is shown.
     """
 
     name: str = Field(min_length=1, max_length=60)
     sources: tuple[str, ...] = ()
     kind: Literal[
-        "value", "filter", "detectors", "missing", "all_metrics", "image_type", "time", "state", "verdict"
+        "value", "filter", "detectors", "missing", "all_metrics", "image_type", "time", "state", "verdict", "gap"
     ] = "value"
     part: int | None = Field(
         default=None,
@@ -57,8 +58,11 @@ class ColumnSpec(FrozenModel):
         if self.kind == "value" and not self.sources:
             raise ValueError(f"column {self.name!r} has no sources")
         for source in self.sources:
-            if source.partition(".")[0] not in {"info", "metrics", "summary", "control"} or "." not in source:
-                raise ValueError(f"{source!r} is not info.NAME, metrics.NAME, summary.NAME or control.NAME")
+            section, dot, name = source.partition(".")
+            if section not in {"info", "metrics", "summary", "control", "sky"} or not dot:
+                raise ValueError(f"{source!r} is not info.NAME, metrics.NAME, summary.NAME, control.NAME or sky.NAME")
+            if section == "sky" and name not in SKY_SOURCES:
+                raise ValueError(f"{source!r} is unknown: after sky, use one of {', '.join(sorted(SKY_SOURCES))}")
         return self
 
 
@@ -66,7 +70,8 @@ class ChannelSpec(FrozenModel):
     """One channel and the products that it shows."""
 
     products: tuple[str, ...] = Field(
-        default=(), description="Product kinds; the first available one is shown. If empty, the role makes the picture."
+        default=(),
+        description="Products as KIND or PIPELINE/KIND; the first available one is shown. If empty, the role makes the picture.",
     )
     image_types: tuple[str, ...] | None = Field(
         default=None,
@@ -86,6 +91,9 @@ class CameraSpec(FrozenModel):
     columns: tuple[str, ...] = Field(default=(), description="Names of column groups, in order.")
     rows: Literal["all", "with_products"] = Field(
         default="all", description="Exposures with a row: all, or only those with a product for one of the channels."
+    )
+    pictures: Literal["all", "science"] = Field(
+        default="all", description="Summaries whose pictures are shown: all, or only those of the science detectors."
     )
     night_report: bool = False
 

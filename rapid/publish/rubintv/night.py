@@ -3,9 +3,19 @@
 import json
 import threading
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
 
-from rapid.publish.rubintv.decide import QueuedExposure, Row, find_product, make_row, merge_rows
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.publish.rubintv.decide import (
+    Precedence,
+    QueuedExposure,
+    Row,
+    find_product,
+    get_precedence,
+    make_row,
+    merge_rows,
+)
 from rapid.publish.rubintv.models import CameraSpec, RubinTVConfig
 from rapid.stores.nightlog.night import Night, keep_only_reported_metrics
 from rapid.stores.results.models import ExposureSummary
@@ -17,11 +27,22 @@ class _ExposureRows:
     versions: dict[str, int] = field(default_factory=dict)
     """Version of the summary behind its rows, by pipeline; 0 before the first summary."""
 
+    precedences: dict[str, Precedence] = field(default_factory=dict)
+    """Precedence by pipeline."""
+
     rows: dict[str, dict[str, Row]] = field(default_factory=dict)
     """Rows by camera and pipeline."""
 
+    begin: datetime | None = None
+    end: datetime | None = None
+
     summaries: dict[str, ExposureSummary] = field(default_factory=dict)
     """Reduced summaries for the night's report, by pipeline."""
+
+    def get_rows(self, camera: str) -> dict[str, Row]:
+        """Return a camera's rows by pipeline, in descending order of precedence."""
+        rows = self.rows.get(camera, {})
+        return {pipeline: rows[pipeline] for pipeline in sorted(rows, key=self.precedences.__getitem__, reverse=True)}
 
 
 class PublishedNight:
@@ -49,12 +70,16 @@ class PublishedNight:
             for camera in self._catalogue.cameras
             if camera.rows == "all" or (isinstance(update, ExposureSummary) and has_channel_product(camera, update))
         }
+        precedence, metadata = get_precedence(update), StoredMetadata(update.info)
         with self._lock:
             exposure = self._exposures.setdefault(update.exposure, _ExposureRows(update.seq_num))
             stored_version = exposure.versions.get(update.pipeline)
             if stored_version is not None and (stored_version > version or (is_queued and stored_version == version)):
                 return False
             exposure.versions[update.pipeline] = version
+            exposure.precedences[update.pipeline] = precedence
+            if metadata.begin is not None and metadata.end is not None:
+                exposure.begin, exposure.end = metadata.begin.replace(tzinfo=None), metadata.end.replace(tzinfo=None)
             if isinstance(update, ExposureSummary):
                 exposure.summaries[update.pipeline] = keep_only_reported_metrics(update)
             for camera in self._catalogue.cameras:
@@ -83,14 +108,29 @@ class PublishedNight:
         """
         with self._lock:
             entries = [
-                (exposure.seq_num, exposure_id, dict(exposure.rows.get(camera, {})))
+                (exposure.seq_num, exposure_id, exposure.get_rows(camera), self._measure_gap_s(exposure_id))
                 for exposure_id, exposure in self._exposures.items()
             ]
         table: dict[str, Row] = {}
-        for seq_num, _, rows in sorted(entries, key=lambda entry: entry[:2]):
+        gap_columns = [
+            column.name
+            for spec in self._catalogue.cameras
+            if spec.name == camera
+            for column in self._catalogue.get_columns(spec)
+            if column.kind == "gap"
+        ]
+        for seq_num, _, rows, gap_s in sorted(entries, key=lambda entry: entry[:2]):
             if rows:
-                table.setdefault(str(seq_num), merge_rows(rows))
+                gap_cells: Row = {} if gap_s is None else dict.fromkeys(gap_columns, gap_s)
+                table.setdefault(str(seq_num), merge_rows(rows) | gap_cells)
         return table
+
+    def _measure_gap_s(self, exposure_id: int) -> float | None:
+        """Return the time from the end of the preceding exposure to the start of this one; None if either is unknown."""
+        begin, previous = self._exposures[exposure_id].begin, self._exposures.get(exposure_id - 1)
+        if begin is None or previous is None or previous.end is None:
+            return None
+        return round((begin - previous.end).total_seconds(), 2)
 
     def summarise(self) -> Night:
         """Return the data for the night's report."""

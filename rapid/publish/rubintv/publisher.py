@@ -9,6 +9,7 @@ import json
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 import structlog
@@ -24,7 +25,14 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import Bucket
-from rapid.publish.rubintv.decide import QueuedExposure, find_product, get_extension
+from rapid.publish.rubintv.decide import (
+    Precedence,
+    QueuedExposure,
+    find_product,
+    get_extension,
+    get_precedence,
+    shows_pictures_of,
+)
 from rapid.publish.rubintv.keys import (
     WHOLE_NIGHT_SEQ,
     format_day_obs,
@@ -49,7 +57,7 @@ RANK_TABLE, RANK_STORED_IMAGE, RANK_DRAWN_IMAGE, RANK_NIGHT = 0, 1, 2, 3
 """Priorities, most urgent first: the table, stored pictures, pictures to be drawn, and products of the whole night."""
 
 VERSIONS_PER_EPOCH = 1_000_000
-"""Larger than any summary version. A message's version is this times the key's epoch (see `_claim_key`), plus the
+"""Larger than any summary version. A message's version is this times the key's epoch (see `_ShownPicture`), plus the
 summary's version."""
 
 MAX_SEEN_VERSIONS = 5000
@@ -60,6 +68,27 @@ N_RECENT_MOVIE_FRAMES = 50
 
 N_NIGHTS_IN_MEMORY = 3
 """Nights kept in memory; an older one is read again if it changes."""
+
+
+@dataclass(frozen=True)
+class _ShownPicture:
+    """The picture that a channel shows for an exposure.
+
+    Attributes
+    ----------
+    precedence
+        Decides between the pictures of several pipelines: first by the order of the channel's products, then by pipeline.
+    epoch
+        How often another pipeline has taken over, so that its picture gets a higher version than all earlier ones.
+    obsolete
+        Keys of earlier pictures with another file type.
+    """
+
+    key: str
+    pipeline: str
+    precedence: tuple[int, Precedence]
+    epoch: int = 0
+    obsolete: tuple[str, ...] = ()
 
 
 class BucketDestination:
@@ -85,7 +114,7 @@ class RubinTVPublisher:
     Parameters
     ----------
     witness
-        Returns the id of the witness detector, the one detector that RubinTV shows in detail. Called in a thread.
+        Returns the id of the witness detector, the one detector that RubinTV shows in detail. It must not block.
     links
         Links in the night report: address by title.
     """
@@ -122,7 +151,7 @@ class RubinTVPublisher:
         self._unsent_rows: LruCache[str, SentRow] = LruCache(MAX_SEEN_VERSIONS)
         self._seen_versions: LruCache[str, None] = LruCache(MAX_SEEN_VERSIONS)
         self._version_counter = itertools.count(1)
-        self._pipeline_and_epoch_by_key: dict[str, tuple[str, int]] = {}
+        self._cells: dict[str, _ShownPicture] = {}
         self._movie_key_by_folder: dict[str, str] = {}
         self._timeline_lock = threading.Lock()
         self._cached_timeline: tuple[tuple[object, ...], bytes | None] | None = None
@@ -151,9 +180,7 @@ class RubinTVPublisher:
     def _evict_night(self, day_obs: int) -> None:
         del self.nights[day_obs]
         day = f"/{format_day_obs(day_obs)}/"
-        self._pipeline_and_epoch_by_key = {
-            key: owner for key, owner in self._pipeline_and_epoch_by_key.items() if day not in key
-        }
+        self._cells = {cell: picture for cell, picture in self._cells.items() if day not in cell}
 
     def list_checksums(self, day_obs: int) -> dict[str, str]:
         """Return the checksums of a night's objects in the bucket, by key. This call blocks.
@@ -236,50 +263,50 @@ class RubinTVPublisher:
         make: Callable[[], bytes | None]
         if spec.pipelines and summary.pipeline not in spec.pipelines:
             return
-        if (match := find_product(spec, summary)) is not None:
-            _, product = match
-            extension = get_extension(product) or "png"
-            rank = RANK_STORED_IMAGE
+        is_shown = shows_pictures_of(camera, summary)
+        can_draw = bool(summary.n_finished) and not is_calib_build_pipeline(summary.pipeline)
+        # Operators may choose any detector as the witness, so its pictures do not depend on `is_shown`.
+        has_witness = can_draw and self._get_witness_detector() in summary.detectors
+        product_index = len(spec.products)
+        if is_shown and (match := find_product(spec, summary)) is not None:
+            entry, product = match
+            product_index, extension, rank = (
+                spec.products.index(entry),
+                get_extension(product) or "png",
+                RANK_STORED_IMAGE,
+            )
             make = lambda: self._products.get(product)  # noqa: E731 - as in the other branches
-        elif spec.make == "witness" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
+        elif spec.make == "witness" and has_witness:
             extension, rank, make = "jpg", RANK_DRAWN_IMAGE, lambda: self._draw_witness(summary)
-        elif spec.make == "stars" and summary.metrics.get("n_psf_stars_median"):
+        elif spec.make == "stars" and has_witness and summary.metrics.get("n_psf_stars_median"):
             extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_stars(summary)
-        elif spec.make == "timeline" and summary.n_finished and not is_calib_build_pipeline(summary.pipeline):
+        elif spec.make == "timeline" and is_shown and can_draw:
             extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_timeline(summary)
         else:
             return
         key = image_key(camera.name, summary.day_obs, channel, summary.seq_num, extension)
-        epoch = self._claim_key(key, summary)
-        if epoch is not None:
-            self._outbox.enqueue(
-                OutboxMessage(
-                    key,
-                    make,
-                    version=epoch * VERSIONS_PER_EPOCH + summary.version,
-                    rank=(rank, -summary.exposure),
-                    content_type=CONTENT_TYPES[extension],
-                )
+        cell = key.rpartition("/")[0]
+        previous = self._cells.get(cell)
+        picture = _ShownPicture(key, summary.pipeline, (-product_index, get_precedence(summary)))
+        if previous is not None:
+            is_other_pipeline = previous.pipeline != picture.pipeline
+            if is_other_pipeline and previous.precedence > picture.precedence:
+                return
+            obsolete = tuple({previous.key, *previous.obsolete} - {key})
+            picture = replace(picture, epoch=previous.epoch + is_other_pipeline, obsolete=obsolete)
+        is_accepted = self._outbox.enqueue(
+            OutboxMessage(
+                key,
+                # A picture of another file type has another key, so the outbox cannot know that it replaces this one.
+                lambda: make() if self._cells.get(cell, picture).key == key else None,
+                version=picture.epoch * VERSIONS_PER_EPOCH + summary.version,
+                rank=(rank, -summary.exposure),
+                content_type=CONTENT_TYPES[extension],
+                obsolete=picture.obsolete,
             )
-
-    def _claim_key(self, key: str, summary: ExposureSummary) -> int | None:
-        """Return the epoch of a key, or None if the picture of another pipeline has precedence.
-
-        If several pipelines of an exposure have a picture for a channel, the first by name is shown. The epoch counts how
-        often another pipeline has taken over the key, so that its picture gets a higher version than all earlier ones.
-        """
-        candidate = summary.pipeline
-        owner = self._pipeline_and_epoch_by_key.get(key)
-        if owner is None:
-            self._pipeline_and_epoch_by_key[key] = (candidate, 0)
-            return 0
-        pipeline, epoch = owner
-        if pipeline == candidate:
-            return epoch
-        if pipeline < candidate:
-            return None
-        self._pipeline_and_epoch_by_key[key] = (candidate, epoch + 1)
-        return epoch + 1
+        )
+        if is_accepted:
+            self._cells[cell] = picture
 
     def _read_witness_product(self, summary: ExposureSummary, kind: str) -> tuple[bytes, str] | None:
         """Return a product of the witness detector and a title for its picture, or None if there is no such product."""

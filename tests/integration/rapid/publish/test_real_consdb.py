@@ -1,13 +1,17 @@
 """The real ConsDB accepts our rows. These tests are skipped without its checkouts (see CONTRIBUTING.md)."""
 
+import json
 import math
 from collections.abc import Iterator
 
 import pytest
 
+from payloads.focus.joint_documents import DETECTORS_PRODUCT
+from payloads.lsst_pipeline.summary_stats import FIELDS_BY_METRIC
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
 from rapid.publish.consdb import ConsDBClient
+from rapid.publish.consdb_conventions import TASK_STATISTICS_COLUMNS
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.integration.rapid.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
@@ -102,6 +106,37 @@ def test_the_wavefront_the_effective_time_and_the_hexapods_have_columns(consdb, 
     assert [visit[name] for name in names] == pytest.approx([30.0, 0.3, 0.8, 40.0])
     assert sorted(row["detector"] for row in detectors if "z22" in row) == [191, 195, 199, 203]
     assert exposure["mount_jitter_rms_m2_hexapod"] == pytest.approx(0.01)
+
+
+def test_the_statistics_of_calibrate_image_have_columns_and_the_quick_look_does_not_clear_them(consdb):
+    consdb.register("LSSTComCam", DAY * 100_000 + 10, "science", range(9))
+    client = send(consdb, "LSSTComCam", 10, **dict.fromkeys(FIELDS_BY_METRIC, 0.25))
+    send(consdb, "LSSTComCam", 10, version=2)
+    visit, detector = (
+        next(row for row in consdb.rows("LSSTComCam", f"{table}_quicklook") if row["seq_num"] == 10)
+        for table in ("visit1", "ccdvisit1")
+    )
+    assert set(TASK_STATISTICS_COLUMNS.values()) == FIELDS_BY_METRIC.keys()
+    for column in TASK_STATISTICS_COLUMNS:
+        assert (detector.get(column), visit.get(f"{column}_median")) == (0.25, 0.25), (column, client.notes)
+
+
+def test_lsstcam_has_a_column_for_every_metric_and_for_the_zernikes_of_ts_wep(consdb, products):
+    consdb.register("LSSTCam", DAY * 100_000 + 11, "science", range(205))
+    table = {"detector": ["R00_SW0", "R44_SW0"], "aberration_fwhm_arcsec": [0.3, 0.4]}
+    products.put("detectors.json", json.dumps(table | {f"z{j}": [0.25, 0.75] for j in range(4, 29)}).encode())
+    client = ConsDBClient(consdb.url, instrument="lsstcam", products=products)
+    metrics = {name: 1 for name in metric_catalogue() if "*" not in name}
+    info = {"exposure_time_s": 30.0, "band": "r"}
+    summary = make_summary(11, metrics=metrics, info=info, products={DETECTORS_PRODUCT: "detectors.json"})
+    client.send(OutboxMessage("x", lambda: None), client.payload(summary, [make_result(11, metrics=metrics)]))
+    assert client.notes == []
+    (visit,), detectors = (
+        [row for row in consdb.rows("LSSTCam", f"{table}_quicklook") if row["seq_num"] == 11]
+        for table in ("visit1", "ccdvisit1")
+    )
+    assert {row["detector"]: row["z28"] for row in detectors if "z4" in row} == {191: 0.25, 203: 0.75}
+    assert visit["z28"] == 0.5
 
 
 def test_an_outdated_number_is_cleared_and_those_of_other_writers_stay(consdb):

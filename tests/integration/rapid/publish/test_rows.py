@@ -3,10 +3,14 @@
 import json
 import math
 
+import erfa
 import pytest
+from astropy.coordinates import SkyCoord
+from astropy.time import Time
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import (
@@ -174,12 +178,12 @@ def test_a_bias_expects_no_psf_plots():
     assert not {"@psf_shape_azel", "@calexp_mosaic"} & row.keys()
 
 
-def test_rows_of_two_pipelines_are_one_line_and_builds_come_last():
+def test_rows_of_two_pipelines_are_one_line():
     merged = merge_rows(
         {
-            "build_flat": {"State": "failed", "_State": "bad", "All metrics": {"DISPLAY_VALUE": "1", "a": 2}},
             "flat": {"State": "complete", "All metrics": {"DISPLAY_VALUE": "1", "a": 1}, "Airmass": None},
             "quicklook": {"Airmass": 1.1, "_Airmass": "ok"},
+            "build_flat": {"State": "failed", "_State": "bad", "All metrics": {"DISPLAY_VALUE": "1", "a": 2}},
         }
     )
 
@@ -188,6 +192,43 @@ def test_rows_of_two_pipelines_are_one_line_and_builds_come_last():
     assert merged["Airmass"] == 1.1
     assert merged["_Airmass"] == "ok"
     assert merged["All metrics"] == {"DISPLAY_VALUE": "1", "a": 1, "a (build_flat)": 2}
+
+
+@pytest.mark.parametrize(
+    ("pipeline", "detectors"),
+    [("donut", (191, 192)), ("guider", (189, 190)), ("wavefront_fam", (94, 95)), ("build_flat", (94, 95))],
+)
+def test_a_row_describes_the_main_pipeline_of_the_science_detectors(pipeline, detectors):
+    finished = dict.fromkeys(detectors, DetectorStatus(state=DetectorState.FINISHED))
+    night = PublishedNight(LSSTCAM, 20261120)
+    night.put(make_summary(12, pipeline=pipeline, detectors=finished, n_finished=2, n_expected=2))
+    night.put(QueuedExposure(2026112000012, 12, "quicklook", "science", n_expected=1))
+
+    row = night.get_rows("lsstcam")["12"]
+    assert (row["State"], row["Detectors"], row["@focal_plane_mosaic"]) == ("processing", "0/1", WAITING)
+
+
+def test_sidereal_time_hour_angle_and_ecliptic_position_agree_with_astropy():
+    row = make_row(LSSTCAM, MAIN, make_summary(12, info=INFO | {"ra_deg": 350.0, "dec_deg": -30.0}))
+
+    begin = Time(Time(INFO["begin"], scale="tai").utc.isot, scale="ut1")  # UT1 - UTC is less than a second
+    longitude_deg = load_camera("LSSTCam").longitude_deg
+    sidereal_h = (math.degrees(erfa.gmst82(begin.jd1, begin.jd2)) + longitude_deg) % 360 / 15
+    ecliptic = SkyCoord(350.0, -30.0, unit="deg").barycentricmeanecliptic
+    assert row["LST"] == pytest.approx(sidereal_h, abs=3e-4)
+    assert row["Hour angle"] == pytest.approx(sidereal_h + 10 / 15, abs=3e-4)
+    position_deg = (row["Ecliptic Longitude (deg)"], row["Ecliptic Latitude (deg)"])
+    assert position_deg == pytest.approx((ecliptic.lon.deg, ecliptic.lat.deg), abs=0.01)
+
+
+def test_the_time_since_the_previous_exposure_appears_once_both_are_known():
+    night = PublishedNight(LSSTCAM, 20261120)
+    for seq_num, minute in ((13, 1), (15, 3), (12, 0)):
+        info = {"begin": f"2026-11-21T03:0{minute}:00", "end": f"2026-11-21T03:0{minute}:30.5"}
+        night.put(make_summary(seq_num, info=info))
+
+    gaps_s = {number: row.get("Time since previous exposure") for number, row in night.get_rows("lsstcam").items()}
+    assert gaps_s == {"12": None, "13": 29.5, "15": None}
 
 
 def test_an_older_version_changes_nothing():

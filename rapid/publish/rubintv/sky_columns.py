@@ -1,0 +1,40 @@
+"""Compute the columns of RubinTV's table that follow from an exposure's time and pointing."""
+
+import math
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.sky_position import Site
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.exposure.times import leap_seconds
+
+OBLIQUITY_DEG = 23.43928
+"""Obliquity of the ecliptic at J2000."""
+
+SKY_SOURCES = frozenset({"sidereal_time_h", "hour_angle_h", "ecliptic_longitude_deg", "ecliptic_latitude_deg"})
+"""The names that a column's source ``sky.NAME`` can have."""
+
+
+def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, float]:
+    """Return those of the `SKY_SOURCES` that the header allows, for the start of the exposure.
+
+    As at the Rubin summit, the hour angle is the sidereal time minus the ICRS right ascension, without precession.
+    """
+    metadata, values = StoredMetadata(info), {}
+    ra_deg, dec_deg, begin_tai = metadata.ra_deg, metadata.dec_deg, metadata.begin
+    if begin_tai is not None and (camera.latitude_deg or camera.longitude_deg):
+        begin_utc = begin_tai - timedelta(seconds=leap_seconds(begin_tai))
+        sidereal_deg = Site(camera.latitude_deg, camera.longitude_deg).sidereal_time_deg(begin_utc)
+        values["sidereal_time_h"] = sidereal_deg % 360.0 / 15.0
+        if ra_deg is not None:
+            values["hour_angle_h"] = ((sidereal_deg - ra_deg + 180.0) % 360.0 - 180.0) / 15.0
+    if ra_deg is not None and dec_deg is not None:
+        ra, dec, obliquity = map(math.radians, (ra_deg, dec_deg, OBLIQUITY_DEG))
+        x, y_equatorial, z_equatorial = math.cos(dec) * math.cos(ra), math.cos(dec) * math.sin(ra), math.sin(dec)
+        y = y_equatorial * math.cos(obliquity) + z_equatorial * math.sin(obliquity)
+        z = z_equatorial * math.cos(obliquity) - y_equatorial * math.sin(obliquity)
+        values["ecliptic_longitude_deg"] = math.degrees(math.atan2(y, x)) % 360.0
+        values["ecliptic_latitude_deg"] = math.degrees(math.atan2(z, math.hypot(x, y)))
+    return values
