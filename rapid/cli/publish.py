@@ -7,8 +7,17 @@ from typing import Annotated
 
 import typer
 
-from rapid.cli.options import CameraName, DataFolderOption, MetricsPort, ProcessNameOption, RedisUrlOption, read_day
+from rapid.cli.options import (
+    AsJson,
+    CameraName,
+    DataFolderOption,
+    MetricsPort,
+    ProcessNameOption,
+    RedisUrlOption,
+    read_day,
+)
 from rapid.cli.output import print_json
+from rapid.cli.publish_status import format_publish_status
 from rapid.cli.roles import run_role
 
 
@@ -31,13 +40,17 @@ def publish(
         typer.Option(
             parser=read_day,
             metavar="DAY",
-            help="Publish this past night to RubinTV's bucket, then exit; needs no Redis.",
+            help="Publish this past night to RubinTV's bucket, and to ConsDB if --consdb is given, then exit; needs no Redis.",
         ),
     ] = None,
     timeout_s: Annotated[float, typer.Option("--timeout", min=1, help="With --night: timeout [s].")] = 600.0,
     status: Annotated[
-        bool, typer.Option("--status", help="Print the state of publishing, as JSON, then exit.")
+        bool,
+        typer.Option(
+            "--status", help="Print the state of publishing, then exit: as a table on a terminal, otherwise as JSON."
+        ),
     ] = False,
+    as_json: AsJson = False,
 ) -> None:
     """Publish results to RubinTV, ConsDB and metric sinks, until stopped.
 
@@ -64,10 +77,13 @@ def publish(
                 f"rapid: no publish role has reported its state: none is running for {settings.camera}", file=sys.stderr
             )
             raise typer.Exit(1)
-        print_json(publish_status)
+        if as_json or not sys.stdout.isatty():
+            print_json(publish_status)
+        else:
+            print(format_publish_status(publish_status))
         return
     configure_logs(format_=settings.log_format, level=settings.log_level)
-    outcome = asyncio.run(publish_nights(settings, night or [], timeout_s=timeout_s))
+    outcome = asyncio.run(publish_nights(settings, night or [], timeout_s=timeout_s, with_consdb=bool(consdb)))
     print_json(outcome)
     if not outcome["is_complete"]:
         raise typer.Exit(1)

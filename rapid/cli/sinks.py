@@ -1,20 +1,80 @@
 """`rapid sinks`: show and retry deliveries of results to other systems ("sinks"), and export an exposure's metrics."""
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_exposure
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores
-from rapid.errors import ConfigurationError, NotFoundError
+from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
 if TYPE_CHECKING:
+    from rapid.board.publishing.status import PublishStatus
     from rapid.stores.results.changes import DeliveryLedger, DueSummary
 
 sinks_app = typer.Typer(help="Show the outbox: results that wait for delivery to other systems.", no_args_is_help=True)
+
+RUBINTV = "rubintv"
+"""The only sink that the results store does not track, because other programs may change its bucket."""
+
+
+def _read_rubintv_status(data: Any) -> "PublishStatus | None":
+    """Return the publish role's status, reduced to RubinTV; None if no running role reports on RubinTV."""
+    from rapid.board.publishing.store import get_status
+
+    with Stores(None, data=data) as stores:
+        settings = stores.settings
+        if "redis_url" not in settings.model_fields_set and not settings.publish_rubintv:
+            return None  # the command is only used on a data folder
+        try:
+            role_status = stores.job_queue.execute(get_status)
+        except StoreError as error:
+            print(f"rapid: the state of {RUBINTV} is unknown: {error.message}", file=sys.stderr)
+            return None
+    destinations = [entry for entry in role_status.destinations if entry.name == RUBINTV] if role_status else []
+    if role_status is None or not destinations:
+        if settings.publish_rubintv:
+            print(f"rapid: the state of {RUBINTV} is unknown: no publish role reports on it", file=sys.stderr)
+        return None
+    return role_status.model_copy(update={"destinations": destinations})
+
+
+def _list_rubintv_totals(data: Any) -> "Iterator[dict[str, Any]]":
+    """Yield RubinTV's row of `status`, if its state is known."""
+    if (role_status := _read_rubintv_status(data)) is None:
+        return
+    (bucket,) = role_status.destinations
+    oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
+    yield {
+        "sink": RUBINTV,
+        "camera": role_status.camera,
+        "n_waiting": bucket.n_waiting,
+        "oldest": oldest.isoformat(timespec="seconds") if bucket.n_waiting else None,
+        "n_dead": bucket.n_dead,
+        "n_sent": bucket.n_sent,
+    }
+
+
+def _list_rubintv_failures(data: Any, *, limit: int) -> "Iterator[dict[str, Any]]":
+    """Yield RubinTV's rows of `list_failed`, newest first."""
+    if (role_status := _read_rubintv_status(data)) is None:
+        return
+    for message in sorted(role_status.destinations[0].dead, key=lambda message: message.at, reverse=True)[:limit]:
+        died_at = message.at.isoformat(timespec="seconds")
+        yield {
+            "sink": RUBINTV,
+            "what": message.key,
+            "died_at": died_at,
+            "why": message.error,
+            "n_documents": 0,
+            "file": "",
+        }
 
 
 @contextmanager
@@ -31,7 +91,7 @@ def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[DeliveryLedge
             (destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()
         ]
         selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
-        if sink and not selected:
+        if sink not in {"", RUBINTV} and not selected:
             names = ", ".join(sorted({name for name, _ in destinations})) or "none"
             raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
         yield deliveries, selected
@@ -51,12 +111,19 @@ def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
             n_failed = len(deliveries.list_rejected(*destination))
             row = {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
             rows.append(row)
+    rows += _list_rubintv_totals(data)
 
     def format_row(row: dict[str, Any]) -> str:
         since = f" since {row['oldest']}" if row["oldest"] else ""
-        return f"{row['sink']:12} {row['camera']:10} waiting: {row['n_waiting']}{since}, failed: {row['n_dead']}"
+        sent = f", sent: {row['n_sent']}" if "n_sent" in row else ""
+        return f"{row['sink']:12} {row['camera']:10} waiting: {row['n_waiting']}{since}, failed: {row['n_dead']}{sent}"
 
-    print_list(rows, format_row, as_json=as_json, if_empty="nothing was sent to another system")
+    print_list(
+        rows,
+        format_row,
+        as_json=as_json,
+        if_empty=f"no deliveries are recorded; those to {RUBINTV} are shown only while the publish role runs",
+    )
 
 
 def _describe_contents(stores: Stores, camera: str, undelivered: "DueSummary") -> dict[str, int | str]:
@@ -76,7 +143,9 @@ def _describe_contents(stores: Stores, camera: str, undelivered: "DueSummary") -
 
 @sinks_app.command("failed")
 def list_failed(
-    sink: Annotated[str, typer.Argument(help="Sink: consdb, influx, sasquatch or butler; all by default.")] = "",
+    sink: Annotated[
+        str, typer.Argument(help="Sink: rubintv, consdb, influx, sasquatch or butler; all by default.")
+    ] = "",
     limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows for each sink.")] = 50,
     data: DataFolderOption = None,
     as_json: AsJson = False,
@@ -97,7 +166,13 @@ def list_failed(
             for name, destination in destinations
             for failure in deliveries.list_rejected(*destination, limit=limit)
         ]
-    print_list(rows, "{died_at}  {sink:10} {what}: {why}".format_map, as_json=as_json, if_empty="nothing has failed")
+    if sink in {"", RUBINTV}:
+        rows += _list_rubintv_failures(data, limit=limit)
+
+    def format_row(row: dict[str, Any]) -> str:
+        return f"{row['died_at']}  {row['sink']:10} {one_line(row['what'])}: {one_line(row['why'])}"
+
+    print_list(rows, format_row, as_json=as_json, if_empty="nothing has failed")
 
 
 @sinks_app.command("retry")
@@ -110,6 +185,10 @@ def retry(
 
     Example: rapid sinks retry influx
     """
+    if sink == RUBINTV:
+        raise ConfigurationError(
+            "sink", f"{RUBINTV} is compared with its bucket instead: run rapid publish --night DAY"
+        )
     with _open_deliveries(data, sink) as (deliveries, destinations):
         n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in destinations)
     print_json({"sink": sink, "n_revived": n_retried}) if as_json else print(f"queued again: {n_retried}")

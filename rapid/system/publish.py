@@ -1,7 +1,7 @@
 """Assemble and run the publish role, and publish past nights."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from rapid.publish.metrics import PublishMetrics
     from rapid.publish.outbox import Outbox
     from rapid.publish.rubintv.publisher import RubinTVPublisher
+    from rapid.stores.results.models import ExposureSummary
     from rapid.stores.results.store import ResultsStore
 
 NIGHT_PAGE = "/night?day_obs={day_obs}"
@@ -99,28 +100,33 @@ def _make_destinations(
     settings: RoleSettings, camera: "Camera", results: "ResultsStore"
 ) -> "Iterator[ResultsDestination]":
     """Yield the configured destinations of results, other than RubinTV."""
-    from rapid.publish.consdb import ConsDBClient
     from rapid.publish.metric_stores.destination import MetricDestination
-    from rapid.publish.rubintv.channels import load_catalogue
-    from rapid.stores.products.store import open_products
     from rapid.system.metric_sinks import open_sinks
 
     if settings.publish_consdb:
-        instrument = load_catalogue(camera.name, None, settings.publish_channels).consdb
-        if not instrument:
-            reason = f"ConsDB has no instrument for {camera.name}; name one in the file RAPID_PUBLISH_CHANNELS"
-            raise ConfigurationError("publish_consdb", reason)
-        token = settings.publish_consdb_token
-        secret = token.get_secret_value() if token is not None else ""
-        yield ConsDBClient(
-            settings.publish_consdb, token=secret, instrument=instrument, products=open_products(settings.products)
-        )
+        yield _make_consdb(settings, camera)
     if settings.publish_butler:
         yield _make_butler(settings, camera, results)
     if settings.publish_aos:
         yield _make_active_optics(settings, camera)
     yield from map(MetricDestination, open_sinks(settings).values())
     yield from (load_entry(DESTINATIONS, name)() for name in list_entry_points(DESTINATIONS))
+
+
+def _make_consdb(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
+    """Return the ConsDB destination. Raise `ConfigurationError` if ConsDB does not know the camera."""
+    from rapid.publish.consdb import ConsDBClient
+    from rapid.publish.rubintv.channels import load_catalogue
+    from rapid.stores.products.store import open_products
+
+    instrument = load_catalogue(camera.name, None, settings.publish_channels).consdb
+    if not instrument:
+        reason = f"ConsDB has no instrument for {camera.name}; name one in the file RAPID_PUBLISH_CHANNELS"
+        raise ConfigurationError("publish_consdb", reason)
+    token = settings.publish_consdb_token
+    secret = token.get_secret_value() if token is not None else ""
+    products = open_products(settings.products)
+    return ConsDBClient(settings.publish_consdb, token=secret, instrument=instrument, products=products)
 
 
 def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStore") -> "ResultsDestination":
@@ -238,15 +244,19 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
     results.close()
 
 
-async def publish_nights(settings: RoleSettings, days: list[int], *, timeout_s: float) -> dict[str, object]:
-    """Publish past nights to RubinTV's bucket and return. This needs no Redis.
+async def publish_nights(
+    settings: RoleSettings, days: list[int], *, timeout_s: float, with_consdb: bool = False
+) -> dict[str, object]:
+    """Publish past nights to RubinTV's bucket, and optionally to ConsDB, and return. This needs no Redis.
 
     Raises
     ------
     ConfigurationError
-        Raised if there is no bucket.
+        Raised if there is no destination.
     """
     from rapid.publish.metrics import PublishMetrics
+    from rapid.publish.outbox import Outbox
+    from rapid.publish.past_nights import offer_night
     from rapid.publish.rubintv.keys import format_day_obs
 
     for day_obs in days:
@@ -257,36 +267,56 @@ async def publish_nights(settings: RoleSettings, days: list[int], *, timeout_s: 
     camera = load_and_register_camera(settings.camera)
     results = await asyncio.to_thread(open_results, settings.results)
     try:
-        rubintv, outbox = _make_rubintv(
-            settings, camera, results, PublishMetrics(), _WitnessDetector(camera.witness_detector)
-        )
-        if rubintv is None or outbox is None:
+        senders: list[tuple[Outbox, Callable[..., Awaitable[list[ExposureSummary]]]]] = []
+        witness = _WitnessDetector(camera.witness_detector)
+        rubintv, bucket_outbox = _make_rubintv(settings, camera, results, PublishMetrics(), witness)
+        if rubintv is not None and bucket_outbox is not None:
+            senders.append((bucket_outbox, partial(_offer_night_to_rubintv, rubintv, results)))
+        if with_consdb:
+            consdb = _make_consdb(settings, camera)
+            consdb_outbox = Outbox(consdb, **consdb.outbox)
+            senders.append((consdb_outbox, partial(offer_night, consdb_outbox, consdb, results, camera=camera.name)))
+        if not senders:
             raise ConfigurationError("publish_rubintv", "no bucket is set: give --rubintv")
         stop = asyncio.Event()
-        send_task = asyncio.create_task(outbox.run(stop))
+        send_tasks = [asyncio.create_task(outbox.run(stop)) for outbox, _ in senders]
         n_exposures = {}
         try:
             for day_obs in days:
-                rubintv.set_known_objects(await asyncio.to_thread(rubintv.list_checksums, day_obs))
-                summaries = await asyncio.to_thread(
-                    lambda day=day_obs: results.summaries(camera.name, day_obs=day, limit=None)  # type: ignore[misc]
-                )
-                for summary in summaries:
-                    rubintv.put(summary, day_obs=day_obs)
-                last_frame = await asyncio.to_thread(rubintv.last_frame, day_obs)
-                rubintv.offer_report(day_obs, is_over=True, last_frame=last_frame)
-                n_exposures[str(day_obs)] = len({summary.exposure for summary in summaries})
-                is_drained = await outbox.drain(timeout_s)
+                for _, offer in senders:
+                    n_exposures[str(day_obs)] = len({summary.exposure for summary in await offer(day_obs=day_obs)})
+                await asyncio.gather(*(outbox.drain(timeout_s) for outbox, _ in senders))
         finally:
             stop.set()
-            await send_task
-        return {
-            "nights": n_exposures,
-            "is_complete": is_drained and not outbox.status.n_dead,  # n_dead counts the failed deliveries
-            **outbox.status.model_dump(mode="json", include={"n_sent", "n_waiting", "n_dead", "error", "dead"}),
-        }
+            await asyncio.gather(*send_tasks)
+        return {"nights": n_exposures, **_summarise_outboxes([outbox for outbox, _ in senders])}
     finally:
         results.close()
+
+
+async def _offer_night_to_rubintv(
+    rubintv: "RubinTVPublisher", results: "ResultsStore", *, day_obs: int
+) -> "list[ExposureSummary]":
+    """Queue the parts of a night that the bucket lacks, and return the night's summaries."""
+    rubintv.set_known_objects(await asyncio.to_thread(rubintv.list_checksums, day_obs))
+    summaries = await asyncio.to_thread(results.summaries, rubintv.camera.name, day_obs=day_obs, limit=None)
+    for summary in summaries:
+        rubintv.put(summary, day_obs=day_obs)
+    rubintv.offer_report(day_obs, is_over=True, last_frame=await asyncio.to_thread(rubintv.last_frame, day_obs))
+    return summaries
+
+
+def _summarise_outboxes(outboxes: "list[Outbox]") -> dict[str, object]:
+    """Return the total numbers of sent, waiting and failed (``n_dead``) messages, and the errors."""
+    statuses = [outbox.status for outbox in outboxes]
+    return {
+        "is_complete": not any(status.n_waiting or status.n_dead for status in statuses),
+        "error": next((status.error for status in statuses if status.error), None),
+        "n_waiting": sum(status.n_waiting for status in statuses),
+        "n_sent": sum(status.n_sent for status in statuses),
+        "n_dead": sum(status.n_dead for status in statuses),
+        "dead": [message.model_dump(mode="json") for status in statuses for message in status.dead],
+    }
 
 
 async def read_status(settings: RoleSettings) -> "PublishStatus | None":

@@ -2,16 +2,22 @@
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from typer.testing import CliRunner
 
+from rapid.board.dispatch.board import JobQueue
+from rapid.board.publishing.status import DestinationStatus, PublishStatus, UndeliveredMessage
+from rapid.board.publishing.store import put_status
 from rapid.cli import app
 from rapid.errors import ConfigurationError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
-from tests.support.records import make_summary
+from tests.integration.rapid.publish.consdb_server import serve_consdb
+from tests.support.records import WHEN, make_summary
+from tests.support.valkey import serve_valkey
 
 DAY = 20261120
 
@@ -56,6 +62,19 @@ def test_a_past_night_is_published_completely_and_only_once(data, tmp_path):
 
     second = run(data, tmp_path / "bucket", "--night", str(DAY))
     assert json.loads(second.stdout.splitlines()[-1])["n_sent"] == 0
+
+
+def test_a_past_night_is_sent_to_consdb_only_on_request(data, tmp_path, monkeypatch):
+    with serve_consdb() as consdb:
+        monkeypatch.setenv("RAPID_PUBLISH_CONSDB", consdb.url)
+        assert run(data, tmp_path / "bucket", "--night", "20261119").exit_code == 0
+        assert consdb.rows == {}
+        arguments = ["publish", "--camera", "LSSTCam", "--data", str(data), "--consdb", consdb.url]
+        done = CliRunner().invoke(app, [*arguments, "--night", "20261119"])
+
+    assert done.exit_code == 0, done.output
+    assert json.loads(done.stdout.splitlines()[-1])["nights"] == {"20261119": 1}
+    assert {key[1:] for key in consdb.rows if key[0] == "visit1_quicklook"} == {(20261119, 1)}
 
 
 def test_the_exit_status_reports_unpublished_results(data, tmp_path):
@@ -119,3 +138,56 @@ def test_waiting_and_failed_results_are_listed_and_can_be_retried(data):
     assert report("dead") == []
     assert ledger.due("influx", "LSSTCam", limit=1) == [first]
     store.close()
+
+
+@pytest.fixture
+def running_role(tmp_path, monkeypatch):
+    """Redis has the status of a publish role, whose bucket has refused a picture."""
+    refused = UndeliveredMessage(key="lsstcam/mosaic.jpg", error="too\nlarge", failures=1, at=WHEN)
+    destinations = [
+        DestinationStatus(
+            name="rubintv", n_sent=41, n_waiting=2, oldest_s=60.0, n_dead=1, dead=[refused], last_sent=WHEN
+        ),
+        DestinationStatus(name="consdb", is_up=False, down_since=WHEN, error="ConsDB answers 503", n_behind=7),
+    ]
+    at_ms = int(WHEN.timestamp() * 1000)
+    status = PublishStatus(name="publish.1", camera="LSSTCam", at_ms=at_ms, night=DAY, destinations=destinations)
+    with serve_valkey(tmp_path / "valkey") as valkey, JobQueue(valkey.url, "LSSTCam") as job_queue:
+        job_queue.execute(put_status, status)
+        monkeypatch.setenv("RAPID_REDIS_URL", valkey.url)
+        monkeypatch.setenv("RAPID_CAMERA", "LSSTCam")
+        yield
+
+
+def print_command(data: Path, *arguments: str) -> str:
+    done = CliRunner().invoke(app, [*arguments, "--data", str(data)])
+    assert done.exit_code == 0, done.output
+    return done.stdout
+
+
+@pytest.mark.usefixtures("running_role")
+def test_the_sinks_include_rubintv(data):
+    expected = "rubintv LSSTCam waiting: 2 since 2026-11-21T02:59:00+00:00, failed: 1, sent: 41"
+    assert print_command(data, "sinks", "status").split() == expected.split()
+    assert print_command(data, "sinks", "failed", "rubintv").endswith("lsstcam/mosaic.jpg: too large\n")
+
+
+@pytest.mark.usefixtures("running_role")
+def test_the_status_is_a_table_on_a_terminal_and_json_otherwise(data, monkeypatch):
+    piped = print_command(data, "publish", "--status")
+    assert json.loads(piped)["destinations"][0]["n_sent"] == 41
+
+    terminal = SimpleNamespace(isatty=lambda: True)
+    monkeypatch.setattr("rapid.cli.publish.sys", SimpleNamespace(stdout=terminal))
+    assert json.loads(print_command(data, "publish", "--status", "--json")) == json.loads(piped)
+    assert print_command(data, "publish", "--status").splitlines() == [
+        "publish.1 publishes LSSTCam, night 20261120",
+        "",
+        "destination  state           sent  waiting  failed  last sent (UTC)",
+        "rubintv      available         41        2       1  2026-11-21 03:00:00",
+        "consdb       unavailable        0        7       0  never",
+        "",
+        "rubintv: lsstcam/mosaic.jpg failed: too large",
+        "consdb: unavailable since 2026-11-21 03:00:00 UTC",
+        "consdb: last error: ConsDB answers 503",
+    ]
