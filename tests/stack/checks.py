@@ -228,6 +228,8 @@ def test_the_summits_numbers_arrive_under_our_names_and_agree_with_ours(summary,
     for name in ("psf_fwhm_arcsec", "psf_fwhm_zenith_arcsec", "sky_level_e"):
         assert summary.metrics[f"{name}_median"] == pytest.approx(ours.metrics[name], rel=0.02), name
     assert summary.metrics["zero_point_mag_median"] == pytest.approx(summit.ZERO_POINT_MAG, abs=0.1)
+    assert 0.0 < summary.metrics["astrometry_offset_mean_arcsec_median"] < 0.1
+    assert summary.metrics["psf_residual_e1_median"] == pytest.approx(0.0, abs=0.02)
     checked = {check.requirement: check.value for check in summary.verdict.checks}
     assert checked["image_quality"] == pytest.approx(ours.metrics["psf_fwhm_zenith_arcsec"], rel=0.02)
     assert checked["transparency"] == pytest.approx(summary.metrics["transparency_median"], rel=0.02)

@@ -2,7 +2,9 @@
 
 from functools import partial
 
+import batoid
 import numpy as np
+from astropy.table import Table
 from lsst.afw.image import ExposureF, FilterLabel, VisitInfo
 from lsst.afw.table import SimpleCatalog
 from lsst.daf.butler import Butler, DatasetType, Timespan
@@ -94,6 +96,31 @@ def certify_calibs(butler: Butler, ccd: Detector) -> None:
     certify("linearizer", "Linearizer", linearizer, detector=ccd.id)
     certify("crosstalk", "CrosstalkCalib", crosstalk, detector=ccd.id)
     certify("defects", "Defects", Defects(), detector=ccd.id)
+
+
+def put_intrinsic_zernikes(butler: Butler, field_angles_deg: dict[int, float]) -> str:
+    """Store the maps of the perfect telescope's Zernikes that ``ts_wep`` subtracts; return their collection.
+
+    Parameters
+    ----------
+    field_angles_deg
+        By detector, the centre of its map, which is the same in x and y.
+    """
+    telescope, wavelength_m, run = batoid.Optic.fromYaml("LSST_r.yaml"), 622e-9, "LSSTCam/aos/intrinsic"
+    dimensions = ["instrument", "detector", "physical_filter"]
+    kind = DatasetType("intrinsic_aberrations_temp", dimensions, "ArrowAstropy", universe=butler.dimensions)
+    butler.registry.registerDatasetType(kind)
+    butler.collections.register(run)
+    for detector, centre_deg in field_angles_deg.items():
+        y_deg, x_deg = (axis.ravel() for axis in centre_deg + np.mgrid[-0.15:0.15:7j, -0.15:0.15:7j])
+        waves = [
+            batoid.zernikeGQ(telescope, *np.deg2rad(angles), wavelength_m, jmax=28, eps=0.612)
+            for angles in zip(x_deg, y_deg, strict=True)
+        ]
+        columns = {f"Z{j}": 1e6 * wavelength_m * np.array(waves)[:, j] for j in range(4, 29)}
+        table = Table({"x": x_deg, "y": y_deg, **columns}, units=["deg", "deg", *["um"] * len(columns)])
+        butler.put(table, kind, instrument="LSSTCam", detector=detector, physical_filter="r_57", run=run)
+    return run
 
 
 def put_catalogue(butler: Butler, x, y, flux_e) -> None:

@@ -55,6 +55,7 @@ def follow_first_night(user: Newcomer, take_picture: TakePicture) -> None:
     unit = configparser.ConfigParser()
     unit.read(user.home / "restored/rapid.service")
     assert unit["Service"]["ExecStart"] == f'"{Path(sys.executable).parent}/rapid" up'
+    assert unit["Service"]["OOMPolicy"] == "continue"
     assert unit["Service"]["WorkingDirectory"] == str(user.home / "restored")
 
 
