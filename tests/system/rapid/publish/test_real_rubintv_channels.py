@@ -117,7 +117,8 @@ def download(rubintv: httpx.Client, event: dict) -> bytes:
 def test_rubintv_serves_a_picture_or_movie_in_30_of_its_34_channels(rubintv):
     channels, filled = set(), set()
     for page in SUMMIT_PAGES:
-        channels |= {(page, channel["name"]) for channel in rubintv.get(f"api/summit/{page}").json()["channels"]}
+        _location, camera = rubintv.get(f"api/summit/{page}").json()
+        channels |= {(page, channel["name"]) for channel in camera["channels"]}
         for channel, event in read_events(rubintv, page).items():
             content = download(rubintv, event)
             if event["ext"] == "mp4":
