@@ -22,7 +22,8 @@ def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, flo
 
     As at the Rubin summit, the hour angle is the sidereal time minus the ICRS right ascension, without precession.
     """
-    metadata, values = StoredMetadata(info), {}
+    metadata = StoredMetadata(info)
+    values: dict[str, float] = {}
     ra_deg, dec_deg, begin_tai = metadata.ra_deg, metadata.dec_deg, metadata.begin
     if begin_tai is not None and (camera.latitude_deg or camera.longitude_deg):
         begin_utc = begin_tai - timedelta(seconds=leap_seconds(begin_tai))
