@@ -92,7 +92,7 @@ def test_a_report_has_one_text_and_plots_in_groups():
     assert rest.split("_")[0] == "2026-11-20"
     assert len(rest.split(".")) == 2
     assert EVENT_KEY_PATTERN.match(text) is None
-    with pytest.raises(ValueError, match="texts"):
+    with pytest.raises(ValueError, match="text file"):
         report_plot_key("lsstcam", 20261120, "group", "seeing_md", "json")
 
 
