@@ -7,7 +7,6 @@ prefetches a later row while it sums the current one.
 from llvmlite import ir
 from numba import types
 from numba.core import cgutils
-from numba.core.types import Tuple
 from numba.extending import intrinsic
 
 from payloads.mask import NOT_FOR_STATISTICS
@@ -33,7 +32,7 @@ def sum_core_groups(typingctx, row, flags, centre, half_width, distance_px):  # 
     total, squares : float32
         Sum of the deviations from the centre, and of their squares.
     """
-    sums_type = Tuple((types.int32, types.int32, types.float32, types.float32))
+    sums_type = types.Tuple((types.int32, types.int32, types.float32, types.float32))  # type: ignore[attr-defined]
     signature = sums_type(row, flags, types.float32, types.float32, types.int64)
 
     def codegen(context, builder, signature, arguments):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202

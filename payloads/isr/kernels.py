@@ -378,7 +378,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             row_defect_bits = defect_bits[min(calib_row, defect_bits.shape[0] - 1)]
             row_image, row_mask, row_variance = image[y, x0:x1], mask[y, x0:x1], variance[y, x0:x1]
             noise_variance, variance_per_unit = amp_parameters[amp, 2], amp_parameters[amp, 1]
-            is_valid = amp_width >= GROUP_PX and apply_calibs(  # type: ignore[call-arg]
+            is_valid: bool = amp_width >= GROUP_PX and apply_calibs(  # type: ignore[call-arg]
                 (row, column_levels),
                 is_flipped,
                 (

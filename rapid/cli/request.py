@@ -322,7 +322,7 @@ def _format_details(record: RequestRecord) -> str:
             best_focus_text = f"{focus['best_focus_position']:.0f} +- {focus['best_focus_position_error']:.0f} {unit}"
         else:
             best_focus_text = f"{focus['best_focus_mm']:.4f} +- {focus['best_focus_error_mm']:.4f} mm"
-        lines.append(f"  best focus {best_focus_text}, from {pluralize(focus['n_points'], 'exposure')}")
+        lines.append(f"  best focus {best_focus_text}, from {pluralize(int(focus['n_points'] or 0), 'exposure')}")
     if report := result.analysis:
         lines.append(f"  {one_line(report.text)}")
         formatted_numbers = {

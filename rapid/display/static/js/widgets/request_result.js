@@ -23,7 +23,10 @@ function makeFocusCards(focus) {
     ? `${number(focus.best_focus_position, 0)} ${focus.focuser_unit}`
     : `${number(focus.best_focus_mm, 3)} ± ${number(focus.best_focus_error_mm, 3)} mm`;
   const hasFwhm = typeof focus.best_fwhm_arcsec === "number";
-  return [makeCard("Best focus", position), hasFwhm && makeCard("Best FWHM", formatSize(Number(focus.best_fwhm_arcsec)))];
+  return [
+    makeCard("Best focus", position),
+    hasFwhm && makeCard("Best FWHM", formatSize(Number(focus.best_fwhm_arcsec))),
+  ];
 }
 
 /**
