@@ -182,7 +182,7 @@ metrics:
     decimals: 0
     description: "Angle from the field to the moon."
     of_exposure: true
-    tile: {id: sky, title: Moon at, is_secondary: true}
+    tile: {id: sky, title: Moon distance, is_secondary: true}
   moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Fraction of the moon's disc that is lit."}
   moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
   sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}

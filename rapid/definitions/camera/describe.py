@@ -24,7 +24,7 @@ def describe(camera: Camera) -> str:
     --------
     >>> from rapid.definitions.camera.store import load_camera
     >>> print(describe(load_camera("LATISS")).splitlines()[0])
-    LATISS: 1 detector, 1 raft, 16 amps
+    LATISS: 1 detector, 1 raft, 16 amplifiers
     """
     rafts: dict[str, list[Detector]] = {}
     for detector in camera.detectors:

@@ -33,7 +33,7 @@ def find_guesses(text: str) -> list[GuessedValue]:
     Examples
     --------
     >>> find_guesses("# Check the lines with # ? below.\nf_ratio: 5  # ? focal length / aperture\n")
-    [Guess(line=2, key='f_ratio', value='5', question='focal length / aperture')]
+    [GuessedValue(line=2, key='f_ratio', value='5', question='focal length / aperture')]
     """
     guesses = []
     for number, line in enumerate(text.splitlines(), 1):

@@ -30,7 +30,7 @@ def classify_product(key: str) -> FileCategory | None:
     Examples
     --------
     >>> [classify_product(name) for name in ("a/mosaic.v1.jpg", "a/R22_S11.stars.json", "a/summary.v1.json")]
-    [<Category.PICTURES: 'pictures'>, <Category.STAR_LISTS: 'star_lists'>, None]
+    [<FileCategory.PICTURES: 'pictures'>, <FileCategory.STAR_LISTS: 'star_lists'>, None]
     """
     if key.endswith(PICTURE_SUFFIXES) or _TILE_ARCHIVE.search(key):
         return FileCategory.PICTURES
