@@ -92,7 +92,7 @@ metrics:
     tile: {id: ellipticity, needs: stars}
     report: {plot: Image-quality/ellipticity, is_plotted: true}
     rubintv: {image_quality: {name: PSF e, digits: 3}}
-  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: CCD scatter, is_secondary: true}}
+  psf_e_scatter: {decimals: 3, tile: {id: ellipticity, title: CCD-to-CCD rms, is_secondary: true}}
   defocus_residual_um:
     title: Residual defocus
     decimals: 0
@@ -208,9 +208,9 @@ metrics:
   n_saturated_px: {title: Pixels masked as saturated, description: "Number of pixels that were flagged as saturated when the stars were measured."}
 
   # Bias, dark and flat
-  mean_e: {title: Mean pixel value, decimals: 1, column: true, tile: {id: level, page: calibration, title: Level}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad pixels and cosmic rays. A detector has the median of its amplifiers."}
-  mean_e_scatter: {tile: {id: level, page: calibration, title: CCD scatter, is_secondary: true}}
-  stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust standard deviation of the pixels. A detector has the median of its amplifiers."}
+  mean_e: {title: Mean pixel value, decimals: 1, column: true, tile: {id: level, page: calibration, title: Level}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad pixels and cosmic rays. The value for a detector is the median over its amplifiers."}
+  mean_e_scatter: {tile: {id: level, page: calibration, title: CCD-to-CCD rms, is_secondary: true}}
+  stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust standard deviation of the pixels. The value for a detector is the median over its amplifiers."}
   read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amplifiers."}
   read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amplifier, is_secondary: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark divided by its dark time."}
@@ -233,7 +233,7 @@ metrics:
   min_e: {title: Minimum pixel value, decimals: 1, description: "Minimum of the good pixels."}
   max_e: {title: Maximum pixel value, decimals: 1, description: "Maximum of the good pixels."}
   standard_error_e: {title: Standard error of the mean level, decimals: 3, description: "Standard error of the mean level."}
-  n_used_px: {title: Pixels in the statistics, description: "Number of pixels in the statistics."}
+  n_used_px: {title: Unmasked pixels, description: "Number of unmasked pixels from which the mean and the scatter are computed."}
   amp_corner_e: {title: Amplifier glow, decimals: 2, around: 0, description: "Level of the corner next to the amplifier after the calibs are subtracted."}
   cr_noise_e: {title: Noise without cosmic rays, decimals: 2, description: "Standard deviation of the calibrated image after cosmic rays are masked."}
   residual_mean_e: {title: Mean residual after calibration, decimals: 3, around: 0, description: "Mean of the image after the calibs are applied."}

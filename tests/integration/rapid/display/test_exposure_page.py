@@ -69,7 +69,7 @@ def test_all_versions_of_the_summary_are_listed(open_page, stage, url):
     stage.finish(range(2, 9))
     stage.gather()
     expect(page.locator("#about")).to_contain_text("quicklook, version 2")
-    expect(page.locator("#about")).to_contain_text(re.compile("2/9 CCDs, timeout"))
+    expect(page.locator("#about")).to_contain_text(re.compile("2/9 CCDs, made before all CCDs had finished"))
 
 
 def test_nothing_is_wider_than_the_page(open_page, stage, url):

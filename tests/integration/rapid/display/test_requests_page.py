@@ -98,7 +98,7 @@ def test_a_request_and_its_result_appear_live(open_requests, stage, request_serv
     page.locator("[data-filter=open]").click()
     expect(page.locator("#requests tr[data-id]")).to_have_count(1)
     expect(page.locator("#summary")).to_contain_text("1 open")
-    expect(page.locator("#state-cards")).to_contain_text("Running0Waiting1Done1Failed or expired0")
+    expect(page.locator("#state-cards")).to_contain_text("Running0Waiting1Done1Failed or timed out0")
 
 
 def test_a_result_starts_with_its_metrics_and_a_chart_of_its_exposures(open_requests, stage, request_server, ask):

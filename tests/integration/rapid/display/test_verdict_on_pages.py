@@ -70,7 +70,7 @@ def test_only_an_insignificant_cause_is_headed_within_the_normal_scatter(open_pa
     page.locator("#verdict-details").click()
     headings = page.locator("dialog h2.subhead")
     expect(headings.filter(has_text="focus 1.1″")).to_have_text("focus 1.1″")
-    expect(headings.filter(has_text="tracking 0.2″")).to_have_text("tracking 0.2″ (within the normal scatter)")
+    expect(headings.filter(has_text="tracking 0.2″")).to_have_text("tracking 0.2″ (usual for this camera and filter)")
 
 
 @pytest.mark.browser

@@ -91,7 +91,7 @@ async function load() {
     State: alert.over_at ? `${nameState(alert)} (severity: ${trouble.severity})` : nameState(alert),
     Time: formatPeriod(alert) + (alert.reopened_at ? `, fired again at ${formatTime(alert.reopened_at)}` : ""),
     "Alert rule": trouble.rule,
-    "Latest exposure": makeExposureLink(trouble.exposure_id),
+    "Last affected exposure": makeExposureLink(trouble.exposure_id),
     Response: describeResponse(alert),
   };
   find("#about").replaceChildren(

@@ -167,7 +167,7 @@ async function showAbout() {
   const word = (value) => (typeof value === "number" && !Number.isInteger(value) ? String(Number(value.toPrecision(7))) : String(value));
   const fromBegin = taiMs(view.info.begin);
   const versionList = versions.map((summary) => [`${summary.pipeline}, version ${summary.version}`, el("span", {},
-    `${summary.n_finished}/${summary.n_expected} CCDs, ${summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
+    `${summary.n_finished}/${summary.n_expected} CCDs, ${{ timeout: "made before all CCDs had finished", regather: "remade with later CCDs" }[summary.reason] ?? summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
     ...Object.entries(summary.products).flatMap(([kind, key]) => [" · ", el("a", { href: productUrl(key) }, productTitle(kind))]))]);
   const newest = view.summaries.flatMap((summary) => Object.entries(summary.timings).map(([step, seconds]) => [`${summary.pipeline}: ${stepTitle(step.replace(/_s$/, ""))}`, `${number(seconds, 3)} s`]));
   $("#about").replaceChildren(...[

@@ -89,7 +89,7 @@ function showPairs() {
       el("td", { class: "num" }, withError(side.defocus_residual_um, side.defocus_residual_scatter_um, 1, "")), el("td", { class: "num" }, number(side.n_donuts, 0)),
       el("td", { class: "num" }, at ? "" : el("b", {}, number(pair.focus_offset_um, 1))), el("td", {}, at ? "" : pair.is_complete ? "" : el("span", { class: "state", "data-state": "partial" }, "only one side of focus"))));
   });
-  const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
+  const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded defocus [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
   $("#pairs").replaceChildren(
     el("thead", {}, el("tr", {}, heads.map(([title, isNumber]) => (title ? el("th", { scope: "col", class: isNumber ? "num" : "" }, title) : el("td"))))),
     el("tbody", {}, rows.length ? rows : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, "No donuts this night"))));

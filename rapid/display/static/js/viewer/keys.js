@@ -14,7 +14,7 @@ export const PICTURE_KEYS = [
   ["D, D", "distance and cut between two points (also Alt + drag)"],
   ["W, W", "box between two corners (also Ctrl + drag)"],
   ["B", "hold to blink; with Shift: keep blinking"],
-  ["X", "mark the position, and send it to any observing script that waits for one"],
+  ["X", "mark the position; if an observing script has asked for a position, it gets this one"],
   ["O  G", "north up (O); RA/Dec grid (G)"],
   ["S", "save a PNG"],
   ["F", "fill the window"],

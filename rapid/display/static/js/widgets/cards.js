@@ -35,7 +35,7 @@ export function makeStateCards(items) {
     makeCard("Running", count("running")),
     makeCard("Waiting", count("posted", "accepted", "waiting")),
     makeCard("Done", count("done")),
-    makeCard("Failed or expired", nFailed, "", nFailed ? "bad" : null),
+    makeCard("Failed or timed out", nFailed, "", nFailed ? "bad" : null),
     makeCard("Median duration", durations.length ? span(median) : DASH),
   ];
 }

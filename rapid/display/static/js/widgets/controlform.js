@@ -114,7 +114,7 @@ export class ControlForm {
           this.number("shedding.cadence_s", "cadence", { placeholder: "measured", note: "s" }),
           this.number("shedding.step_down_at", "use fewer CCDs above", { note: "× cadence" }),
           this.number("shedding.step_up_at", "use more CCDs below", { note: "× cadence" }),
-          this.number("shedding.calm_exposures", "exposures below, in a row")),
+          this.number("shedding.calm_exposures", "fast exposures in a row")),
         this.add("shedding.ladder", "patterns to fall back to, in order", ladder, { read: () => list(ladder.value), write: (value) => { ladder.value = (value ?? []).join(", "); } })),
       el("details", {}, el("summary", {}, "Guaranteed exposures and the witness CCD"),
         el("p", { class: "dim" }, "Guaranteed exposures are processed on every CCD, regardless of the pattern. List them, or name a header keyword that marks them. The witness CCD is a sample CCD whose image is also published on its own."),

@@ -81,7 +81,7 @@ const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr"
 
 function causeOf(cause, meaning) {
   return el("section", {},
-    el("h2", { class: "subhead" }, cause.is_significant ? cause.text : `${cause.text} (within the normal scatter)`),
+    el("h2", { class: "subhead" }, cause.is_significant ? cause.text : `${cause.text} (usual for this camera and filter)`),
     meaning && el("p", {}, meaning.meaning),
     meaning?.todo && el("p", { class: "todo" }, cause.advice || meaning.todo), // only for a missed requirement
     table(cause.evidence.map((one) => [one.what, measured(one)])),

@@ -11,7 +11,7 @@ import { componentName } from "./component_map.js";
 
 /** @param {number} correctionUm */
 function makeCopyButton(correctionUm) {
-  const label = `Copy offset ${correctionUm > 0 ? "+" : ""}${number(correctionUm, 0)} µm`;
+  const label = `Copy correction ${correctionUm > 0 ? "+" : ""}${number(correctionUm, 0)} µm`;
   const button = el(
     "button",
     {
