@@ -16,7 +16,7 @@ SERVICE = re.compile(r"rapid (?:up|head|worker|gather|display|ingest --|publish 
 """Commands that run until they are stopped: tests/system/rapid starts them."""
 
 ANSWERS = re.compile(
-    r"has no (trend of|build of calib|exposure exclusion \d|exclusion rule \d)|no (alarm|exclusion) named \d|nothing was sent"
+    r"has no (trend of|build of calib|exposure exclusion \d|exclusion rule \d)|there is no (alarm|exclusion) \d|nothing was sent"
     r"|no publish role|no failed job|(other value|missing metric) "
     r"|does not pass through a minimum|no raw has stars with a position"
 )

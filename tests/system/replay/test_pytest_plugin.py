@@ -54,7 +54,10 @@ def test_sky(rapid_night):
 
 @pytest.fixture(scope="module", autouse=True)
 def _imported() -> None:
-    """Import the system up front: a nested pytest run drops its imports, and astropy cannot be imported twice."""
+    """Import the system up front: a nested pytest run drops its imports, and astropy cannot be imported twice.
+
+    Runs that play a night get a process of their own, because numba imports more modules when a kernel first runs.
+    """
     for name in ("replay.playing.system", "replay.simulated.recording_of_plan"):
         importlib.import_module(name)
 
@@ -70,13 +73,13 @@ def test_the_five_lines_of_the_documentation_pass_as_they_stand(pytester):
         skyquicklook=read_code_block("tutorials/write_a_payload.md", "# skyquicklook.py"),
         test_sky=read_code_block("tutorials/write_a_payload.md", "# test_sky.py"),
     )
-    result = pytester.runpytest_inprocess("-q", *QUIET)
+    result = pytester.runpytest_subprocess("-q", *QUIET)
     result.assert_outcomes(passed=1)
 
 
 def test_payload_failures_are_reported(pytester):
     pytester.makepyfile(test_sky=SKY)
-    result = pytester.runpytest_inprocess("-q", *QUIET)
+    result = pytester.runpytest_subprocess("-q", *QUIET)
     result.assert_outcomes(passed=1)
 
 
