@@ -158,7 +158,10 @@ def test_stars_and_sky_maps_follow_the_distortion_of_the_header(tmp_path, cards)
     not (shutil.which("solve-field") and TYCHO_INDEX.exists()), reason="needs Debian's astrometry.net and Tycho-2 index"
 )
 @pytest.mark.parametrize("pointing", [{"RA": None, "DEC": None}, {"DEC": DEC_DEG - 30.0}], ids=["missing", "wrong"])
-def test_astrometry_net_solves_the_star_list(tmp_path, pointing):
+def test_astrometry_net_solves_the_star_list(tmp_path, monkeypatch, pointing):
+    # The limits of a quick look are too short for a busy machine that must first read the index files from disk.
+    monkeypatch.setattr("payloads.astrometry.astrometry_net.CPU_LIMIT_S", 120)
+    monkeypatch.setattr("payloads.astrometry.astrometry_net.TIMEOUT_S", 240.0)
     cone = ["-r", str(RA_DEG), "-d", str(DEC_DEG), "-R", "2.5", "-T", "-o", tmp_path / "tycho.fits", TYCHO_INDEX]
     subprocess.run(["query-starkd", *cone], check=True, capture_output=True)
     tycho = fits.getdata(tmp_path / "tycho.fits", memmap=False)
