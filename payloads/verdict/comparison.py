@@ -41,6 +41,11 @@ SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
 
 The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
 """
+UNEVEN_BACKGROUND_ERROR_MAG = 0.3
+"""Error of an extinction per unit change of the log FWHM if the background is uneven, as it is around an extended target.
+
+The aperture grows with the FWHM, and the error of the subtracted background grows with the aperture.
+"""
 MAX_DAMAGED_FRACTION = 0.1
 """Saturated or empty fraction of the field above which an exposure is not used to find the clear-sky zero point."""
 MAX_CLEAR_STAR_LOSS = 0.2
@@ -288,6 +293,8 @@ class BaselineComparison:
         if psf is None or photometry is None or photometry.system == CATALOGUE_SYSTEM or not clear_fwhms:
             return 0.0
         change = math.log(psf.fwhm_arcsec.value / statistics.median(clear_fwhms))
+        if not self.features.regions.keys().isdisjoint((RegionKind.GLOW, RegionKind.SHADOW)):
+            return change * UNEVEN_BACKGROUND_ERROR_MAG
         return change * (SHARPER_ERROR_MAG if change < 0 else WIDER_ERROR_MAG)
 
     def _airmass_error(self, level: Baseline) -> float:

@@ -349,3 +349,11 @@ def test_rings_that_a_tilted_camera_explains_are_not_called_defocus(tilt, kind):
     budget = {"total": 6.0, "remainder": {"value": 2.5}, "is_fitted": True, "tilt": tilt}
     verdict = judge_last([make_features(0, fwhm=6.0, sources=RING_FEATURES, psf={"budget": budget})])
     assert reported(verdict)[0] == kind
+
+
+@pytest.mark.parametrize(("has_target", "is_cloudy"), [(False, True), (True, False)])
+def test_fainter_stars_on_an_extended_target_in_worse_seeing_are_not_called_cloud(has_target, is_cloudy):
+    regions = {"glow": {"loss": {"value": 0.05}, "extent": 0.2, "unusable": 0.0}} if has_target else {}
+    series = [make_features(index, regions=regions) for index in range(3)]
+    verdict = judge_last([*series, make_features(3, fwhm=3.2, dimming=0.18, regions=regions)])
+    assert ("clouds" in reported(verdict)) == is_cloudy
