@@ -31,7 +31,7 @@ spec:
             - {name: RAPID_PINNED, value: ""}
             - {name: TMPDIR, value: /stacks}
           resources:
-            # 0.72 GB were measured with calibs. The rest is for a spare process and the page cache, 0.12 GB per CCD.
+            # 0.72 GB were measured with calibs. The rest is for a spare process and the page cache, 0.11 GB per CCD.
             requests: {cpu: "1", memory: 1536Mi, ephemeral-storage: 200Mi}
             limits: {cpu: "2", memory: 4Gi, ephemeral-storage: 6Gi}
           volumeMounts:

@@ -32,7 +32,7 @@ MERGE_INTERVAL_S = 0.25
 MAX_MERGE_READS = 20
 """Maximum number of further reads for merging announcements. Then they are processed, even if more follow."""
 MAX_PRELOADED_DETECTORS = 16
-"""Maximum number of detectors that a worker prepares for one visit. Each takes 0.12 GB of the page cache."""
+"""Maximum number of detectors that a worker prepares for one visit. Each takes 0.11 GB of the page cache."""
 
 
 def choose_preload_detectors(
