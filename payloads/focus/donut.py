@@ -147,7 +147,7 @@ def measure_donuts(
     # binning suits the smallest donut.
     bin_factor = int(np.clip(max(expected_diameter_px, 2.0 * config.min_diameter_px) / 12.0, 1, 16))
     box_px = int(np.clip(4.0 * max(expected_diameter_px, 128.0), 512, 2048))
-    sky = measure_sky(image, mask, factor=bin_factor, box_px=box_px, workspace=workspace)
+    sky = measure_sky(image, mask, factor=bin_factor, box_px=box_px, min_box_px=box_px, workspace=workspace)
     donuts: list[Donut] = []
     candidates = _detect_candidates(sky, config, bin_factor=bin_factor)
     for x, y, radius in candidates[: 3 * config.n_max]:

@@ -8,11 +8,18 @@ from numpy.typing import NDArray
 
 from payloads.mask import CR
 from payloads.quality.kernels import MAD_TO_SIGMA
-from payloads.quality.morphology import Morphology, measure_morphology, merge_fragments
+from payloads.quality.morphology import Morphology, merge_fragments
 from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
-from payloads.quality.sky import SkyBackground, SkyWorkspace, Sources, choose_bin_factor, detect_sources, measure_sky
-from payloads.quality.spikes import remove_spikes, repair_spikes
+from payloads.quality.sky import (
+    SkyBackground,
+    SkyWorkspace,
+    Sources,
+    choose_bin_factor,
+    sky_level_at,
+)
+from payloads.quality.source_survey import survey_sources
+from payloads.quality.spikes import repair_spikes
 from payloads.quality.star_search import StarSearch
 from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
@@ -22,8 +29,6 @@ SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 """2.3548: ratio of a Gaussian's full width at half maximum to its sigma."""
 MAX_ELONGATION = 1.45
 """Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
-MAX_SPIKE_RATIO = 5.0
-"""Ratio of hot pixels (spikes) to other sources above which undersampled sources are assumed to be hot pixels too."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +58,7 @@ class QualityResult:
     morphology
         Whether the bright sources are rings or trails.
     repaired_image : ndarray of the image's shape, float32
-        The image without hot pixels and cosmic rays if the stars were measured on that, otherwise None.
+        The image without diffuse light, or without hot pixels and cosmic rays, if the stars were measured on that.
     note
         Reason why there is no PSF, for users; empty if there is one.
     """
@@ -73,6 +78,14 @@ class QualityResult:
     def has_psf(self) -> bool:
         """Whether at least one star gives a PSF."""
         return not self.note
+
+    @property
+    def star_backgrounds(self) -> NDArray[np.float64]:
+        """The background under each star in the original image."""
+        if not self.sky.is_flattened:
+            return self.stars.background
+        mapped_level = sky_level_at(replace(self.sky, is_flattened=False), self.stars.x, self.stars.y)
+        return self.stars.background + mapped_level - (self.sky.level or 0.0)
 
 
 def _count_star_like(sources: Sources, stars: Stars) -> int:
@@ -128,8 +141,10 @@ def measure_quality(
     image = np.ascontiguousarray(image, dtype=np.float32)
     mask = None if mask is None else np.ascontiguousarray(mask, dtype=np.int32)
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
-    sky = measure_sky(image, mask, factor=factor, workspace=workspace, blocks=blocks)
-    sources = detect_sources(sky, threshold_sigma=settings.detection_sigma, workspace=workspace)
+    original_image = image
+    image, sky, sources, morphology, has_many_spikes = survey_sources(
+        image, mask, factor=factor, threshold_sigma=settings.detection_sigma, workspace=workspace, blocks=blocks
+    )
     empty = np.zeros(0)
     no_stars = measure_moments(image, mask, empty, empty, half_size_px=8, guess_sigma_px=1.0)
     no_flux = Fluxes(empty, empty, empty)
@@ -137,13 +152,10 @@ def measure_quality(
         is_saturated = 2 * sky.n_saturated_px > image.size
         note = "no usable pixels: saturated" if is_saturated else "no usable pixels"
         return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, note)
-    n_detected = len(sources)
-    sources = remove_spikes(sources, image, mask, sky)
-    has_many_spikes = n_detected - len(sources) > MAX_SPIKE_RATIO * len(sources)
-    morphology = measure_morphology(image, mask, sky, sources)
     if len(sources) == 0:
         return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, "no sources detected", morphology)
     sources = merge_fragments(sources, morphology, block_px=sky.bin_factor)
+    noise = sky.noise or 0.0
     search = StarSearch(
         image,
         mask,
@@ -157,7 +169,6 @@ def measure_quality(
         min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
     )
     stars, stamp_half_px = search.run(morphology)
-    noise, repaired_image = sky.noise or 0.0, None
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.
     if np.count_nonzero(stars.is_psf) < settings.min_psf_stars and strip_height is None:
         clean_image = repair_spikes(image, mask, level=sky.level, noise=noise)
@@ -165,7 +176,7 @@ def measure_quality(
         clean_stars, clean_stamp_half_px = replace(search, image=clean_image, mask=clean_mask).run(morphology)
         if np.count_nonzero(clean_stars.is_psf) > np.count_nonzero(stars.is_psf):
             stars, stamp_half_px, mask = clean_stars, clean_stamp_half_px, clean_mask
-            image = repaired_image = clean_image
+            image = clean_image
     is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
     if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
         smooth_stars, smooth_stamp_half_px = search.smoothed().run(morphology)
@@ -182,6 +193,7 @@ def measure_quality(
         return QualityResult(sky, sources, stars, fluxes, None, radius_px, 0, "too few stars (0)", morphology)
     profile = measure_profile(image, mask, psf_stars, half_size_px=stamp_half_px)
     n_star_like = _count_star_like(sources, stars)
+    repaired_image = None if image is original_image else image
     return QualityResult(sky, sources, stars, fluxes, profile, radius_px, n_star_like, "", morphology, repaired_image)
 
 

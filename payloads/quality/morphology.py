@@ -9,9 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import Metric
+from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.footprints import Footprint, trace_footprints
 from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
-from payloads.quality.sky import SkyBackground, Sources, clipped_scatter, detect_sources
+from payloads.quality.sky import SkyBackground, Sources, detect_sources
 from payloads.quality.stars import close_pairs
 from payloads.quality.trails import Trails, count_untrailed_sources, find_trails
 

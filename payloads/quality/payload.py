@@ -310,6 +310,6 @@ def star_columns(
         "ixy_px2": stars.ixy.tolist(),
         **{name: values.tolist() for name, values in stars.named_higher_moments().items()},
         "peak_e": (stars.peak * gain).tolist(),
-        "background_e": (stars.background * gain).tolist(),
+        "background_e": (quality.star_backgrounds * gain).tolist(),
         "is_psf_star": stars.is_psf.tolist(),
     }

@@ -3,22 +3,26 @@
 The full-size image is read only once, for binning. On the copy, background and detection take a quarter (2x2) or a
 sixteenth (4x4) of the time. The purpose is the sky level and the positions of stars, not a complete catalogue.
 
-A *block* is one pixel of the binned copy. A *cell* is one box of the mesh in which the background is estimated.
+A *block* is one pixel of the binned copy. A *cell* is one box of the mesh of `payloads.quality.background_mesh`.
 """
 
 import math
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 
 import cv2
 import numpy as np
-import sep
 from numpy.typing import NDArray
 
-from payloads.isr.statistics import clipped_statistics
 from payloads.mask import BAD, CR, NO_DATA, SAT, UNMASKEDNAN
+from payloads.quality.background_mesh import (
+    clipped_scatter,
+    measure_block_scatter,
+    subtract_background,
+    subtract_diffuse_light,
+)
 from payloads.quality.binning import BAD_BLOCK, GOOD_BLOCK, bin_image
 from payloads.quality.detect import SearchPlanes, detect
-from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals, subtract_level
+from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals
 from payloads.quantiles import median, percentiles
 from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
 
@@ -26,19 +30,18 @@ UNDETECTABLE_PLANES = BAD | CR | NO_DATA | UNMASKEDNAN
 """Mask planes of unusable pixels. Saturated pixels are used, so that a saturated star is one source and not a ring."""
 BACKGROUND_BOX_PX = 128
 """Side of a background cell [full-resolution px]: wider than the relevant wings of stars, 1/32 of a CCD."""
+FINE_BOX_DIVISORS = (2, 4, 4)
+"""Sides of the cells of the passes that measure diffuse light, as divisors of the side of a background cell.
+
+The last pass is repeated, because the level of a cell is its average, and so misses a part of any curvature.
+"""
+MIN_BOX_PX = BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
 N_NOISE_SAMPLES = 65_536
 """Number of pixels for the noise: their clipped scatter is accurate to 0.3 %."""
-N_BLOCK_SAMPLES = 32_768
-"""Minimum number of blocks in the sample from which the noise of blocks is measured."""
-MIN_CELL_BLOCKS = 32
-"""Cells with at least this many blocks per side are measured on every second row and column. The remaining 256 blocks
-give the level to a twelfth of a block's noise, in a quarter of the time."""
 NOISY_TILE_BLOCKS = 32
 """Side of the tiles whose noise is compared with that of the detector."""
 NOISY_TILE_RATIO = 2.0
 """Minimum ratio of a tile's noise to the detector's for the tile to get its own threshold, as in a noisy amp."""
-MAX_SLOPE_FRACTION = 0.5
-"""Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
 MAX_SCATTER_TO_ROUGHNESS = 3.0
 """Maximum ratio of a tile's scatter about the background to its block-to-block noise. Any excess is real structure."""
 N_STEP_SAMPLES = 4096
@@ -88,6 +91,10 @@ class SkyBackground:
         Noise of a block of the binned image.
     relative_noise : ndarray of the shape of ``subtracted_image``, float32
         Local noise as a multiple of ``block_noise``; None if the noise is uniform.
+    has_diffuse_light
+        Whether the background includes a nebula, a galaxy or other light that needed a finer mesh.
+    is_flattened
+        Whether this is the sky of an image from `flatten_background`. ``level_map`` still describes the original.
     """
 
     level: float | None
@@ -102,12 +109,8 @@ class SkyBackground:
     n_bad_px: int
     n_saturated_px: int
     relative_noise: NDArray[np.float32] | None = None
-
-
-def clipped_scatter(values: NDArray[np.float32]) -> float:
-    """Return the standard deviation, clipped three times at three sigma; 0 for fewer than two values."""
-    statistics = clipped_statistics(values) if len(values) > 1 else None
-    return statistics[2] if statistics else 0.0
+    has_diffuse_light: bool = False
+    is_flattened: bool = False
 
 
 def choose_bin_factor(pixel_scale_arcsec: float, height: int, width: int) -> int:
@@ -125,35 +128,6 @@ def choose_bin_factor(pixel_scale_arcsec: float, height: int, width: int) -> int
     return max(1, min(4, math.floor(0.81 / pixel_scale_arcsec)))
 
 
-def _measure_cells(
-    binned: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int, stride: int
-) -> tuple[NDArray[np.float32], NDArray[np.float32], float]:
-    """Return the background map, its values at a spacing of half a cell, and the scatter within the cells.
-
-    Parameters
-    ----------
-    cell
-        Side of a cell [blocks].
-    stride
-        Step between the rows and columns of blocks that are used and have a value in the map.
-    """
-    sampled, excluded = (np.ascontiguousarray(plane[::stride, ::stride]) for plane in (binned, not_sky))
-    cell //= stride
-    background = sep.Background(
-        sampled, mask=excluded, bw=min(cell, sampled.shape[1]), bh=min(cell, sampled.shape[0]), fw=3, fh=3
-    )
-    level_map = background.back(dtype=np.float32)
-    half = max(1, cell // 2)
-    return level_map, level_map[::half, ::half], float(background.globalrms)
-
-
-def _median_cell_change(cells: NDArray[np.float32]) -> float:
-    """Return the typical change of the sky across a cell."""
-    steps = [np.abs(np.diff(cells, axis=axis)).ravel() for axis in (0, 1)]
-    all_steps = np.concatenate(steps)
-    return 2.0 * median(all_steps) if all_steps.size else 0.0
-
-
 def measure_sky(
     image: NDArray[np.float32],
     mask: NDArray[np.int32] | None,
@@ -162,6 +136,7 @@ def measure_sky(
     box_px: int = BACKGROUND_BOX_PX,
     workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
+    min_box_px: float = MIN_BOX_PX,
 ) -> SkyBackground:
     """Measure the background and its noise.
 
@@ -179,6 +154,8 @@ def measure_sky(
         Arrays to reuse; None creates new ones.
     blocks
         Means of the 4x4 blocks of this image with this mask, if the ISR has computed them.
+    min_box_px
+        Minimum side of the smaller cells that follow a nebula or a galaxy [px]. They too must be wider than the sources.
 
     Returns
     -------
@@ -187,8 +164,8 @@ def measure_sky(
 
     Notes
     -----
-    Background: mode estimate per cell with a 3x3 median filter over the cells (the SExtractor method, from
-    sep). Noise: single pixels, not blocks, because charge diffusion and brighter-fatter correlate neighbours.
+    The noise is measured on single pixels, not on blocks, because charge diffusion and the brighter-fatter effect
+    correlate neighbours.
     """
     buffers = workspace or SkyWorkspace()
     height, width = image.shape[0] // factor, image.shape[1] // factor
@@ -215,24 +192,23 @@ def measure_sky(
     if not_sky.size == 0 or n_sky < MIN_USABLE_FRACTION * not_sky.size:
         binned[:] = 0.0
         return SkyBackground(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)
-    cell = max(8, box_px // factor)
-    stride = 2 if cell >= MIN_CELL_BLOCKS else 1
-    level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=cell, stride=stride)
-    if MAX_SLOPE_FRACTION * noise_in_cells < _median_cell_change(cells):
-        # The sky is too steep for these cells: the steps of the map would be as large as the noise. Use a finer map.
-        stride = 1
-        level_map, cells, noise_in_cells = _measure_cells(binned, not_sky, cell=max(8, cell // 2), stride=stride)
+    mesh = subtract_background(binned, not_sky, cell=box_px // factor)
+    level, (low, high) = median(mesh.cell_levels), percentiles(mesh.cell_levels, 5.0, 95.0)
+    has_diffuse_light = False
+    for fine_box_px in (box_px // divisor for divisor in FINE_BOX_DIVISORS if box_px // divisor >= min_box_px):
+        if not subtract_diffuse_light(binned, not_sky, mesh, cell=fine_box_px // factor, block_px=factor):
+            break
+        has_diffuse_light = True
+    level_map, level_factor = mesh.level_map, factor * mesh.stride
     step = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1)
-    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, factor * stride, step, buffers.samples)
-    subtract_level(binned, level_map, stride)
-    low, high = percentiles(cells, 5.0, 95.0)
-    # The scatter within the cells includes the slope of the sky.
-    sample_slice = slice(None, None, max(1, math.isqrt(binned.size // N_BLOCK_SAMPLES)))
-    scatter_about_level = clipped_scatter(binned[sample_slice, sample_slice][~not_sky[sample_slice, sample_slice]])
+    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, buffers.samples)
     min_noise = 0.5 * _digitisation_step(image, mask)
-    block_noise = max(min(noise_in_cells, scatter_about_level or math.inf), min_noise / math.sqrt(factor))
+    # The scatter within the cells includes the slope of the sky.
+    block_noise = max(
+        min(mesh.scatter, measure_block_scatter(binned, not_sky) or math.inf), min_noise / math.sqrt(factor)
+    )
     return SkyBackground(
-        level=median(cells),
+        level=level,
         noise=max(clipped_scatter(buffers.samples[:n]), min_noise),
         gradient=high - low,
         subtracted_image=binned,
@@ -241,9 +217,10 @@ def measure_sky(
         block_noise=block_noise,
         relative_noise=_local_noise(binned, unusable, block_noise),
         bin_factor=factor,
-        level_factor=factor * stride,
+        level_factor=level_factor,
         n_bad_px=n_bad,
         n_saturated_px=n_saturated,
+        has_diffuse_light=has_diffuse_light,
     )
 
 
@@ -295,10 +272,19 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     return np.asarray(ratio, dtype=np.float32)
 
 
+def flatten_background(image: NDArray[np.float32], sky: SkyBackground) -> tuple[NDArray[np.float32], SkyBackground]:
+    """Return a copy of an image whose background is ``sky.level`` everywhere, and the sky of that copy."""
+    height, width = image.shape
+    diffuse_light = cv2.resize(sky.level_map - np.float32(sky.level or 0.0), (width, height))
+    return np.subtract(image, diffuse_light, dtype=np.float32), replace(sky, is_flattened=True)
+
+
 def sky_level_at(sky: SkyBackground, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the background at positions in the image; NaN without a sky."""
     if sky.level is None:
         return np.full(len(x_px), np.nan)
+    if sky.is_flattened:
+        return np.full(len(x_px), sky.level)
     height, width = sky.level_map.shape
     column = np.clip(np.asarray(x_px).astype(np.int64) // sky.level_factor, 0, width - 1)
     row = np.clip(np.asarray(y_px).astype(np.int64) // sky.level_factor, 0, height - 1)

@@ -118,7 +118,8 @@ class StarSearch:
                 sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half_size_px, shape=self.shape
             )
             x, y = sources.x[candidate_indices], sources.y[candidate_indices]
-            level = sky_level_at(self.sky, x, y)
+            # The map of diffuse light is less accurate than the ring around each star.
+            level = None if self.sky.is_flattened else sky_level_at(self.sky, x, y)
             stars = measure_moments(
                 self.image,
                 self.mask,

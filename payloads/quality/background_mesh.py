@@ -1,0 +1,125 @@
+"""Estimate the background of a binned image in a mesh of cells, with the method of Source Extractor.
+
+A *block* is one pixel of the binned image, and a *cell* is one box of the mesh. A median filter over the cells keeps
+large sources out of the background. It also flattens nebulae and galaxies, whose remaining light would raise the noise,
+and with it the detection threshold, by up to a factor of ten. `subtract_diffuse_light` removes that light.
+"""
+
+import math
+from typing import NamedTuple
+
+import numpy as np
+import sep
+from numpy.typing import NDArray
+
+from payloads.isr.statistics import clipped_statistics
+from payloads.quality.kernels import subtract_level
+from payloads.quantiles import median
+
+N_BLOCK_SAMPLES = 32_768
+"""Minimum number of blocks in the sample from which the noise of blocks is measured."""
+MIN_CELL_BLOCKS = 8
+"""Minimum side of a cell."""
+MIN_SAMPLED_CELL_BLOCKS = 32
+"""Cells with at least this many blocks per side are measured on every second row and column. The remaining 256 blocks
+give the level to a twelfth of a block's noise, in a quarter of the time."""
+MAX_SLOPE_FRACTION = 0.5
+"""Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
+MAX_SCATTER_TO_NOISE = 2.0
+"""Ratio of the scatter within cells to the noise, above which the excess is diffuse light and does not count as noise."""
+NOISE_LAG_BLOCKS = 2
+"""Distance of the blocks whose difference gives the noise. Adjacent ones may be correlated, or have different colours."""
+DIFFUSE_LIGHT_RANGE = (0.55, 1.0)
+"""Scatter of the diffuse light, relative to the noise of a single pixel, at which none and all of it is subtracted.
+
+The transition is gradual, so that the measured noise does not jump between similar exposures.
+"""
+
+
+class BackgroundMesh(NamedTuple):
+    """The background of a binned image.
+
+    Attributes
+    ----------
+    level_map : ndarray of shape (ceil(height / stride), ceil(width / stride)), float32
+        The level in every ``stride``-th row and column of blocks.
+    cell_levels
+        The values of the map at a spacing of half a cell.
+    scatter
+        The scatter of the blocks within a cell.
+    """
+
+    level_map: NDArray[np.float32]
+    stride: int
+    cell_levels: NDArray[np.float32]
+    scatter: float
+
+
+def clipped_scatter(values: NDArray[np.float32]) -> float:
+    """Return the standard deviation, clipped three times at three sigma; 0 for fewer than two values."""
+    statistics = clipped_statistics(values) if len(values) > 1 else None
+    return statistics[2] if statistics else 0.0
+
+
+def measure_block_scatter(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]) -> float:
+    """Return the clipped standard deviation of a sample of the sky's blocks."""
+    sample = _choose_sample(blocks)
+    return clipped_scatter(blocks[sample][~not_sky[sample]])
+
+
+def _choose_sample(blocks: NDArray[np.float32]) -> tuple[slice, slice]:
+    every = slice(None, None, max(1, math.isqrt(blocks.size // N_BLOCK_SAMPLES)))
+    return every, every
+
+
+def _measure_noise_from_differences(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]) -> float:
+    """Return the noise of a block from the differences between nearby ones, in which smooth light cancels."""
+    lower, upper = (slice(None, -NOISE_LAG_BLOCKS),) * 2, (slice(NOISE_LAG_BLOCKS, None),) * 2
+    sample = _choose_sample(blocks)
+    is_sky = ~(not_sky[lower][sample] | not_sky[upper][sample])
+    return clipped_scatter((blocks[lower][sample] - blocks[upper][sample])[is_sky]) / math.sqrt(2.0)
+
+
+def _measure_mesh(
+    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int, stride: int, filter_cells: int = 3
+) -> BackgroundMesh:
+    sampled, excluded = (np.ascontiguousarray(plane[::stride, ::stride]) for plane in (blocks, not_sky))
+    cell = max(cell, MIN_CELL_BLOCKS) // stride
+    height, width = (min(cell, side) for side in sampled.shape)
+    background = sep.Background(sampled, mask=excluded, bw=width, bh=height, fw=filter_cells, fh=filter_cells)
+    level_map = background.back(dtype=np.float32)
+    half = max(1, cell // 2)
+    return BackgroundMesh(level_map, stride, level_map[::half, ::half], float(background.globalrms))
+
+
+def subtract_background(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int) -> BackgroundMesh:
+    """Subtract the background in place, and return it. ``cell`` is the side of a cell [blocks]."""
+    mesh = _measure_mesh(blocks, not_sky, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
+    steps = np.concatenate([np.abs(np.diff(mesh.cell_levels, axis=axis)).ravel() for axis in (0, 1)])
+    noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * _measure_noise_from_differences(blocks, not_sky) or math.inf)
+    if steps.size and 2.0 * median(steps) > MAX_SLOPE_FRACTION * noise:
+        # The sky is too steep for these cells: the steps of the map would be as large as the noise.
+        mesh = _measure_mesh(blocks, not_sky, cell=cell // 2, stride=1)
+    subtract_level(blocks, mesh.level_map, mesh.stride)
+    return mesh
+
+
+def subtract_diffuse_light(
+    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], mesh: BackgroundMesh, *, cell: int, block_px: int
+) -> bool:
+    """Move diffuse light from ``blocks`` to the map of ``mesh``, in place; return whether there was any.
+
+    The light is measured in cells of the side ``cell``, without the median filter. Images in which it does not fill a
+    large part are not changed. ``block_px`` is the side of a block.
+    """
+    scatter, noise = measure_block_scatter(blocks, not_sky), _measure_noise_from_differences(blocks, not_sky)
+    if not 0.0 < noise < scatter:
+        return False
+    weight = np.interp(math.sqrt(scatter**2 - noise**2) / (block_px * noise), DIFFUSE_LIGHT_RANGE, (0.0, 1.0))
+    if not weight:
+        return False
+    diffuse_light = _measure_mesh(blocks, not_sky, cell=cell, stride=mesh.stride, filter_cells=1).level_map
+    diffuse_light *= np.float32(weight)
+    subtract_level(blocks, diffuse_light, mesh.stride)
+    mesh.level_map[...] += diffuse_light
+    return True
