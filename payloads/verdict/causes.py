@@ -185,7 +185,7 @@ class CauseKind(StrEnum):
         explains=(FWHM,), suppressed_by=("blur.field",))
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
-        {"field": Message("Wide stars: the FWHM is {growth} above its usual value, from seeing or focus", ACTION_IF_WIDE),
+        {"field": Message("Wide stars: the FWHM is {growth} above {reference}, from seeing or focus", ACTION_IF_WIDE),
          "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
          "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
                             "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),

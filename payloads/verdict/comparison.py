@@ -41,11 +41,6 @@ SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
 
 The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
 """
-UNEVEN_BACKGROUND_ERROR_MAG = 0.3
-"""Error of an extinction per unit change of the log FWHM if the background is uneven, as it is around an extended target.
-
-The aperture grows with the FWHM, and the error of the subtracted background grows with the aperture.
-"""
 MAX_DAMAGED_FRACTION = 0.1
 """Saturated or empty fraction of the field above which an exposure is not used to find the clear-sky zero point."""
 MAX_CLEAR_STAR_LOSS = 0.2
@@ -66,17 +61,29 @@ MIN_EXPOSURES_FOR_KNOWN_FAULT = 5
 
 @dataclass(frozen=True)
 class Deviation:
-    """How far a quantity is from its baseline."""
+    """How far a quantity is from its baseline.
+
+    Attributes
+    ----------
+    is_from_series
+        Whether the baseline is that of the recent exposures of the same field, instead of the whole night.
+    """
 
     value: float
     baseline: Baseline
     error: float
     is_significant: bool
+    is_from_series: bool = False
 
     @property
     def excess(self) -> float:
         """The value minus the usual value."""
         return self.value - self.baseline.value
+
+    @property
+    def sigma(self) -> float:
+        """The excess in units of its error."""
+        return self.excess / self.error
 
 
 class BackgroundStructureChange(NamedTuple):
@@ -122,10 +129,13 @@ class BaselineComparison:
         if quantity not in self._baselines:
             self._baselines[quantity] = learn_tonight_baseline(quantity, self.features, self.history)
         value, baseline = quantity.value.read(self.features), self._baselines[quantity]
-        if value is None or baseline is None:
-            return None
+        return None if value is None or baseline is None else self.compare(value, baseline, error=error)
+
+    def compare(self, value: float, baseline: Baseline, *, error: float, is_from_series: bool = False) -> Deviation:
+        """Return how a value differs from a baseline; ``error`` is used as in `deviation`."""
         error = max(error, baseline.scatter)
-        return Deviation(value, baseline, error, self.is_significant(abs(value - baseline.value), error))
+        is_significant = self.is_significant(abs(value - baseline.value), error)
+        return Deviation(value, baseline, error, is_significant, is_from_series)
 
     def is_significant(self, excess: float, error: float) -> bool:
         """Return whether an excess stands out from its uncertainty."""
@@ -293,8 +303,6 @@ class BaselineComparison:
         if psf is None or photometry is None or photometry.system == CATALOGUE_SYSTEM or not clear_fwhms:
             return 0.0
         change = math.log(psf.fwhm_arcsec.value / statistics.median(clear_fwhms))
-        if not self.features.regions.keys().isdisjoint((RegionKind.GLOW, RegionKind.SHADOW)):
-            return change * UNEVEN_BACKGROUND_ERROR_MAG
         return change * (SHARPER_ERROR_MAG if change < 0 else WIDER_ERROR_MAG)
 
     def _airmass_error(self, level: Baseline) -> float:

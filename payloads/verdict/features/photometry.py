@@ -27,6 +27,8 @@ CATALOGUE_STAR_ERROR_MAG = 0.04
 """Scatter of one star about the zero point, from its colour and the catalogue's errors."""
 APERTURE_ERROR_MAG = 0.1
 """Error of a flux ratio per unit change of the PSF's log FWHM or ellipticity, from flux lost outside the aperture."""
+UNCERTAIN_PSF_ERROR_MAG = 0.06
+"""Error of a flux ratio if one or two stars, which may be blends, set the aperture and the scale of all core fluxes."""
 SHUTTER_ERROR_MAG = 0.03
 """Error of a flux ratio between exposures of very different length, from shutter timing and non-linearity."""
 MAX_BRIGHTENING_MAG = 0.12
@@ -158,6 +160,8 @@ def _tie_to_reference(
         errors.append(APERTURE_ERROR_MAG * math.log(psf.fwhm_arcsec.value / earlier.psf.fwhm_arcsec.value))
         if psf.ellipticity is not None and earlier.psf.ellipticity is not None:
             errors.append(APERTURE_ERROR_MAG * (psf.ellipticity.value - earlier.psf.ellipticity.value))
+    if psf is not None and not psf.is_certain:
+        errors.append(UNCERTAIN_PSF_ERROR_MAG)
     if not setup.has_similar_exposure_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
         errors.append(SHUTTER_ERROR_MAG)
     return Photometry(system=reference_photometry.system, dimming_mag=_rounded_estimate(value, math.hypot(*errors)))

@@ -53,6 +53,8 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
             else Estimate(value=value, error=round(error_factor * max(scatter, measured or 0.0), 5))
         )
 
+    # Noise scatters a star's kurtosis about as much as its ellipticity, whose scatter is measured.
+    kurtosis = estimate("psf_kurtosis", STAR_SCATTER["kurtosis"], "psf_e1_scatter")
     halos = np.array([row.areas.get("halo", [None, None]) for row in rows], dtype=np.float64).reshape(-1, 2)
     halo, halo_error = finite_median(halos[:, 0]), finite_median(halos[:, 1])
     return Psf(
@@ -60,7 +62,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         fwhm_px=round(fwhm_px, 3),
         is_certain=n_stars >= MIN_RELIABLE_STARS,
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
-        kurtosis=estimate("psf_kurtosis", STAR_SCATTER["kurtosis"]) if fwhm_px >= MIN_KURTOSIS_PX else None,
+        kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),
         halo=None if halo is None or n_stars < MIN_HALO_STARS else Estimate(value=halo, error=halo_error or 0.0),
     )

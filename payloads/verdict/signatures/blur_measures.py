@@ -3,9 +3,9 @@
 import math
 import statistics
 from dataclasses import replace
-from itertools import pairwise
+from operator import attrgetter
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, BaselineQuantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, Baseline, BaselineQuantity
 from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.models import BlurBudget, Estimate
@@ -13,8 +13,10 @@ from payloads.verdict.formatting import format_arcsec, format_percent
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.finding import Finding, make_evidence
 
-MIN_FWHM_JUMP = math.log(1.5)
-"""Growth of the log FWHM between two exposures of a field that is reported even if the night's seeing varies as much."""
+N_LAST_EXPOSURES = 3
+"""Number of recent exposures whose median FWHM predicts the next one. One faulty exposure does not change the median."""
+MIN_JUMP_SCATTER = 0.125
+"""Minimum scatter of the log FWHM about that prediction: that of a seeing which changes by 10 % per exposure."""
 
 
 def make_blur_finding(budget: BlurBudget, blur: Estimate, *evidence: Evidence) -> Finding:
@@ -44,30 +46,36 @@ def find_excess_blur(
 
 
 def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:
-    """Return the change of the unexplained log FWHM, as delivered or at the zenith, whichever is less significant."""
+    """Return the growth of the unexplained log FWHM over the night's usual value or the last exposures.
+
+    The more significant of the two is returned. The growth over the night counts as delivered or at the zenith,
+    whichever is less significant.
+    """
     psf = comparison.features.psf
     error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
     delivered = comparison.deviation(BaselineQuantity.LOG_REMAINDER, error=error)
     zenith = comparison.deviation(BaselineQuantity.LOG_ZENITH_REMAINDER, error=error)
     if delivered is None or zenith is None or comparison.budget is None:
         return None
-    growth = min(delivered, zenith, key=lambda deviation: deviation.excess / deviation.error)
-    return replace(growth, is_significant=True) if growth.excess > 0 and _has_fwhm_jumped(comparison) else growth
+    growth = min(delivered, zenith, key=attrgetter("sigma"))
+    jump = None if comparison.budget.is_fitted else _measure_fwhm_jump(comparison, error)
+    return max(filter(None, (growth, jump)), key=attrgetter("sigma"))
 
 
-def _has_fwhm_jumped(comparison: BaselineComparison) -> bool:
-    """Return whether the FWHM has grown far more since the last exposure of the field than it usually does in one step.
+def _measure_fwhm_jump(comparison: BaselineComparison, error: float) -> Deviation | None:
+    """Return the change of the unexplained log FWHM since the last exposures of the field; None without enough of them.
 
     The seeing drifts over minutes, so its scatter over a night overstates its change between two exposures.
     """
     read = BaselineQuantity.LOG_REMAINDER.value.read
-    records = (*comparison.recent_identical_exposures, comparison.features)
-    log_fwhms = [value for record in records if (value := read(record)) is not None]
-    if len(log_fwhms) < 3 or comparison.budget is None or comparison.budget.is_fitted:
-        return False
-    *earlier_steps, step = (second - first for first, second in pairwise(log_fwhms))
-    scatter = MAD_TO_SIGMA * statistics.median(map(abs, earlier_steps))
-    return step > MIN_FWHM_JUMP and comparison.is_significant(step, scatter)
+    series = [value for record in comparison.recent_identical_exposures if (value := read(record)) is not None]
+    if len(series) < 2 or (value := read(comparison.features)) is None:
+        return None
+    predictions = [statistics.median(series[:end][-N_LAST_EXPOSURES:]) for end in range(1, len(series) + 1)]
+    misses = [abs(measured - predicted) for measured, predicted in zip(series[1:], predictions, strict=False)]
+    scatter = max(MAD_TO_SIGMA * statistics.median(misses), MIN_JUMP_SCATTER)
+    baseline = Baseline(value=predictions[-1], scatter=scatter, n=len(series))
+    return comparison.compare(value, baseline, error=error, is_from_series=True)
 
 
 def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:
@@ -75,9 +83,10 @@ def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evid
     loss = max(1.0 - math.exp(-2.0 * growth.excess), 0.0)
     remainder = comparison.budget.undiagnosed_fwhm if comparison.budget else 0.0
     ratio = math.exp(growth.excess)
+    reference = "that of the last exposures" if growth.is_from_series else "its usual value"
     return Finding(
-        values={"growth": format_percent(ratio - 1.0)},
-        evidence=(make_evidence("FWHM relative to its usual value", ratio, ratio * growth.error), *evidence),
+        values={"growth": format_percent(ratio - 1.0), "reference": reference},
+        evidence=(make_evidence(f"FWHM relative to {reference}", ratio, ratio * growth.error), *evidence),
         loss=loss,
         is_significant=growth.is_significant and growth.excess > 0,
         size=Estimate(value=remainder * math.sqrt(loss)),

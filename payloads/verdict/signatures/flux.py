@@ -30,8 +30,6 @@ UNMATCHED_STAR_FRACTION = 0.5
 are found."""
 CONDITIONS_TOLERANCE = 0.9
 """An earlier exposure counts as no deeper if its FWHM and background are at least this fraction of the present ones."""
-CROWDING_ERROR = 0.08
-"""Error of the loss of stars in front of a target, per unit growth of the log FWHM, which blends them with the target."""
 MIN_RESULT_FRACTION = 1 / 3
 """Minimum fraction of the CCDs that must have a result before missing stars count."""
 STEADY_SKY_TOLERANCE = 0.04
@@ -246,8 +244,7 @@ def find_faded_stars(comparison: BaselineComparison) -> Finding | None:
     if faded is None:
         return None
     is_on_target = faded.loss.value < (BaselineQuantity.FADED.value.read(comparison.features) or 0.0)
-    error = max(faded.loss.error, is_on_target * CROWDING_ERROR * _measure_growth_since_sharpest(comparison))
-    deviation = comparison.deviation(BaselineQuantity.FADED, error=error)
+    deviation = comparison.deviation(BaselineQuantity.FADED, error=faded.loss.error)
     if deviation is None or not deviation.is_significant or deviation.excess < 0:
         return None
     return Finding(
@@ -257,13 +254,6 @@ def find_faded_stars(comparison: BaselineComparison) -> Finding | None:
         loss=deviation.excess,
         loss_error=deviation.error,
     )
-
-
-def _measure_growth_since_sharpest(comparison: BaselineComparison) -> float:
-    """Return the log FWHM relative to the sharpest recent exposure of the field; 0 without any."""
-    psf = comparison.features.psf
-    fwhms = [record.psf.fwhm_arcsec.value for record in comparison.recent_identical_exposures if record.psf]
-    return math.log(psf.fwhm_arcsec.value / min(fwhms)) if psf and fwhms else 0.0
 
 
 def _count_usual_stars(comparison: BaselineComparison) -> float | None:

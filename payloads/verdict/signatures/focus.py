@@ -3,10 +3,11 @@
 import math
 import statistics
 from dataclasses import replace
+from operator import attrgetter
 
 from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity, learn_series_baseline
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
+from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison, Deviation
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import Estimate, Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
@@ -39,6 +40,8 @@ MIN_SERIES_LENGTH = 5
 """Minimum number of earlier exposures of a field from which the scatter of their kurtosis is estimated."""
 SERIES_ERROR_FRACTION = 0.3
 """Fraction of the kurtosis error that remains between exposures of one field, because they measure the same stars."""
+KURTOSIS_SEEING_ERROR = 0.12
+"""Change of the kurtosis that the seeing can cause, per unit change of the log FWHM. Its sign depends on the telescope."""
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
@@ -47,7 +50,7 @@ def find_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
-    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus, _find_flattening_in_series)
+    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus)
     return next(filter(None, (test(comparison) for test in tests)), None)
 
 
@@ -125,11 +128,11 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
         return None
     if growth.is_significant and growth.excess > 0 and _has_focuser_moved(comparison):
         return replace(make_growth_finding(comparison, growth), variant="focuser")
-    kurtosis = comparison.deviation(BaselineQuantity.KURTOSIS, error=psf.kurtosis.error) if psf.kurtosis else None
-    if kurtosis is None or psf.budget.fraction(psf.budget.motion) > MAX_ROUND_MOTION:  # Trails have flat tops too.
+    kurtosis = _measure_flattening(comparison, psf)
+    if kurtosis is None:
         return None
     # Better seeing also flattens the profile, because the optics then dominate it, but it makes stars narrower.
-    flattening_sigma, widening_sigma = -kurtosis.excess / kurtosis.error, growth.excess / growth.error
+    flattening_sigma, widening_sigma = -kurtosis.sigma, growth.sigma
     threshold = comparison.thresholds.significance
     is_jointly_significant = (
         min(flattening_sigma, widening_sigma) > threshold / 2
@@ -152,34 +155,27 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
     )
 
 
-def _find_flattening_in_series(comparison: BaselineComparison) -> Finding | None:
-    """Find stars that are flatter than in the recent exposures of the same field, even if the seeing hides their growth.
+def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation | None:
+    """Return the change of the kurtosis over the night or within the field's series, whichever is the clearer decrease.
 
-    The seeing changes the profile too, in a direction that depends on the telescope. The stars must therefore be flatter
-    than in both the sharper and the wider exposures of the series.
+    Exposures of one field have the same stars and the same background, so their kurtosis scatters less.
     """
-    psf = comparison.features.psf
-    if psf is None or (kurtosis := _read_round_kurtosis(psf)) is None or is_seeing_confirmed(comparison):
+    kurtosis = _read_round_kurtosis(psf)
+    if kurtosis is None:
         return None
+    deviations = [comparison.deviation(BaselineQuantity.KURTOSIS, error=kurtosis.error)]
     series = [
         (record.psf.fwhm_arcsec.value, earlier.value)
         for record in comparison.recent_identical_exposures
         if record.psf and (earlier := _read_round_kurtosis(record.psf))
     ]
-    sharper = [value for fwhm, value in series if fwhm <= psf.fwhm_arcsec.value]
-    wider = [value for fwhm, value in series if fwhm > psf.fwhm_arcsec.value]
-    if len(series) < MIN_SERIES_LENGTH or not sharper or not wider:
-        return None
-    baseline = learn_series_baseline([value for _, value in series])
-    expected = min(baseline.value, statistics.median(sharper), statistics.median(wider))
-    error = math.hypot(baseline.scatter, SERIES_ERROR_FRACTION * kurtosis.error)
-    if not comparison.is_significant(expected - kurtosis.value, error):
-        return None
-    evidence = (
-        make_evidence("Kurtosis of the PSF", kurtosis.value, error),
-        make_evidence("Its value in earlier exposures of this field", expected),
-    )
-    return Finding(variant="slight", evidence=evidence, loss=_estimate_loss_from_kurtosis(kurtosis.value, expected))
+    if len(series) >= MIN_SERIES_LENGTH:
+        fwhms, values = zip(*series, strict=True)
+        baseline = learn_series_baseline(values)
+        seeing_error = KURTOSIS_SEEING_ERROR * math.log(psf.fwhm_arcsec.value / statistics.median(fwhms))
+        error = math.hypot(baseline.scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
+        deviations.append(comparison.compare(kurtosis.value, baseline, error=error, is_from_series=True))
+    return min(filter(None, deviations), key=attrgetter("sigma"), default=None)
 
 
 def _read_round_kurtosis(psf: Psf) -> Estimate | None:

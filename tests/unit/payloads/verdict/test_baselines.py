@@ -330,18 +330,15 @@ def test_an_exposure_with_degraded_stars_does_not_define_the_clear_sky():
     assert reported(judge_last(records)) == []
 
 
-@pytest.mark.parametrize(("fwhm", "kinds"), [(2.0, ["faded_stars"]), (3.4, [])], ids=["same seeing", "worse seeing"])
-def test_stars_that_blend_with_a_target_in_worse_seeing_have_not_faded(fwhm, kinds):
-    def make_exposure(index, fwhm, star_loss):
+def test_stars_that_fade_in_front_of_a_target_are_reported():
+    def make_exposure(index, star_loss):
         faded = {"loss": {"value": 0.0, "error": 0.004}, "n_faded": 0, "n_compared": 90}
         glow = {"loss": {"value": 0.1 + star_loss}, "extent": 0.2, "unusable": 0.0, "star_loss": star_loss}
         background = {"structure": {"floor_e": 900.0, "excess_e": 90.0, "ceiling_e": 950.0, "deficit": 0.02}}
-        return make_features(
-            index, fwhm=fwhm, photometry={"faded": faded}, regions={"glow": glow}, background=background
-        )
+        return make_features(index, photometry={"faded": faded}, regions={"glow": glow}, background=background)
 
-    series = [make_exposure(index, 2.0 + 0.1 * index, 0.0) for index in range(14)]
-    assert reported(judge_last([*series, make_exposure(14, fwhm, 0.1)])) == kinds
+    series = [make_exposure(index, 0.0) for index in range(14)]
+    assert reported(judge_last([*series, make_exposure(14, 0.1)])) == ["faded_stars"]
 
 
 @pytest.mark.parametrize(("tilt", "kind"), [(None, "focus"), ({"value": 5.5, "error": 0.1}, "tilt")])
@@ -351,9 +348,8 @@ def test_rings_that_a_tilted_camera_explains_are_not_called_defocus(tilt, kind):
     assert reported(verdict)[0] == kind
 
 
-@pytest.mark.parametrize(("has_target", "is_cloudy"), [(False, True), (True, False)])
-def test_fainter_stars_on_an_extended_target_in_worse_seeing_are_not_called_cloud(has_target, is_cloudy):
-    regions = {"glow": {"loss": {"value": 0.05}, "extent": 0.2, "unusable": 0.0}} if has_target else {}
-    series = [make_features(index, regions=regions) for index in range(3)]
-    verdict = judge_last([*series, make_features(3, fwhm=3.2, dimming=0.18, regions=regions)])
-    assert ("clouds" in reported(verdict)) == is_cloudy
+def test_a_defocus_after_a_spell_of_good_seeing_is_reported_although_the_fwhm_is_usual_for_the_night():
+    night = [make_features(index, fwhm=3.0 + 0.1 * (index % 3), setup={"ra_deg": 90.0}) for index in range(20)]
+    series = [make_features(20 + index, fwhm=2.0 + 0.02 * index) for index in range(6)]
+    assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9)])) == []
+    assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9, kurtosis=2.0)])) == ["focus"]
