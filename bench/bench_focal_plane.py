@@ -8,7 +8,7 @@ on all CCDs. For each fraction of the rows, a new installation gets three exposu
 
 1. one without calibs, which also pays for the memory of every role;
 2. one whose bias, dark, flat and defects are not in the page cache;
-3. one whose calibs are in the page cache, as far as they fit. The bytes read from the disk show whether they did.
+3. one whose calibs have just been read into the page cache. The bytes read from the disk show whether they stayed there.
 
 Pixels and calibs are computed for a few CCDs and shared by the others, but every CCD has its own files. The peers
 process a sample of the raws without any system around them. They read the same calibs and apply the same corrections,
@@ -45,9 +45,9 @@ from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.plugin import CalibPlane
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
-from rapid.stores.calibs.store import CalibStore
+from rapid.stores.calibs.store import CalibCache, CalibStore
 from rapid.stores.results.models import CalibRecord
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import ResultsStore, open_results
 from rapid.worker.run import PipelineRunner, RawInput
 
 N_FRAMES = 3
@@ -120,6 +120,13 @@ def report(system: System, exposure: StagedExposure, timing: Timing, case: str) 
     )
 
 
+def read_into_page_cache(store: CalibStore, results: ResultsStore, records: list[CalibRecord]) -> None:
+    """Read the parts of the calibs that workers use. Some virtual machines drop cached pages after a minute."""
+    cache = CalibCache(store, results)
+    for record in records:
+        cache.prepare(record)
+
+
 def run_system(
     folder: Path, exposures: list[StagedExposure], records: list[CalibRecord], *, n_workers: int, rows: float
 ) -> dict[str, float]:
@@ -135,6 +142,8 @@ def run_system(
         for record in records:
             system.results.add_calib(lambda _, record=record: record)
         for case, exposure in zip(CASES, exposures, strict=True):
+            if case == CASES[-1]:
+                read_into_page_cache(CalibStore(calibs, system.results), system.results, records)
             wait_until_idle(system.supervisor)
             timing = system.deliver(exposure)
             report(system, exposure, timing, case)

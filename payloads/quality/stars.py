@@ -228,8 +228,8 @@ def measure_moments(
     Notes
     -----
     The ring around a star contains its wings. Subtracting them as sky would make stars in bad seeing 2 % too narrow. So
-    the map's level is used, unless the ring is darker than noise can explain, or brighter than noise and wings can. Then
-    the star is near a galaxy or a step between uncalibrated amps, and the ring gives the better sky level.
+    the map's level is used, unless the ring differs from it by more than noise and wings can explain. Then the star is
+    on top of a galaxy or a step between uncalibrated amps, and the ring gives the better sky level.
     """
     size = 2 * half_size_px + 1
     core_px = min(3.0 * guess_sigma_px + 1.0, float(half_size_px))
