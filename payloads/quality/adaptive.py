@@ -170,7 +170,7 @@ def measure_stamps(
             for i in range(size):
                 peak = max(peak, stamp[j, i])
         annulus_excess = background - levels[star]
-        if -annulus_noise <= annulus_excess <= annulus_noise + wing_fraction * peak:
+        if abs(annulus_excess) <= annulus_noise + wing_fraction * peak:
             for j in range(size):
                 for i in range(size):
                     stamp[j, i] += np.float32(annulus_excess)

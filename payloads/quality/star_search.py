@@ -2,6 +2,7 @@
 
 import math
 from dataclasses import dataclass, replace
+from functools import partial
 
 import cv2
 import numpy as np
@@ -11,7 +12,14 @@ from payloads.quality.detect import SMOOTHING_FILTER, SMOOTHING_VARIANCE
 from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
-from payloads.quality.stars import Stars, choose_candidates, estimate_snr, mark_star_locus, measure_moments
+from payloads.quality.stars import (
+    MAX_WING_FRACTION,
+    Stars,
+    choose_candidates,
+    estimate_snr,
+    mark_star_locus,
+    measure_moments,
+)
 from payloads.quantiles import median
 
 N_SOURCES_FOR_SIZE_GUESS = 100
@@ -118,18 +126,7 @@ class StarSearch:
                 sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half_size_px, shape=self.shape
             )
             x, y = sources.x[candidate_indices], sources.y[candidate_indices]
-            # The map of diffuse light is less accurate than the ring around each star.
-            level = None if self.sky.is_flattened else sky_level_at(self.sky, x, y)
-            stars = measure_moments(
-                self.image,
-                self.mask,
-                x,
-                y,
-                half_size_px=half_size_px,
-                guess_sigma_px=sigma_px,
-                level=level,
-                pixel_noise=noise,
-            )
+            stars = self._measure_moments(x, y, half_size_px, sigma_px)
             if self.added_variance:
                 stars = replace(stars, ixx=stars.ixx - self.added_variance, iyy=stars.iyy - self.added_variance)
                 stars = stars.select((stars.ixx > 0.0) & (stars.sigma_px > 0.0))
@@ -137,6 +134,26 @@ class StarSearch:
             if np.count_nonzero(stars.is_psf) >= self.min_psf_stars:
                 break
         return stars
+
+    def _measure_moments(
+        self, x: NDArray[np.float64], y: NDArray[np.float64], half_size_px: int, sigma_px: float
+    ) -> Stars:
+        measure = partial(
+            measure_moments,
+            self.image,
+            self.mask,
+            half_size_px=half_size_px,
+            guess_sigma_px=sigma_px,
+            pixel_noise=self.sky.noise or 0.0,
+        )
+        if not self.sky.is_flattened:
+            return measure(x, y, level=sky_level_at(self.sky, x, y))
+        # A map of diffuse light is less accurate than the ring around a star. The ring includes the star's wings, which
+        # are the same fraction of the peak for all stars.
+        stars = measure(x, y)
+        ring_excess = stars.background - sky_level_at(self.sky, stars.x, stars.y)
+        wing_fraction = np.clip(ring_excess @ stars.peak / max(stars.peak @ stars.peak, 1e-30), 0.0, MAX_WING_FRACTION)
+        return measure(stars.x, stars.y, level=stars.background - wing_fraction * stars.peak)
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:
         noise, sigma, major_px = self.sky.noise or 0.0, stars.sigma_px, stars.major_px

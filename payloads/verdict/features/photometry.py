@@ -82,6 +82,8 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
     photometry = None
     if len(dimming := _read_dimming(rows)):
         error = 1.25 * CATALOGUE_STAR_ERROR_MAG / math.sqrt(max(n_matched.sum(), 1.0))
+        # The stars of a CCD disagree more if only some of them are dimmed.
+        error = max(error, (finite_median(read_column(rows, "zero_point_error_mag")) or 0.0) / math.sqrt(len(dimming)))
         photometry = Photometry(
             system=CATALOGUE_SYSTEM,
             dimming_mag=_rounded_estimate(float(np.median(dimming)), error),
