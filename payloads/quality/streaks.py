@@ -134,7 +134,8 @@ def _is_artefact(
 ) -> bool:
     """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
     span, height = end - start, median(heights)
-    follows_rows = abs(span.imag) <= MAX_AXIS_SLOPE * abs(span.real)
+    # A line that is found within a wide band can cross it diagonally.
+    follows_rows = abs(span.imag) <= MAX_AXIS_SLOPE * abs(span.real) + half_width
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
     if follows_rows and (is_weak or half_width > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
         return True

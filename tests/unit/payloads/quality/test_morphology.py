@@ -306,3 +306,9 @@ def test_a_nebula_is_extended_light_and_vignetting_is_not():
     r2 = (X - 300) ** 2 + (Y - 300) ** 2
     assert measure(STARS + 2000 * (1 - 0.3 * r2 / 424**2))["extended_fraction"] == 0
     assert 0.08 < measure(STARS + 400 * np.exp(-0.5 * r2 / 55**2))["extended_fraction"] < 0.2
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_the_glow_along_the_boundary_of_two_amplifiers_is_not_a_streak(seed):
+    band = 400.0 * np.exp(-0.5 * ((Y - 300) / 7.0) ** 2) * (np.abs(X - 300) < 150)
+    assert measure(STARS + band, seed=seed)["n_streaks"] == 0
