@@ -15,7 +15,6 @@ from fastapi.exceptions import RequestValidationError
 from starlette.exceptions import HTTPException
 from starlette.middleware.gzip import GZipMiddleware
 from starlette.responses import JSONResponse, Response
-from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from rapid import __version__
@@ -24,6 +23,7 @@ from rapid.base.http.body_limit import MAX_ANONYMOUS_BODY_BYTES, BodySizeLimit
 from rapid.base.http.error_responses import UnauthorizedError, get_http_status, make_error_body
 from rapid.base.http.fair_queue import FairQueue, is_anonymous_request
 from rapid.base.http.http_server import HttpServer
+from rapid.base.http.small_files import SmallFiles
 from rapid.base.runtime.open_files import max_client_connections
 from rapid.base.runtime.tasks import cancel
 from rapid.base.text.json_text import MAX_DEPTH
@@ -263,6 +263,8 @@ def create_app(
         app.add_middleware(CameraRouter, first_camera=settings.camera, other_camera_apps=other_camera_apps)
     if settings.base_path:
         app.add_middleware(PathPrefix, prefix=settings.base_path)
+    # Routes are tried in order, and most requests of a page are for its scripts.
+    app.mount("/static", SmallFiles(directory=STATIC_FOLDER), name="static")
     nightlog = NightLog(results.engine)
     app.include_router(api_routes(settings, archive, reader, broadcaster, nightlog))
     app.include_router(image_routes(image_service))
@@ -324,7 +326,6 @@ def create_app(
     app.include_router(calib_routes(access, results, reader, run=settings.run, thresholds=settings.thresholds))
     app.include_router(calib_build_exclusion_routes(access, results.engine, reader, known_exposures))
     app.include_router(trend_routes(access, results.engine, reader))
-    app.mount("/static", StaticFiles(directory=STATIC_FOLDER), name="static")
     _add_error_handlers(app, settings)
     return app
 
