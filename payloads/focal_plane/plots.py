@@ -145,7 +145,8 @@ def _make_figure(
     axes.set_xlim(-half, half)
     axes.set_ylim(-half, half)
     axes.set_aspect("equal")
-    axes.set_title(title, color=TEXT_COLOUR, fontsize=11, loc="left")
+    # Without a fixed height, Matplotlib measures all tick labels to place the title.
+    axes.set_title(title, color=TEXT_COLOUR, fontsize=11, loc="left", y=1.0)
     axes.set_xlabel(f"{names[0]} [mm]", color=LABEL_COLOUR)
     axes.set_ylabel(f"{names[1]} [mm]", color=LABEL_COLOUR)
     axes.tick_params(colors=LABEL_COLOUR, labelsize=8)

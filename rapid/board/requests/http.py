@@ -6,6 +6,7 @@ To wait, use ``?wait_s=30`` or the stream of server-sent events; `rapid.board.re
 
 import asyncio
 import contextlib
+import functools
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from typing import Annotated, Any
@@ -300,8 +301,9 @@ def _format_event(entry_id: str, change: RequestChange) -> str:
     return f"id: {entry_id}\nevent: {change.state.value}\ndata: {change.model_dump_json()}\n\n"
 
 
+@functools.cache
 def schema_for_openapi(model: type[BaseModel]) -> dict[str, Any]:
-    """Return the schema of a body with its definitions inserted, as OpenAPI needs it."""
+    """Return the schema of a body with its definitions inserted, as OpenAPI needs it. Do not modify it."""
     schema = model.model_json_schema()
     definitions = schema.pop("$defs", {})
 

@@ -329,8 +329,8 @@ class CameraDefinition(FiniteFrozenModel):
         types = {name: ccd_type.scaled_down(factor) for name, ccd_type in self.ccd_types.items()}
         kept_ids = {row.id for row in rows}
         amps = [entry for entry in self.amps if entry.detector in kept_ids]
-        document = {**self.model_dump(), "ccd_types": types, "detectors": rows, "amps": amps, **changes}
-        return CameraDefinition.model_validate(document)
+        tables = {"ccd_types": types, "detectors": rows, "amps": amps}
+        return CameraDefinition.model_validate(self.model_dump(exclude=set(tables)) | tables | changes)
 
     def to_camera(self) -> Camera:
         """Return the camera described by this definition."""
