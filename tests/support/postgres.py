@@ -93,8 +93,12 @@ def empty_database(url: str, *, has_tables: bool = False) -> None:
         if has_tables and "alembic_version" in tables:
             version = connection.execute("SELECT version_num FROM alembic_version").fetchone()
             if version == (NEWEST_REVISION,):
-                names = ", ".join(f'"{name}"' for name in sorted(tables - {"alembic_version"}))
-                connection.execute(f"TRUNCATE {names} RESTART IDENTITY CASCADE".encode())
+                names = tables - {"alembic_version", "schema_addition"}
+                # Small tables are emptied faster by DELETE than by TRUNCATE, which replaces all their files.
+                statements = ["SET LOCAL session_replication_role = replica"]  # Foreign keys are not checked.
+                statements += [f'DELETE FROM "{name}"' for name in names]  # noqa: S608 - our own tables
+                statements += ["SELECT setval(oid, 1, false) FROM pg_class WHERE relkind = 'S'"]
+                connection.execute(";".join(statements).encode())
                 return
         # A schema is dropped in milliseconds; a database for each test would be copied file by file.
         connection.execute("DROP SCHEMA public CASCADE")

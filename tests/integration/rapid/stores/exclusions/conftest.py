@@ -6,13 +6,7 @@ import pytest
 
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.store import open_results
-from tests.support.postgres import empty_database, serve_postgres
-
-
-@pytest.fixture(scope="session")
-def postgres_url():
-    with serve_postgres() as url:
-        yield url
+from tests.support.postgres import empty_database
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])
