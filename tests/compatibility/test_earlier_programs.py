@@ -61,7 +61,8 @@ def test_a_worker_of_one_release_works_on_the_job_queue_of_the_other(source, old
                 assert answer.exposures[0].n_finished == 2
 
     def start(role: str, code):
-        process = roles.enter_context(system.start("-m", "rapid", role, source=code))
+        process = system.start("-m", "rapid", role, source=code, popen=ForkedProcess)
+        roles.callback(process.wait)
         roles.callback(process.terminate)
         return process
 

@@ -45,7 +45,7 @@ class Newcomer:
     Parameters
     ----------
     is_forking
-        Whether plain calls of `rapid` at the end of a block start from the fork server.
+        Whether calls of `rapid` start from the fork server, unless their arguments need a shell.
 
     Attributes
     ----------
@@ -54,7 +54,7 @@ class Newcomer:
     """
 
     def __init__(self, home: Path, *, is_forking: bool = False) -> None:
-        self._is_forking = is_forking
+        self.is_forking = is_forking
         self.home, self.folder = home, home / "site"
         self.folder.mkdir(parents=True)
         self.transcript: dict[str, str] = {}
@@ -71,7 +71,7 @@ class Newcomer:
 
     def _split_if_forked(self, line: str) -> list[str] | None:
         """Return the words of a line if it runs in a process of the fork server, or None if it runs in a shell."""
-        return split_plain_command(line, Path(self.variables["PWD"])) if self._is_forking else None
+        return split_plain_command(line, Path(self.variables["PWD"])) if self.is_forking else None
 
     def _start(self, text: str) -> subprocess.Popen[str] | ForkedProcess:
         options = {"env": self.variables, "cwd": self.variables["PWD"], "stdout": subprocess.PIPE, "text": True}
@@ -90,15 +90,19 @@ class Newcomer:
 
     def type(self, text: str) -> str:
         """Run some lines, and return their output. Variables and the working directory carry over to the next lines."""
-        lines, last_lines = self._adapt(text).splitlines(), []
-        while lines and self._split_if_forked(lines[-1]):
-            last_lines.insert(0, lines.pop())
-        output = self._run_in_shell("\n".join(lines))
-        for line in last_lines:
-            arguments = self._split_if_forked(line)[1:]
+        output, shell_lines = "", []
+        for line in self._adapt(text).splitlines():
+            command, redirection = re.fullmatch(r"(.*?)( [|>] .*)?", line).groups("")
+            if not self._split_if_forked(command):
+                shell_lines.append(line)
+                continue
+            output += self._run_in_shell("\n".join(shell_lines))
+            arguments = self._split_if_forked(command)[1:]  # The lines before it may have changed the folder.
             done = run_rapid(*arguments, env=self.variables, cwd=self.variables["PWD"], timeout=TIMEOUT_S)
             assert done.returncode == 0, f"{line}\n{done.stdout}{done.stderr}"
-            output += done.stdout
+            (self.home / "output").write_text(done.stdout, encoding="utf-8")
+            shell_lines = [f"cat {self.home}/output{redirection}"]
+        output += self._run_in_shell("\n".join(shell_lines))
         self.transcript[text] = output
         return output
 

@@ -3,8 +3,6 @@
 import json
 import signal
 import subprocess
-import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -15,15 +13,14 @@ from rapid.board.dispatch.models import EventKind
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import find_product
 from rapid.stores.results.store import open_results
+from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.paths import ROOT
+from tests.support.waiting import wait_until
 from tests.system.examples.skies import make_sky, make_small
 
 
 def rapid(arguments: list[str], environment: dict[str, str], *, status: int = 0) -> str:
-    result = subprocess.run(
-        [sys.executable, "-m", "rapid", *arguments], env=environment, capture_output=True, text=True, timeout=280,
-        check=False,
-    )  # fmt: skip
+    result = run_rapid(*arguments, env=environment)
     assert result.returncode == status, result.stdout + result.stderr
     return result.stdout + result.stderr
 
@@ -78,17 +75,14 @@ class Installation:
     def __init__(self, folder: Path, environment: dict[str, str]) -> None:
         self.raws, self.data = folder / "raws", folder / "data"
         self.raws.mkdir()
-        self.process = subprocess.Popen(
-            [sys.executable, "-m", "rapid", "up", "--camera", "AllSkyDemo", "--raws", str(self.raws), "--data",
-             str(self.data), "--workers", "1", "--port", "0"],
-            env=environment, stdout=subprocess.PIPE, text=True,
-        )  # fmt: skip
+        options = ["--camera", "AllSkyDemo", "--raws", self.raws, "--data", self.data, "--workers", 1, "--port", 0]
+        self.process = ForkedProcess([*RAPID, "up", *options], env=environment, stdout=subprocess.PIPE)
         self.url = next(line.split()[1] for line in self.process.stdout or () if line.startswith("redis"))
 
     def stop(self) -> int:
         self.process.send_signal(signal.SIGINT)
-        self.process.communicate(timeout=120)
-        return self.process.returncode
+        with self.process.stdout:
+            return self.process.wait(120)
 
     def logs(self) -> str:
         return "".join(path.read_text()[-1500:] for path in sorted((self.data / "logs").glob("*.log")))
@@ -104,13 +98,14 @@ def test_the_whole_system_runs_it(allsky, tmp_path):
         (installation.raws / "allsky_20261120_000007.jpg").write_bytes(make_sky(cloudy_columns=400))
         (installation.raws / "allsky_20261120_000008.jpg").write_bytes(b"\xff\xd8 no picture \xff\xd9")
         expected_kinds = {EventKind.SUMMARY_READY, EventKind.RAW_QUARANTINED}
-        events, last, deadline = {}, "0", time.monotonic() + 240
-        while expected_kinds - events.keys() and time.monotonic() < deadline:
-            for event in board.events(last, timeout_s=2.0):
-                last = event.event_id
-                events.setdefault(event.kind, event)
-        board.close()
-        assert not expected_kinds - events.keys(), installation.logs()
+        events = {}
+
+        def has_expected_events() -> bool:
+            events.update({event.kind: event for event in board.events("0", timeout_s=0.1)})
+            return expected_kinds <= events.keys()
+
+        with board:
+            wait_until(has_expected_events, installation.logs, interval_s=0.2)
         assert events[EventKind.RAW_QUARANTINED].data["uri"].endswith("allsky_20261120_000008.jpg")
         results = open_results(str(installation.data / "results.sqlite"))
         (summary,) = results.summaries("AllSkyDemo", day_obs=20261120, limit=10)

@@ -1,7 +1,5 @@
 """A short night through all roles: calibs are built in the afternoon and used at night."""
 
-import threading
-
 import pytest
 
 from rapid.board.dispatch.board import JobQueue
@@ -11,6 +9,7 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.night import NightSimulator, directory_sink
 from tests.support.night import THREE_DETECTORS, adopt_small_camera, make_plan
+from tests.support.waiting import wait_until
 
 BLOCKS = [
     {"kind": "bias", "n": 3},
@@ -20,9 +19,9 @@ BLOCKS = [
 ]
 
 
-@pytest.mark.slow("an afternoon and a night through roles that start as a user starts them")
+@pytest.mark.slow("an afternoon and a night through the whole system")
 @pytest.mark.timeout(280)
-def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch, cold_start):
+def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch):
     adopt_small_camera(tmp_path, monkeypatch, only=THREE_DETECTORS)
     plan = make_plan(BLOCKS)
     settings = make_settings(camera="SmallCam9", raws=str(tmp_path / "raws"), data=tmp_path / "data", port=0)
@@ -36,18 +35,16 @@ def test_calibs_of_the_afternoon_are_applied_at_night(tmp_path, monkeypatch, col
             summaries: set[str] = set()
             last = "0"
 
-            def wait_for(batch: str) -> None:
+            def read_summaries() -> set[str]:
                 nonlocal last
-                give_up = threading.Event()
-                timer = threading.Timer(120, give_up.set)
-                timer.start()
-                while batch not in summaries and not give_up.is_set():
-                    for event in board.events(last, timeout_s=1.0):
-                        last = event.event_id
-                        if event.kind is EventKind.SUMMARY_READY and event.data["is_complete"]:
-                            summaries.add(str(event.batch_id))
-                timer.cancel()
-                assert batch in summaries, summaries
+                for event in board.events(last, timeout_s=1.0):
+                    last = event.event_id
+                    if event.kind is EventKind.SUMMARY_READY and event.data["is_complete"]:
+                        summaries.add(str(event.batch_id))
+                return summaries
+
+            def wait_for(batch: str) -> None:
+                wait_until(lambda: batch in read_summaries(), lambda: f"{batch} is not among {summaries}")
 
             for exposure in simulator.exposures:
                 if exposure.sees_sky:

@@ -2,9 +2,11 @@
 
 import importlib
 import textwrap
+from pathlib import Path
 
 import pytest
 
+from tests.support.fork_server import run_module
 from tests.support.paths import ROOT
 
 pytest_plugins = ["pytester"]
@@ -68,19 +70,23 @@ def read_code_block(page: str, beginning: str) -> str:
     return text.split(f"```python\n{beginning}\n", 1)[1].split("```", 1)[0]
 
 
+def assert_one_test_passes(folder: Path) -> None:
+    result = run_module("pytest", "-q", f"--basetemp={folder / 'temporary'}", *QUIET, cwd=folder)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "1 passed" in result.stdout
+
+
 def test_the_five_lines_of_the_documentation_pass_as_they_stand(pytester):
     pytester.makepyfile(
         skyquicklook=read_code_block("tutorials/write_a_payload.md", "# skyquicklook.py"),
         test_sky=read_code_block("tutorials/write_a_payload.md", "# test_sky.py"),
     )
-    result = pytester.runpytest_subprocess("-q", *QUIET)
-    result.assert_outcomes(passed=1)
+    assert_one_test_passes(pytester.path)
 
 
 def test_payload_failures_are_reported(pytester):
     pytester.makepyfile(test_sky=SKY)
-    result = pytester.runpytest_subprocess("-q", *QUIET)
-    result.assert_outcomes(passed=1)
+    assert_one_test_passes(pytester.path)
 
 
 @pytest.mark.parametrize(

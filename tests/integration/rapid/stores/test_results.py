@@ -19,8 +19,11 @@ from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import open_results
+from tests.integration.rapid.stores.write_together import open_and_write
+from tests.support.fork_server import get_fork_context
 from tests.support.older_results import downgrade_to
 from tests.support.records import WHEN, make_result, make_summary
+from tests.support.waiting import TIMEOUT_S
 
 EXPOSURE = 2026112000001
 
@@ -278,19 +281,14 @@ def test_a_thousand_exposures_of_a_night_are_listed(results):
 
 def test_roles_that_start_together_open_one_empty_database_and_write_to_it(results_url):
     """Six processes create, migrate and write at the same time; no row is lost."""
-    command = [sys.executable, "-m", "tests.integration.rapid.stores.write_together", results_url]
-    with contextlib.ExitStack() as running:
-        processes = [
-            running.enter_context(
-                subprocess.Popen([*command, str(n)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-            )
-            for n in range(6)
-        ]
-        assert [process.stdout.readline() for process in processes] == ["ready\n"] * 6
-        for process in processes:
-            process.stdin.write("now\n")
-            process.stdin.flush()
-        assert [process.stdout.readline() for process in processes] == ["50\n"] * 6
+    context = get_fork_context()
+    start = context.Barrier(6)
+    processes = [context.Process(target=open_and_write, args=(results_url, n, start), daemon=True) for n in range(6)]
+    for process in processes:
+        process.start()
+    for process in processes:
+        process.join(TIMEOUT_S)
+    assert [process.exitcode for process in processes] == [0] * 6
     store = open_results(results_url)
     assert store.finished_detectors("LSSTCam", EXPOSURE) == {"quicklook": frozenset(range(6))}
     store.close()

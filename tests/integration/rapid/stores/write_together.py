@@ -1,26 +1,17 @@
-"""Open a results store at the same moment as other processes, and write fifty results to it.
+"""The work of one of several processes that open a results store at the same moment."""
 
-Usage: ``python -m tests.integration.rapid.stores.write_together URL DETECTOR``. It starts when a line arrives on standard
-input, and prints the number of results that it finds afterwards.
-"""
-
-import sys
+from multiprocessing.synchronize import Barrier
 
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result
+from tests.support.waiting import TIMEOUT_S
 
 
-def main(url: str, detector: int) -> None:
-    """Report that this process is ready, wait for a line of input, and then open the store, write and count."""
-    sys.stdout.write("ready\n")
-    sys.stdout.flush()
-    sys.stdin.readline()
+def open_and_write(url: str, detector: int, start: Barrier) -> None:
+    """Wait for the other processes, open the store, write fifty results, and check that they are there."""
+    start.wait(TIMEOUT_S)
     store = open_results(url)
     for seq_num in range(1, 51):
         store.put_result(make_result(seq_num, detector=detector))
-    sys.stdout.write(f"{len(store.night_results('LSSTCam', 20261120, detector=detector))}\n")
+    assert len(store.night_results("LSSTCam", 20261120, detector=detector)) == 50
     store.close()
-
-
-if __name__ == "__main__":
-    main(sys.argv[1], int(sys.argv[2]))
