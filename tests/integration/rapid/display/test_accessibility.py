@@ -69,39 +69,34 @@ def url(stage: Stage, serve):
     return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
 
 
-@pytest.mark.slow("every page in a browser")
-def test_no_page_scrolls_sideways_on_any_screen(open_page, url):
-    page = open_page(url, may_complain=True)
-    actual = []
-    for name, path in PAGES.items():
-        page.goto(url + path, wait_until="networkidle" if name == "report" else "domcontentloaded")
-        if name not in {"report", "error"}:
-            expect(page.locator("#live")).to_have_text("live")
-        for width in (320, 390, 600, 683, 700, 760, 1100, 1366, 1920):
-            page.set_viewport_size({"width": width, "height": 768})
-            needed = page.evaluate("document.documentElement.scrollWidth")
-            actual += [f"{name}: {needed} px in a window of {width}"] if needed > width else []
-    assert actual == []
+def find_overflows(page: Page) -> list[str]:
+    """Return the screen widths at which the page scrolls sideways."""
+    size, overflows = page.viewport_size, []
+    for width in (320, 390, 600, 683, 700, 760, 1100, 1366, 1920):
+        page.set_viewport_size({"width": width, "height": 768})
+        needed = page.evaluate("document.documentElement.scrollWidth")
+        overflows += [f"{needed} px in a window of {width}"] if needed > width else []
+    page.set_viewport_size(size)
+    return overflows
 
 
-@pytest.mark.slow("every page in both themes, in a browser")
-def test_axe_finds_nothing_on_any_page_in_either_theme(open_page, url):
+@pytest.mark.slow("every page in both themes and nine widths, in a browser")
+def test_every_page_passes_axe_in_both_themes_and_never_scrolls_sideways(open_page, url):
     # Reduced motion prevents a check in the middle of the transition between themes.
     page = open_page(url, may_complain=True, reduced_motion="reduce")
-    actual = {}
+    problems = []
     for name, path in PAGES.items():
         page.goto(url + path, wait_until="networkidle" if name == "report" else "domcontentloaded")
         if name not in {"report", "error"}:
             expect(page.locator("#live")).to_have_text("live")
             page.wait_for_function("() => !document.querySelector('main')?.textContent.includes('loading…')")
         page.evaluate(axe_source())
-        dark = violations(page)
+        problems += [f"{name}: {line}" for line in violations(page)]
         page.emulate_media(color_scheme="light")
         page.evaluate(
             "() => { document.documentElement.dataset.theme = 'light'; document.dispatchEvent(new Event('themechange')); }"
         )
-        light = violations(page, rules=COLOURS)
+        problems += [f"{name}, in light: {line}" for line in violations(page, rules=COLOURS)]
         page.emulate_media(color_scheme="dark")
-        if dark or light:
-            actual[name] = [*dark, *(f"in light: {line}" for line in light)]
-    assert actual == {}, "\n".join(f"{name}: {line}" for name, lines in actual.items() for line in lines)
+        problems += [f"{name}: {line}" for line in find_overflows(page)]
+    assert not problems, "\n".join(problems)
