@@ -15,6 +15,7 @@ def test_every_mutant_matches_the_source_once_and_names_a_night():
         assert set(mutant.nights) <= set(story_names())
 
 
+@pytest.mark.slow("copies the source")
 @pytest.mark.parametrize("mutant", read_mutants()[:1], ids=lambda mutant: mutant.name)
 def test_a_build_is_the_source_with_the_change(mutant, tmp_path):
     copy_and_mutate(tmp_path / "tree", mutant)

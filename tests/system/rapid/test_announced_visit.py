@@ -1,6 +1,5 @@
 """A real worker preloads the calibs of an announced visit, and still processes the raws that arrive."""
 
-import time
 from datetime import datetime
 
 import numpy as np
@@ -10,6 +9,7 @@ from rapid.board.next_visit import store
 from rapid.board.next_visit.models import NextVisit
 from rapid.stores.calibs.store import CalibStore
 from tests.support.night import make_plan, take_all
+from tests.support.waiting import wait_until
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
@@ -44,10 +44,7 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
     assert not find_mapped()
     for visit in visits:
         roles.board.execute(store.announce, visit, validity_s=600, now_ms=1)
-    deadline = time.monotonic() + 180
-    while find_mapped() != paths and time.monotonic() < deadline:
-        roles.board.events("$", timeout_s=0.1)  # a wait that nothing ends
-    assert find_mapped() == paths, (roles.folder / "worker-0.log").read_text()[-2000:]
+    wait_until(lambda: find_mapped() == paths, (roles.folder / "worker-0.log").read_text, interval_s=0.2)
     assert roles.board.execute(store.cancel, "g")
     roles.start("head", "head")
     roles.start("gather", "gather")

@@ -12,6 +12,7 @@ from rapid.board.publishing.store import put_sent, put_status
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, sky_metrics
+from tests.support.waiting import wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
 WHEN = datetime(2026, 11, 21, 4, 0, tzinfo=UTC)
@@ -135,8 +136,8 @@ def test_later_work_on_an_exposure_does_not_count_towards_its_latency(open_page,
     page.wait_for_timeout(200)  # more than a digit of the text
     stage.post(1, image_type="bias", pipeline="build_bias")
     stage.finish([0])
-    pipelines = f"(await (await fetch('/api/exposures/{EXPOSURE}')).json()).row.pipelines"
-    page.wait_for_function(f"async () => {pipelines}.includes('build_bias')")
+    address = f"{url}/api/exposures/{EXPOSURE}"
+    wait_until(lambda: "build_bias" in httpx.get(address, timeout=WAIT_S).json()["row"]["pipelines"])
     page.reload()
     expect(row).to_have_text(before)
 

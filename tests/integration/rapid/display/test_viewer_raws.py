@@ -28,6 +28,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
 )
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
+from tests.support.waiting import wait_until
 
 pytestmark = [
     pytest.mark.browser,
@@ -177,9 +178,8 @@ def test_the_image_process_starts_when_any_page_is_open(exposure, serve, open_pa
         return {item.pid for item in ours if "rapid.display.images.image_process" in (item.info["cmdline"] or ())}
 
     before, address = image_processes(), serve(exposure.settings)
-    page = open_page(f"{address}/now")
-    while not image_processes() - before:
-        page.wait_for_timeout(50)
+    open_page(f"{address}/now")
+    wait_until(lambda: image_processes() - before, "the image process")
     assert get(address, f"{exposure.exposure_id}/detectors/{MIDDLE}/image").json()["notes"] == []
     assert len(image_processes() - before) == 1
 

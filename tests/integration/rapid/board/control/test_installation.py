@@ -1,6 +1,5 @@
 """A small installation with a Redis user for each role works, is controlled from RubinTV, and survives a flush."""
 
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.users import add_users, url_for_role
+from tests.support.waiting import wait_until
 from tests.system.rapid.conftest import Roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
@@ -82,9 +82,10 @@ def test_roles_with_their_own_users_are_controlled_from_rubintv_and_survive_a_fl
 
     before = store.read()
     kept = ControlLog(roles.results.engine)
-    deadline = time.monotonic() + 60
-    while [record.version for record in kept.changes("SmallCam9", limit=1)] != [before.version]:
-        assert time.monotonic() < deadline, _log(roles, "head")[-2000:]
+    wait_until(
+        lambda: [record.version for record in kept.changes("SmallCam9", limit=1)] == [before.version],
+        lambda: _log(roles, "head")[-2000:],
+    )
     with redis.Redis.from_url(roles.valkey.url) as client:
         client.flushdb()
     roles.rewind_events()

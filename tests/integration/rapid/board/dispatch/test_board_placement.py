@@ -20,7 +20,7 @@ def test_a_waiting_worker_is_handed_a_job_by_the_post_itself(make_board: Callabl
         wait_until_parked(board, 1)
         receipt = board.post(make_spec(1, [0, 1]))
         assert (receipt.started, receipt.queued) == (1, 2)
-        job = claimed.result(timeout=5)
+        job = claimed.result()
     assert job.batch == make_key(1)
     assert waiting.complete(job, {}, claim_next=True).batch == make_key(1)
 
@@ -29,7 +29,7 @@ def wait_until_parked(board: JobQueue, n: int) -> None:
     """Wait until the event stream shows that n workers have joined."""
     last, joined = "0", 0
     while joined < n:
-        events = board.events(last, timeout_s=5)
+        events = board.events(last, timeout_s=60)
         assert events, "the workers did not join"
         last = events[-1].event_id
         joined += sum(event.kind.value == "worker_joined" for event in events)

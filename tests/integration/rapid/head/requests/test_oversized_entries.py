@@ -19,7 +19,7 @@ PREFIX = "rapid:{SmallCam9}:"
 INBOX = f"{PREFIX}requests"
 VALID_REQUEST = json.dumps({"select": {"group": {"group_id": "later"}}})
 
-OVERSIZED_LUA_STRING = "string.rep('x', 60000000)"
+OVERSIZED_LUA_STRING = "string.rep(string.rep('x', 6000), 10000)"
 """Made in the server, so that the memory of this process is that of the reader alone."""
 
 
@@ -51,7 +51,7 @@ def say(*words, max_bytes: int = 0):
     ],
 )
 async def test_an_oversized_entry_of_the_inbox_is_refused(stage, client, fields):
-    many = "local many = {} for n = 1, 6000 do many[n] = n .. string.rep('x', 10000) end"
+    many = "local many, x = {}, string.rep('x', 10000) for n = 1, 6000 do many[n] = n .. x end"
     with in_little_memory():
         ticket = client.eval(f"{many} return redis.call('XADD', KEYS[1], '*', {fields})", 1, INBOX)
         (record,) = await next_record(stage)
