@@ -4,6 +4,7 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 """
 
 import math
+import statistics
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
@@ -176,10 +177,11 @@ def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary
 def _find_references(
     summary: ExposureSummary, setup: ExposureSetup, tonight: Sequence[Features], results: ResultsStore
 ) -> Iterator[ReferenceExposure]:
-    """Yield up to two earlier exposures of the field, as photometric references.
+    """Yield up to three earlier exposures of the field, as photometric references.
 
     The first is the deepest one with round stars. The second is the newest, which still overlaps with this exposure
-    if the pointing has drifted for a long time.
+    if the pointing has drifted for a long time. Both may be one faulty exposure whose sources matched no other, so the
+    third is the best of those that share the most common photometric system.
     """
     same_target = [
         earlier_features
@@ -188,7 +190,7 @@ def _find_references(
         or (setup.target and setup.target == earlier_features.setup.target)
     ]
     candidates = [
-        earlier_features
+        (earlier_features, earlier_features.photometry.system)
         for earlier_features in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
         if earlier_features.photometry is not None
         and earlier_features.photometry.system != CATALOGUE_SYSTEM
@@ -208,13 +210,18 @@ def _find_references(
             * (1.0 - earlier_features.star_loss) ** 4,
         )
 
-    if candidates:
-        chosen = (max(candidates, key=rank), max(candidates, key=lambda earlier_features: earlier_features.exposure_id))
-        for earlier_features in {
-            earlier_features.exposure_id: earlier_features for earlier_features in chosen
-        }.values():
-            if (reference := _read_reference(summary, earlier_features, results)) is not None:
-                yield reference
+    if not candidates:
+        return
+    records, systems = zip(*candidates, strict=True)
+    usual_system = statistics.mode(systems)
+    chosen = (
+        max(records, key=rank),
+        max(records, key=lambda record: record.exposure_id),
+        max((record for record, system in candidates if system == usual_system), key=rank),
+    )
+    for record in {record.exposure_id: record for record in chosen}.values():
+        if (reference := _read_reference(summary, record, results)) is not None:
+            yield reference
 
 
 def _find_same_sky_in_other_filter(

@@ -247,3 +247,10 @@ def test_an_exposure_with_doubled_stars_does_not_become_the_reference(results):
     }
     verdict = judge_series(results, make_summary_and_result(1), (summary, doubled), make_summary_and_result(3))
     assert verdict.is_plain, verdict.text
+
+
+def test_the_field_is_recognised_again_after_an_exposure_whose_sources_match_nothing(results):
+    summary, faulty = make_summary_and_result(4, field=2)
+    faulty.metrics["n_stars"] = 2 * N_STARS
+    before = [make_summary_and_result(seq_num) for seq_num in (1, 2, 3)]
+    assert judge_series(results, *before, (summary, faulty), make_summary_and_result(5)).is_plain
