@@ -80,16 +80,18 @@ def _measure_fwhm_jump(comparison: BaselineComparison, error: float) -> Deviatio
 
 def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:
     """Return a finding for a growth of the log FWHM. Its loss is the fraction of the PSF's area that is new."""
-    loss = max(1.0 - math.exp(-2.0 * growth.excess), 0.0)
-    remainder = comparison.budget.undiagnosed_fwhm if comparison.budget else 0.0
-    ratio = math.exp(growth.excess)
+    budget = comparison.budget
+    remainder, total = (budget.undiagnosed_fwhm, budget.total) if budget else (1.0, 1.0)
+    # Only the unexplained part of the FWHM has grown, but observers see the whole FWHM.
+    added_variance = remainder**2 * (1.0 - math.exp(-2.0 * growth.excess))
+    ratio = total / math.sqrt(total**2 - added_variance)
     reference = "that of the last exposures" if growth.is_from_series else "its usual value"
     return Finding(
         values={"growth": format_percent(ratio - 1.0), "reference": reference},
         evidence=(make_evidence(f"FWHM relative to {reference}", ratio, ratio * growth.error), *evidence),
-        loss=loss,
+        loss=max(added_variance, 0.0) / total**2,
         is_significant=growth.is_significant and growth.excess > 0,
-        size=Estimate(value=remainder * math.sqrt(loss)),
+        size=Estimate(value=math.sqrt(max(added_variance, 0.0))),
         unit="″",
     )
 

@@ -353,3 +353,9 @@ def test_a_defocus_after_a_spell_of_good_seeing_is_reported_although_the_fwhm_is
     series = [make_features(20 + index, fwhm=2.0 + 0.02 * index) for index in range(6)]
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9)])) == []
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9, kurtosis=2.0)])) == ["focus"]
+
+
+def test_the_growth_of_elongated_stars_is_that_of_their_whole_fwhm():
+    series = make_steady_series(fwhm=3.87, ellipticity=0.45)
+    verdict = judge_last([*series, make_features(12, fwhm=5.8, ellipticity=0.2)])
+    assert "the FWHM is 48 % above its usual value" in verdict.text
