@@ -6,6 +6,7 @@ import signal
 import sys
 import tempfile
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -109,14 +110,15 @@ def _judge_cameras(
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
     )
     task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
-    callbacks = ResultCallbacks(output.add_exposure, output.add_problem, lambda: progress.advance(task), print_note)
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera_files in cameras:
             if camera_files.is_scale_guessed:
                 print_note(
-                    f"The headers of {camera_files.name} do not give the pixel scale, so sizes in arcsec may be wrong. To set "
-                    "it, run `rapid camera new` on the files, edit the definition, and pass it with --camera."
+                    f"The headers of {camera_files.name} ({camera_files.paths[0]}) do not give the pixel scale, so sizes are in "
+                    "pixels. To set it, run `rapid camera new` on the files, edit the definition, and pass it with --camera."
                 )
+            add_exposure = partial(output.add_exposure, has_pixel_scale=not camera_files.is_scale_guessed)
+            callbacks = ResultCallbacks(add_exposure, output.add_problem, partial(progress.advance, task), print_note)
             data_folder = Path(tempfile.mkdtemp(dir=folder))
             asyncio.run(
                 judge_exposures(camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers)

@@ -44,8 +44,8 @@ def _escape_invalid_utf8(text: object) -> str:
     return os.fsencode(str(text)).decode(errors="backslashreplace")
 
 
-def describe_exposure(judged_exposure: JudgedExposure) -> Row:
-    """Return the row of an exposure."""
+def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> Row:
+    """Return the row of an exposure. Without a pixel scale, it has the FWHM only in pixels."""
     summary, verdict = judged_exposure.summary, judged_exposure.verdict
     fwhm_arcsec, sigma_px = (
         as_finite_float(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
@@ -58,7 +58,7 @@ def describe_exposure(judged_exposure: JudgedExposure) -> Row:
     return {
         "file": str(judged_exposure.files[0]),
         "grade": verdict.judgement.value,
-        "fwhm_arcsec": fwhm_arcsec and round(fwhm_arcsec, 3),
+        "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
         "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
         "cause": " ".join(filter(None, [verdict.reason, *other_causes, *unchecked_notes])),
         "action": " ".join(filter(None, actions)),
@@ -109,10 +109,10 @@ class GradeOutput(ABC):
         """Whether a file could not be judged."""
         return self._grade_counts[ERROR_GRADE] > 0
 
-    def add_exposure(self, judged_exposure: JudgedExposure) -> None:
+    def add_exposure(self, judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> None:
         """Print an exposure."""
         if judged_exposure.summary.is_sky or not self._sky_only:
-            self._add(describe_exposure(judged_exposure))
+            self._add(describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale))
 
     def add_problem(self, problem: FileProblem) -> None:
         """Print a file that was not judged."""
@@ -142,7 +142,6 @@ class TableOutput(GradeOutput):
 
     def __init__(self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
-        self._cameras_without_pixel_scale = {camera.name for camera in cameras if camera.is_scale_guessed}
         exposures = (exposure.files for camera in cameras for exposure in camera.exposures)
         names = [self._format_name(files[0], len(files)) for files in exposures] or [
             str(problem.path) for problem in problems
@@ -160,10 +159,10 @@ class TableOutput(GradeOutput):
     def _print(self, row: Row) -> None:
         if row["image_type"] in {"bias", "dark", "flat"}:
             fwhm = f"({row['image_type']})"
-        elif row["camera"] in self._cameras_without_pixel_scale:
-            fwhm = f"{row['fwhm_px']:.1f} px" if row["fwhm_px"] else "-"
+        elif row["fwhm_arcsec"]:
+            fwhm = f"{row['fwhm_arcsec']:.2f}″"
         else:
-            fwhm = f"{row['fwhm_arcsec']:.2f}″" if row["fwhm_arcsec"] else "-"
+            fwhm = f"{row['fwhm_px']:.1f} px" if row["fwhm_px"] else "-"
         text = row["cause"][:1].upper() + row["cause"][1:] if row["verdict"] else row["cause"]
         text += f" Action: {row['action']}" if row["action"] else ""
         self._print_line(self._format_name(row["file"], row["n_files"]), _grade_title(row["grade"]), fwhm, text.strip())

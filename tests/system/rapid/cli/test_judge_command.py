@@ -290,3 +290,10 @@ def test_a_mistake_is_named(arguments, status, message, tmp_path):
     process = run_judge(tmp_path / "raws", *arguments)
     assert (process.returncode, process.stdout) == (status, b"")
     assert message in process.stderr
+
+
+def test_without_a_pixel_scale_the_fwhm_is_given_only_in_pixels(tmp_path):
+    path = write_raw(tmp_path / "a.fits", 70, make_sky(SHAPE, fwhm_px=3.4), **SKY)
+    fits.delval(path, "FOCALLEN")
+    (row,) = judge_as_json(tmp_path, "a.fits").values()
+    assert (row["fwhm_arcsec"], row["fwhm_px"]) == (None, pytest.approx(3.4, rel=0.05))
