@@ -11,6 +11,9 @@ from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from replay.commands.arguments import read_day
 
+DEFAULT_DAY_OBS = 20261120
+"""The observing day of a night without a plan."""
+
 
 def simulate(
     plan: Annotated[
@@ -38,8 +41,11 @@ def simulate(
         int, typer.Option(min=0, help="With --camera: number of biases, of darks and of flats at the start.")
     ] = 0,
     day_obs: Annotated[
-        int, typer.Option(parser=read_day, metavar="DAY", help="With --camera: the observing day, such as 20261120.")
-    ] = 20261120,
+        int | None,
+        typer.Option(
+            parser=read_day, metavar="DAY", help="The observing day, such as 20261120; overrides the one in the plan."
+        ),
+    ] = None,
     stars: Annotated[int, typer.Option(min=0, help="With --camera: stars per detector.")] = 100,
     cadence: Annotated[float, typer.Option(min=0, help="Seconds between exposures; 0 for as fast as possible.")] = 0.0,
     seed: Annotated[int | None, typer.Option(help="Random seed; overrides the one in the plan.")] = None,
@@ -59,11 +65,13 @@ def simulate(
         raise ConfigurationError("plan", "use a plan or --camera, not both")
     night: NightPlan
     if camera is not None:
-        night = _make_simple_plan(camera, exposures, physical_filter, seeing, calibs, day_obs, stars, cadence)
+        night = _make_simple_plan(
+            camera, exposures, physical_filter, seeing, calibs, day_obs or DEFAULT_DAY_OBS, stars, cadence
+        )
     else:
         night = load_plan(plan_path or NIGHTS / "every_kind.yaml")
-    if seed is not None:
-        night = make_plan(night.model_dump() | {"seed": seed})
+    if overrides := {name: value for name, value in (("seed", seed), ("day_obs", day_obs)) if value is not None}:
+        night = make_plan(night.model_dump() | overrides)
     if recording is not None:
         if out is not None or s3:
             raise ConfigurationError("recording", "a recording is written instead of raws: omit --out and --s3")
