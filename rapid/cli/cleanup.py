@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.disk_space import format_size
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
@@ -109,7 +110,7 @@ def _format_totals(
     lines = [f"{'':20}{'retention':>10}{'files':>10}{'size':>10}  nights"]
     for category, total in totals.items():
         period = (
-            f"{policy.days[category]} days"
+            pluralize(policy.days[category], "day")
             if category in policy.days
             else "forever"
             if category.needs_retention_period
