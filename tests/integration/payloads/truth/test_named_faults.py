@@ -5,9 +5,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from tests.support.changed_exposures import Telescope, judge_changed_exposure, make_untouched, name_first_cause
+from tests.support.changed_exposures import judge_changed_exposure, make_untouched, name_first_cause
 from tests.support.changed_pixels import Change
-from tests.support.small_field import SmallField
 
 
 def everywhere(u, v):
@@ -48,11 +47,6 @@ FAULTS = {
     "bump": (Change("double", everywhere, 0.5, (17.0, 0.0)), "bad", "jumped by 3.4″", "double_stars.jump"),
     "no tracking": (Change("trail", everywhere, 0.0, (50.0, 20.0)), "bad", "trails of", "tracking.trails"),
 }
-
-
-@pytest.fixture(scope="module")
-def telescope(tmp_path_factory):
-    return Telescope(SmallField(tmp_path_factory.mktemp("field")))
 
 
 @pytest.mark.parametrize("has_catalogue", [True, False], ids=["catalogue", "earlier exposure"])

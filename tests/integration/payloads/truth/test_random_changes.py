@@ -7,7 +7,6 @@ import pytest
 
 from payloads.verdict.verdict import Judgement
 from tests.support.changed_exposures import (
-    Telescope,
     draw_changed_exposure,
     judge_changed_exposure,
     make_untouched,
@@ -16,7 +15,6 @@ from tests.support.changed_exposures import (
 )
 from tests.support.changed_pixels import Change
 from tests.support.followed_advice import FollowedAdvice, follow_advice
-from tests.support.small_field import SmallField
 
 SEEDS = [seed for seed in range(60) if len(draw_changed_exposure(seed).exposure.detectors) == 1]
 
@@ -25,8 +23,7 @@ MAX_UNHELPFUL_FRACTION = 0.07
 
 
 @pytest.fixture(scope="module")
-def observe(tmp_path_factory):
-    telescope = Telescope(SmallField(tmp_path_factory.mktemp("field")))
+def observe(telescope):
     return lambda what: judge_changed_exposure(what, telescope.take(what))
 
 
@@ -87,9 +84,8 @@ def test_look_alikes_get_a_remedy_that_helps(observe, case):
 @pytest.mark.parametrize(
     "seed", [7124, 7235, 50067, 40138, 50546], ids=["doubles", "trails", "some CCDs", "close doubles", "most CCDs"]
 )
-def test_optics_are_not_blamed_for_motion_in_a_part_of_the_field(seed, tmp_path):
-    what = draw_changed_exposure(seed)
-    verdict = judge_changed_exposure(what, Telescope(SmallField(tmp_path)).take(what)).verdict
+def test_optics_are_not_blamed_for_motion_in_a_part_of_the_field(observe, seed):
+    verdict = observe(draw_changed_exposure(seed)).verdict
     assert name_first_cause(verdict) == ("tracking.trails" if seed == 50546 else "blur.region")  # most stars are trails
     assert not {cause.kind for cause in verdict.causes} & {"focus", "tilt", "aberrations"}
 
