@@ -107,7 +107,9 @@ def test_a_bad_pattern_is_reported_with_its_position(expression, message):
     assert caught.value.message.splitlines()[-1].strip() in {"^", caught.value.message}
 
 
-def test_an_unknown_camera_is_reported():
+@pytest.mark.slow("the command asks Redis for the camera for three seconds")
+def test_an_unknown_camera_is_reported(monkeypatch, tmp_path):
+    monkeypatch.setenv("RAPID_REDIS_URL", f"unix://{tmp_path}/no-redis")  # The machine may have a Redis of its own.
     with pytest.raises(RapidError, match="no camera named nope"):
         rapid("all", "--camera", "nope")
 

@@ -115,6 +115,7 @@ async def test_a_missing_module_raises_an_error() -> None:
         await send_request(process, "anything")
 
 
+@pytest.mark.slow("the delay must be longer than the time limit")
 async def test_reported_delays_do_not_count_towards_the_time_limit(program: LineProcess) -> None:
     await send_request(program, "ready")
     program.timeout_s = 2.5
