@@ -58,14 +58,15 @@ def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:
     if delivered is None or zenith is None or comparison.budget is None:
         return None
     growth = min(delivered, zenith, key=attrgetter("sigma"))
-    jump = None if comparison.budget.is_fitted else _measure_fwhm_jump(comparison, error)
+    jump = None if comparison.budget.is_fitted else _measure_fwhm_jump(comparison)
     return max(filter(None, (growth, jump)), key=attrgetter("sigma"))
 
 
-def _measure_fwhm_jump(comparison: BaselineComparison, error: float) -> Deviation | None:
+def _measure_fwhm_jump(comparison: BaselineComparison) -> Deviation | None:
     """Return the change of the unexplained log FWHM since the last exposures of the field; None without enough of them.
 
-    The seeing drifts over minutes, so its scatter over a night overstates its change between two exposures.
+    The seeing drifts over minutes, so its scatter over a night overstates its change between two exposures. The
+    scatter of the series includes the error of a measurement, which is mostly the same for the same stars.
     """
     read = BaselineQuantity.LOG_REMAINDER.value.read
     series = [value for record in comparison.recent_identical_exposures if (value := read(record)) is not None]
@@ -75,7 +76,7 @@ def _measure_fwhm_jump(comparison: BaselineComparison, error: float) -> Deviatio
     misses = [abs(measured - predicted) for measured, predicted in zip(series[1:], predictions, strict=False)]
     scatter = max(MAD_TO_SIGMA * statistics.median(misses), MIN_JUMP_SCATTER)
     baseline = Baseline(value=predictions[-1], scatter=scatter, n=len(series))
-    return comparison.compare(value, baseline, error=error, is_from_series=True)
+    return comparison.compare(value, baseline, error=0.0, is_from_series=True)
 
 
 def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:

@@ -25,6 +25,8 @@ MIN_EXPECTED_STARS = 8
 LOST_STAR_FRACTION, MAX_REMAINING_STARS = 0.4, 12
 """Stars count as missing from an unrecognised field if fewer than this fraction of the expected ones, and fewer than
 this number, are found."""
+MIN_LOST_STAR_SIGMA = 2.4
+"""Minimum number of stars that are missing from a recognised field, in units of the counting error of the expected ones."""
 UNMATCHED_STAR_FRACTION = 0.5
 """Stars count as missing from a field that does not match the catalogue if fewer than this fraction of the usual number
 are found."""
@@ -216,7 +218,9 @@ def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
     if len(counts) < MIN_BASELINE_EXPOSURES:
         return False
     n_expected = statistics.median(counts) * comparison.features.electronics.n_results
-    return n_expected >= 2 * MIN_EXPECTED_STARS and sources.n_star_like < LOST_STAR_FRACTION * n_expected
+    return sources.n_star_like < min(
+        LOST_STAR_FRACTION * n_expected, n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
+    )
 
 
 def _lacks_catalogue_stars(comparison: BaselineComparison) -> bool:

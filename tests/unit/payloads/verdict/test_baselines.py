@@ -359,3 +359,15 @@ def test_the_growth_of_elongated_stars_is_that_of_their_whole_fwhm():
     series = make_steady_series(fwhm=3.87, ellipticity=0.45)
     verdict = judge_last([*series, make_features(12, fwhm=5.8, ellipticity=0.2)])
     assert "the FWHM is 48 % above its usual value" in verdict.text
+
+
+@pytest.mark.parametrize(("n_left", "kinds"), [(2, ["stars_missing"]), (5, [])])
+def test_the_loss_of_stars_of_a_sparse_field_must_exceed_their_counting_error(n_left, kinds):
+    series = make_steady_series(sources={"n_star_like": 13, "n_stars": 6, "is_recognised": True})
+    last = make_features(12, sources={"n_star_like": n_left, "n_stars": 2, "is_recognised": True})
+    assert reported(judge_last([*series, last])) == kinds
+
+
+def test_a_jump_of_the_fwhm_is_reported_even_if_it_leaves_only_two_stars():
+    two_stars = {"fwhm_arcsec": {"value": 3.8, "error": 0.55}, "is_certain": False}
+    assert reported(judge_last([*make_steady_series(), make_features(12, fwhm=3.8, psf=two_stars)])) == ["blur"]
