@@ -12,6 +12,7 @@ from rapid.publish.rubintv.keys import format_day_obs
 from tests.integration.rapid.publish.real_rubintv import BUCKET, LOCATION, RealRubinTV, today
 from tests.support.browser import open_browser
 from tests.support.s3 import CREDENTIALS
+from tests.support.waiting import wait_until
 
 PAGE_TIMEOUT_MS = 400_000
 """Timeout for a page to show something. RubinTV polls the bucket about once a second, and slower on a busy machine."""
@@ -204,10 +205,7 @@ def _check_admin(walk: PageVisitor) -> str:
     chips.locator("button").first.click()
     chips.locator("li", has_text=re.compile("^RAFT_CHECKERBOARD$")).click()
     expect(walk.page.locator("body")).to_contain_text("RAFT_CHECKERBOARD", timeout=PAGE_TIMEOUT_MS)
-    walk.page.wait_for_function(
-        """async url => { const got = await (await fetch(url)).json();
-             return got.some(entry => entry.value === "RAFT_CHECKERBOARD") }""",
-        arg=walk.rubintv.page("api/redis/controlvalues"),
-    )
+    address = walk.rubintv.page("api/redis/controlvalues")
+    wait_until(lambda: any(entry["value"] == "RAFT_CHECKERBOARD" for entry in walk.page.request.get(address).json()))
     walk.picture("admin")
     return "admin page: a chip selection, confirmed by its readback"
