@@ -152,7 +152,8 @@ class StarSearch:
         # are the same fraction of the peak for all stars.
         stars = measure(x, y)
         ring_excess = stars.background - sky_level_at(self.sky, stars.x, stars.y)
-        wing_fraction = np.clip(ring_excess @ stars.peak / max(stars.peak @ stars.peak, 1e-30), 0.0, MAX_WING_FRACTION)
+        fitted_fraction = float(ring_excess @ stars.peak) / max(float(stars.peak @ stars.peak), 1e-30)
+        wing_fraction = min(max(fitted_fraction, 0.0), MAX_WING_FRACTION)
         return measure(stars.x, stars.y, level=stars.background - wing_fraction * stars.peak)
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:
