@@ -18,7 +18,7 @@ from payloads.quality.sky import (
     choose_bin_factor,
     sky_level_at,
 )
-from payloads.quality.source_survey import survey_sources
+from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import repair_spikes
 from payloads.quality.star_search import StarSearch
 from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
@@ -142,7 +142,7 @@ def measure_quality(
     mask = None if mask is None else np.ascontiguousarray(mask, dtype=np.int32)
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
     original_image = image
-    image, sky, sources, morphology, has_many_spikes = survey_sources(
+    image, sky, sources, morphology, has_many_spikes = search_sources(
         image, mask, factor=factor, threshold_sigma=settings.detection_sigma, workspace=workspace, blocks=blocks
     )
     empty = np.zeros(0)

@@ -26,7 +26,7 @@ MIN_BOX_SIGMA = 8.0
 """Minimum side of a background cell in standard deviations of a star. A smaller cell includes a part of the star."""
 
 
-class SourceSurvey(NamedTuple):
+class FoundSources(NamedTuple):
     """The sources of an image, without hot pixels and cosmic rays.
 
     Attributes
@@ -42,7 +42,7 @@ class SourceSurvey(NamedTuple):
     has_many_spikes: bool
 
 
-def survey_sources(
+def search_sources(
     image: NDArray[np.float32],
     mask: NDArray[np.int32] | None,
     *,
@@ -50,23 +50,23 @@ def survey_sources(
     threshold_sigma: float,
     workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
-) -> SourceSurvey:
+) -> FoundSources:
     """Measure the sky, and detect and classify the sources. The parameters are those of `payloads.quality.sky`."""
 
-    def survey(min_box_px: float) -> SourceSurvey:
+    def search(min_box_px: float) -> FoundSources:
         sky = measure_sky(image, mask, factor=factor, min_box_px=min_box_px, workspace=workspace, blocks=blocks)
         detections = detect_sources(sky, threshold_sigma=threshold_sigma, workspace=workspace)
         if sky.level is None:
-            return SourceSurvey(image, sky, detections, Morphology(), has_many_spikes=False)
+            return FoundSources(image, sky, detections, Morphology(), has_many_spikes=False)
         pixels, sky = flatten_background(image, sky) if sky.has_diffuse_light else (image, sky)
         sources = remove_spikes(detections, pixels, mask, sky)
         has_many_spikes = len(detections) - len(sources) > MAX_SPIKE_RATIO * len(sources)
-        return SourceSurvey(pixels, sky, sources, measure_morphology(pixels, mask, sky, sources), has_many_spikes)
+        return FoundSources(pixels, sky, sources, measure_morphology(pixels, mask, sky, sources), has_many_spikes)
 
-    fine = survey(MIN_BOX_PX)
+    fine = search(MIN_BOX_PX)
     # If no source was traced, the small cells may have absorbed large ones.
     min_box_px = MIN_BOX_SIGMA * (fine.morphology.minor_px or math.inf)
     if not fine.sky.has_diffuse_light or min_box_px <= MIN_BOX_PX:
         return fine
-    coarse = survey(min_box_px)
+    coarse = search(min_box_px)
     return coarse._replace(sky=replace(coarse.sky, noise=fine.sky.noise))
