@@ -44,7 +44,7 @@ class BackgroundMesh(NamedTuple):
     level_map : ndarray of shape (ceil(height / stride), ceil(width / stride)), float32
         The level in every ``stride``-th row and column of blocks.
     cell_levels
-        The values of the map at a spacing of half a cell.
+        The values of the map at a spacing of half a cell, without the light that `subtract_diffuse_light` adds to it.
     scatter
         The scatter of the blocks within a cell.
     """
@@ -89,14 +89,16 @@ def _measure_mesh(
     background = sep.Background(sampled, mask=excluded, bw=width, bh=height, fw=filter_cells, fh=filter_cells)
     level_map = background.back(dtype=np.float32)
     half = max(1, cell // 2)
-    return BackgroundMesh(level_map, stride, level_map[::half, ::half], float(background.globalrms))
+    return BackgroundMesh(level_map, stride, level_map[::half, ::half].copy(), float(background.globalrms))
 
 
 def subtract_background(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int) -> BackgroundMesh:
     """Subtract the background in place, and return it. ``cell`` is the side of a cell [blocks]."""
     mesh = _measure_mesh(blocks, not_sky, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
     steps = np.concatenate([np.abs(np.diff(mesh.cell_levels, axis=axis)).ravel() for axis in (0, 1)])
-    noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * _measure_noise_from_differences(blocks, not_sky) or math.inf)
+    # The differences are all zero if the sky is clipped to a constant.
+    difference_noise = _measure_noise_from_differences(blocks, not_sky) or math.inf
+    noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * difference_noise)
     if steps.size and 2.0 * median(steps) > MAX_SLOPE_FRACTION * noise:
         # The sky is too steep for these cells: the steps of the map would be as large as the noise.
         mesh = _measure_mesh(blocks, not_sky, cell=cell // 2, stride=1)

@@ -36,6 +36,7 @@ FINE_BOX_DIVISORS = (2, 4, 4)
 The last pass is repeated, because the level of a cell is its average, and so misses a part of any curvature.
 """
 MIN_BOX_PX = BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
+"""Side of the smallest of these cells [full-resolution px]."""
 N_NOISE_SAMPLES = 65_536
 """Number of pixels for the noise: their clipped scatter is accurate to 0.3 %."""
 NOISY_TILE_BLOCKS = 32
