@@ -10,6 +10,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.errors import ConfigurationError
 from replay.commands.simulate import simulate
 from replay.demo import NIGHTS, prepare_folder
+from replay.recording.files import read_recording
 from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan, load_plan
 from replay.simulated.recording_of_plan import recording_of_plan
@@ -217,3 +218,8 @@ def test_a_packaged_plan_is_found_by_name_with_the_camera_beside_it(tmp_path, mo
 def test_a_header_card_that_fits_cannot_hold_is_refused(cards):
     with pytest.raises(ValueError, match="header_cards"):
         NightPlan(camera="LATISS", day_obs=20261120, blocks=[{"kind": "bias", "n": 1}], header_cards=cards)
+
+
+def test_the_day_on_the_command_line_overrides_that_of_a_plan(tmp_path):
+    simulate(NIGHTS / "small_telescope.yaml", day_obs=20260615, recording=tmp_path / "night.zip")
+    assert {exposure_id // 100_000 for exposure_id in read_recording(tmp_path / "night.zip").exposures} == {20260615}
