@@ -5,6 +5,8 @@ A target receives keys and bytes. Targets that damage, delay or lose raws wrap a
 
 import contextlib
 import json
+import threading
+import time
 import urllib.request
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
@@ -35,6 +37,7 @@ from replay.recording.events import (
 from replay.simulated.fits_writer import write_atomically
 
 NOTIFY_TIMEOUT_S = 10.0
+REQUEST_READ_TIMEOUT_S, REQUEST_POLL_INTERVAL_S = 60.0, 0.05
 
 
 class RawTarget(Protocol):
@@ -171,7 +174,21 @@ class SystemTarget:
         spec = RequestSpec.model_validate_json(json.dumps(event.spec))
         replayed_id = self._requests.post(spec, by=event.by, door=event.door or "redis")
         self.tickets[event.request_id] = replayed_id
+        if spec.select.next is not None:
+            self._wait_until_read(replayed_id)
         return replayed_id
+
+    def _wait_until_read(self, request_id: str) -> None:
+        """Wait until the head has read a request, or until `REQUEST_READ_TIMEOUT_S` has passed.
+
+        The *next* exposures are counted from that moment, and a fast replay may otherwise deliver one before it.
+        """
+        deadline_s = time.monotonic() + REQUEST_READ_TIMEOUT_S
+        while time.monotonic() < deadline_s:
+            with contextlib.suppress(NotFoundError):
+                if self._requests.read(request_id).state is not RequestState.POSTED:
+                    return
+            threading.Event().wait(REQUEST_POLL_INTERVAL_S)
 
     def cancel(self, event: CancelEvent) -> None:
         """Cancel a request that was played."""
