@@ -45,7 +45,9 @@ def is_damaged_file_error(code: object) -> bool:
 
 
 def read_modification_time(uri: str) -> datetime | None:
-    """Return when a file was written; None for an object in a bucket, or a file that is gone."""
+    """Return when a file was written; None for an empty URI, an object in a bucket, or a file that is gone."""
+    if not uri:  # As a path, it would be the working directory.
+        return None
     try:
         return datetime.fromtimestamp(Path(split_uri(uri)[0]).stat().st_mtime, UTC)
     except (OSError, ValueError, OverflowError):

@@ -1,6 +1,7 @@
 """The head raises and resolves alerts, with a real Redis, a real InfluxDB and librdkafka's own broker."""
 
 import asyncio
+import os
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -129,7 +130,11 @@ async def test_old_exposures_and_foreign_files_notify_nobody(night):
     assert (present.trouble.severity, present.trouble.exposures) == ("warning", (2025112000002,))
 
 
-async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_arrives(night):
+async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_arrives(night, monkeypatch, tmp_path):
+    # An announcement without a file must not take its time from the working directory.
+    (old_folder := tmp_path / "old").mkdir()
+    os.utime(old_folder, (0, 0))
+    monkeypatch.chdir(old_folder)
     arriving, exposure_id = RecentExposures(), CAMERA.day_obs_at(datetime.now(UTC)) * 100_000 + 7
     for announced in (exposure_id, 2025112000007):  # the second is of an old night
         arriving.get(announced).read_out_names = frozenset({"R22_S11"})
