@@ -1,7 +1,9 @@
 """`rapid replay simulate`: simulate a night from a plan, or from a few options."""
 
 import os
+import sys
 import threading
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -13,6 +15,22 @@ from replay.commands.arguments import read_day
 
 DEFAULT_DAY_OBS = 20261120
 """The observing day of a night without a plan."""
+
+
+@dataclass(frozen=True)
+class CameraOptions:
+    """The options that describe a night without a plan. Each field has the name of its option."""
+
+    exposures: int = 10
+    filter: str | None = None
+    seeing: float = 0.8
+    calibs: int = 0
+    stars: int = 100
+
+    def list_changed(self) -> list[str]:
+        """Return the options that differ from their defaults, as they are typed."""
+        defaults = asdict(CameraOptions())
+        return [f"--{name}" for name, value in asdict(self).items() if value != defaults[name]]
 
 
 def simulate(
@@ -32,21 +50,21 @@ def simulate(
     ] = None,
     exposures: Annotated[
         int, typer.Option("--exposures", "-n", min=1, help="With --camera: number of exposures.")
-    ] = 10,
+    ] = CameraOptions.exposures,
     physical_filter: Annotated[
         str | None, typer.Option("--filter", help="With --camera: the filter; an r filter by default.")
     ] = None,
-    seeing: Annotated[float, typer.Option(min=0.1, help="With --camera: the seeing [arcsec].")] = 0.8,
+    seeing: Annotated[float, typer.Option(min=0.1, help="With --camera: the seeing [arcsec].")] = CameraOptions.seeing,
     calibs: Annotated[
         int, typer.Option(min=0, help="With --camera: number of biases, of darks and of flats at the start.")
-    ] = 0,
+    ] = CameraOptions.calibs,
     day_obs: Annotated[
         int | None,
         typer.Option(
             parser=read_day, metavar="DAY", help="The observing day, such as 20261120; overrides the one in the plan."
         ),
     ] = None,
-    stars: Annotated[int, typer.Option(min=0, help="With --camera: stars per detector.")] = 100,
+    stars: Annotated[int, typer.Option(min=0, help="With --camera: stars per detector.")] = CameraOptions.stars,
     cadence: Annotated[float, typer.Option(min=0, help="Seconds between exposures; 0 for as fast as possible.")] = 0.0,
     seed: Annotated[int | None, typer.Option(help="Random seed; overrides the one in the plan.")] = None,
     threads: Annotated[int, typer.Option(min=1, help="Number of CCDs simulated in parallel.")] = os.cpu_count() or 2,
@@ -64,12 +82,13 @@ def simulate(
     if camera is not None and plan_path is not None:
         raise ConfigurationError("plan", "use a plan or --camera, not both")
     night: NightPlan
+    options = CameraOptions(exposures, physical_filter, seeing, calibs, stars)
     if camera is not None:
-        night = _make_simple_plan(
-            camera, exposures, physical_filter, seeing, calibs, day_obs or DEFAULT_DAY_OBS, stars, cadence
-        )
+        night = _make_simple_plan(camera, options, day_obs=day_obs or DEFAULT_DAY_OBS, cadence=cadence)
     else:
         night = load_plan(plan_path or NIGHTS / "every_kind.yaml")
+        if ignored := options.list_changed():
+            print(f"rapid: ignored without --camera: {', '.join(ignored)}. Change the plan instead.", file=sys.stderr)
     if overrides := {name: value for name, value in (("seed", seed), ("day_obs", day_obs)) if value is not None}:
         night = make_plan(night.model_dump() | overrides)
     if recording is not None:
@@ -82,33 +101,26 @@ def simulate(
     _write_raws(night, out, s3=s3, cadence=cadence, threads=threads, plain=plain)
 
 
-def _make_simple_plan(
-    camera: str,
-    n_exposures: int,
-    physical_filter: str | None,
-    seeing: float,
-    calibs: int,
-    day_obs: int,
-    stars: int,
-    cadence: float,
-) -> Any:
+def _make_simple_plan(camera: str, options: CameraOptions, *, day_obs: int, cadence: float) -> Any:
     from rapid.system.camera import load_and_register_camera
     from replay.simulated.plan import choose_default_filter, make_plan
 
     camera_definition = load_and_register_camera(camera)
-    physical_filter = physical_filter or choose_default_filter(camera_definition)
+    physical_filter = options.filter or choose_default_filter(camera_definition)
     blocks: list[dict[str, Any]] = []
-    if calibs:
+    if calibs := options.calibs:
         blocks = [
             {"kind": "bias", "n": calibs},
             {"kind": "dark", "n": calibs, "exposure_time_s": 30},
             {"kind": "flat", "n": calibs, "physical_filter": physical_filter},
         ]
-    blocks.append({"kind": "science", "n": n_exposures, "physical_filter": physical_filter, "seeing_arcsec": seeing})
+    blocks.append(
+        {"kind": "science", "n": options.exposures, "physical_filter": physical_filter, "seeing_arcsec": options.seeing}
+    )
     fields: dict[str, Any] = {
         "camera": camera_definition.name,
         "day_obs": day_obs,
-        "stars_per_detector": stars,
+        "stars_per_detector": options.stars,
         "blocks": blocks,
     }
     return make_plan(fields | ({"cadence_s": cadence} if cadence else {}))

@@ -223,3 +223,8 @@ def test_a_header_card_that_fits_cannot_hold_is_refused(cards):
 def test_the_day_on_the_command_line_overrides_that_of_a_plan(tmp_path):
     simulate(NIGHTS / "small_telescope.yaml", day_obs=20260615, recording=tmp_path / "night.zip")
     assert {exposure_id // 100_000 for exposure_id in read_recording(tmp_path / "night.zip").exposures} == {20260615}
+
+
+def test_options_that_a_plan_leaves_without_effect_are_named(tmp_path, capsys):
+    simulate(NIGHTS / "small_telescope.yaml", exposures=3, seeing=2.0, recording=tmp_path / "night.zip")
+    assert "ignored without --camera: --exposures, --seeing." in capsys.readouterr().err
