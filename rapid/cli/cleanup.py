@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plurals import pluralize
-from rapid.cli.disk_space import format_size
+from rapid.cli.disk_space import describe_disk, format_size, read_disk_forecasts
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -90,14 +90,18 @@ def cleanup(
                 locations += sorted(
                     f"{batch.store.url(file.key.rpartition('/')[0])}/{file.name}" for file in batch.files
                 )
+        disks = [] if list_files and not as_json else read_disk_forecasts(stores.settings)
     if as_json:
         categories = {category.value: asdict(total) for category, total in totals.items()}
         print_json(
-            {"is_deleted": delete, **categories, "errors": errors} | ({"files": locations} if list_files else {})
+            {"is_deleted": delete, **categories, "errors": errors, "disks": [asdict(disk) for disk in disks]}
+            | ({"files": locations} if list_files else {})
         )
     else:
         for line in locations if list_files else _format_totals(totals, cleaner.policy, is_deleted=delete):
             print(line)
+        for disk in disks:
+            print(describe_disk(disk, action="Shorten the retention periods, or move raws away."))
     for error in errors:
         print(f"rapid: {error}", file=sys.stderr)
     if errors:

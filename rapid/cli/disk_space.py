@@ -1,4 +1,4 @@
-"""Describe how many more nights of data fit on the disks, for `rapid status`."""
+"""Describe how many more nights of data fit on the disks, for `rapid status` and `rapid cleanup`."""
 
 from contextlib import closing
 from datetime import UTC, datetime
@@ -55,8 +55,8 @@ def is_nearly_full(forecast: "DiskForecast") -> bool:
     return forecast.nights_left is not None and forecast.nights_left < MIN_NIGHTS_LEFT
 
 
-def describe_disk(forecast: "DiskForecast") -> str:
-    """Return a sentence about the space that is left on a disk."""
+def describe_disk(forecast: "DiskForecast", *, action: str = "Run `rapid cleanup`, or move raws away.") -> str:
+    """Return a sentence about the space that is left on a disk, and the ``action`` if it is nearly full."""
     nights = forecast.nights_left
     duration = (
         "more than ten years"
@@ -66,5 +66,5 @@ def describe_disk(forecast: "DiskForecast") -> str:
         else f"about {nights} night{'s' * (nights > 1)}"
     )
     sizes = f"{format_size(forecast.free_bytes)} free, {format_size(forecast.bytes_per_night)} per night, including any raws on this disk"
-    action = " Run `rapid cleanup`, or move raws away." if is_nearly_full(forecast) else ""
-    return f"The disk of {forecast.folder} will last {duration} ({sizes}).{action}"
+    sentence = f"The disk of {forecast.folder} will last {duration} ({sizes})."
+    return f"{sentence} {action}" if is_nearly_full(forecast) else sentence

@@ -23,7 +23,7 @@ from rapid.stores.results.models import CalibState
 from rapid.stores.results.registry import CLEANUP_AUTHOR
 from rapid.stores.results.store import open_results
 from rapid.stores.retention.cleanup import Cleanup
-from rapid.stores.retention.forecast import forecast_disks
+from rapid.stores.retention.forecast import MAX_NIGHTS, forecast_disks
 from rapid.stores.retention.models import FileCategory, RetentionPolicy
 from tests.support.paths import ROOT
 from tests.support.records import make_result, make_summary
@@ -265,6 +265,20 @@ def test_the_command_shows_what_it_would_delete_and_then_deletes_it(folder, tmp_
     report = json.loads(invoke(tmp_path, "--keep-star-lists-days", "5", "--delete", "--json"))
     assert report["star_lists"] == {"n_files": 1, "size_bytes": 1000, "n_recent": 0, "nights": [20200101]}
     assert set(folder.list()) == set(keys.values()) - {keys["stars"]}
+
+
+def test_the_command_says_how_long_the_disk_will_last_without_a_running_system(folder, tmp_path, monkeypatch):
+    usage = shutil.disk_usage(tmp_path)._replace(free=25 * 10**8)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
+    results = open_results(str(tmp_path / "results.sqlite"))
+    keys = store_exposure(results, folder, 20200101)
+    results.close()
+    os.truncate(folder.root / keys["mosaic"], 10**9)
+    last_line = invoke(tmp_path).splitlines()[-1]
+    assert "will last about 2 nights" in last_line
+    assert last_line.endswith("Shorten the retention periods, or move raws away.")
+    (disk,) = json.loads(invoke(tmp_path, "--keep-pictures-days", "0", "--json"))["disks"]
+    assert (disk["nights_left"] or MAX_NIGHTS) > 100
 
 
 @pytest.mark.parametrize("release", ["e761e73", "2e0fdabf", "2dc2454f"])
