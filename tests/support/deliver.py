@@ -6,8 +6,7 @@ from contextlib import asynccontextmanager
 
 from rapid.publish.delivery import Delivery
 from rapid.stores.results.changes import DeliveryLedger
-
-TIMEOUT_S = 60.0
+from tests.support.waiting import TIMEOUT_S
 
 
 @asynccontextmanager

@@ -11,7 +11,6 @@ import redis
 from rapid.board.dispatch.valkey import free_port, server_binary
 from tests.support.waiting import wait_until
 
-WAIT_S = 60.0
 TAKEN_FOR_DEAD_MS = 500
 
 

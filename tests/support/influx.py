@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from rapid.board.dispatch.valkey import free_port
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 CONFIG = """
 reporting-disabled = true
@@ -52,7 +52,7 @@ class Influx:
     def query(self, text: str, database: str = "") -> list[dict]:
         """Return the rows of a query, each as a dictionary with its tags."""
         body = urllib.parse.urlencode({"q": text, "db": database, "epoch": "ns"}).encode()
-        with urllib.request.urlopen(f"{self.url}/query", data=body, timeout=30) as answer:  # noqa: S310 - our own server
+        with urllib.request.urlopen(f"{self.url}/query", data=body, timeout=TIMEOUT_S) as answer:  # noqa: S310 - our own server
             document = json.load(answer)
         rows = []
         for result in document["results"]:
@@ -82,7 +82,7 @@ def serve_influx(folder: Path) -> Iterator[Influx]:
         finally:
             server.terminate()
             try:
-                server.wait(20)
+                server.wait(TIMEOUT_S)
             except subprocess.TimeoutExpired:
                 server.kill()
                 server.wait()

@@ -13,7 +13,7 @@ import pytest
 import sqlalchemy as sa
 
 from rapid.board.dispatch.valkey import free_port
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 POOL_SIZE = 3
 """The number of server connections. It is below that of the clients, so one client's transactions use several."""
@@ -49,7 +49,7 @@ def serve_pgbouncer(postgres_url: str) -> Iterator[str]:
             yield url
         finally:
             process.terminate()
-            process.wait(20)
+            process.wait(TIMEOUT_S)
 
 
 def _answers(url: str) -> bool:

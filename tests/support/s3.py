@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import boto3
 from botocore.config import Config
 
-START_TIMEOUT_S = 60.0
+from tests.support.waiting import TIMEOUT_S
 
 _SERVE = """
 import sys
@@ -64,15 +64,15 @@ def serve_s3() -> Iterator[S3Server]:
     try:
         with selectors.DefaultSelector() as selector:
             selector.register(process.stdout, selectors.EVENT_READ)
-            if not selector.select(START_TIMEOUT_S):
-                raise TimeoutError(f"moto's server did not start in {START_TIMEOUT_S} s")
+            if not selector.select(TIMEOUT_S):
+                raise TimeoutError(f"moto's server did not start in {TIMEOUT_S} s")
         port = process.stdout.readline().strip()
         if not port:
             raise ChildProcessError("moto's server ended at its start: is moto[server] installed?")
         yield S3Server(f"http://127.0.0.1:{port}", process)
     finally:
         process.kill()
-        process.wait(10)
+        process.wait(TIMEOUT_S)
         process.stdout.close()
         for name, value in before.items():
             if value is None:

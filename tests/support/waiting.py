@@ -11,6 +11,8 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import TypeVar
 
 TIMEOUT_S = 200.0
+BEYOND_TIMEOUT_S = 1.25 * TIMEOUT_S
+"""The timeout of a call that something must wake, so that the test fails before the call ends by itself."""
 INTERVAL_S = 0.05
 
 T = TypeVar("T")

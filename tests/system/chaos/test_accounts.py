@@ -20,6 +20,7 @@ from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChe
 from replay.recording.delivered import Delivery, DeliveryLog
 from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 EXPOSURE = 2026112000001
 RAW_SHA256 = "1" * 64
@@ -48,11 +49,11 @@ class SmallNight:
             )
         )
         for _ in range(2):
-            job = self.board.claim(WorkerSpec(worker_id="w"), timeout_s=5.0)
+            job = self.board.claim(WorkerSpec(worker_id="w"), timeout_s=TIMEOUT_S)
             assert job is not None
             self.store_result(job.detector)
             self.board.complete(job, {})
-        gather = self.board.next_gather("g", timeout_s=5.0)
+        gather = self.board.next_gather("g", timeout_s=TIMEOUT_S)
         assert gather is not None
         self.store_summary(version=1)
         self.board.complete_gather(gather, {})

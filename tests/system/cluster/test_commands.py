@@ -29,7 +29,8 @@ def plan(*arguments: str) -> tuple[int, str]:
         ("--camera LATISS --node-memory 1", "a worker needs 1 core and"),
     ],
 )
-def test_an_impossible_plan_is_refused_with_its_reason(arguments, message):
+def test_an_impossible_plan_is_refused_with_its_reason(arguments, message, monkeypatch, tmp_path):
+    monkeypatch.setenv("RAPID_REDIS_URL", f"unix://{tmp_path}/none")  # An unknown camera is looked up in Redis.
     status, output = plan(*arguments.split())
     assert status != 0
     assert message in re.sub(r"\s+", " ", output)

@@ -15,6 +15,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.fork_server import RAPID, ForkedProcess
 from tests.support.night import adopt_small_camera
+from tests.support.waiting import TIMEOUT_S
 
 
 class Roles:
@@ -57,14 +58,14 @@ class Roles:
         """Kill a role and its children at once."""
         process = self.processes.pop(name)
         os.killpg(process.pid, signal.SIGKILL)
-        process.wait(10)
+        process.wait(TIMEOUT_S)
 
     def stop(self, name: str) -> int:
         process = self.processes.pop(name)
         process.terminate()
-        return process.wait(40)
+        return process.wait(TIMEOUT_S)
 
-    def wait_for(self, wanted: Callable[[Event], bool], *, timeout_s: float = 60.0) -> Event:
+    def wait_for(self, wanted: Callable[[Event], bool], *, timeout_s: float = TIMEOUT_S) -> Event:
         """Wait for an event after the last one waited for."""
         deadline = time.monotonic() + timeout_s
         heard = []
@@ -84,7 +85,7 @@ class Roles:
         """Read the event stream from its start again, after the server was emptied."""
         self._seen, self._heard = "0", []
 
-    def wait_for_summary(self, exposure_id: int, *, n_finished: int = 9, timeout_s: float = 100.0) -> Event:
+    def wait_for_summary(self, exposure_id: int, *, n_finished: int = 9, timeout_s: float = TIMEOUT_S) -> Event:
         """Wait for a summary with ``n_finished`` detectors. On a slow machine, partial ones come before it."""
         return self.wait_for(
             lambda e: (

@@ -10,13 +10,13 @@ from rapid.board.dispatch.models import EventKind
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult
 from tests.support.guider import make_guider_raw, make_stamps
+from tests.support.waiting import TIMEOUT_S
 from tests.system.rapid.conftest import Roles
 
 CAMERA = "LSSTCam"
 N_STAMPS = 12
 AMPLITUDE_PX = 1.0
 ARCSEC_PER_PX = 0.2
-WAIT_S = 180.0
 SETTINGS = {"camera": CAMERA, "gather_timeout_s": 600, "regather_timeout_s": 900, "deadline_s": 900}
 """Long timeouts, so that a slow machine produces no additional, partial version of a summary."""
 
@@ -44,7 +44,7 @@ def take(roles: Roles, seq_num: int, folder: str = "first") -> int:
 def wait_for_gathered(roles: Roles, exposure: int) -> None:
     roles.wait_for(
         lambda event: event.kind is EventKind.SUMMARY_READY and event.batch_id == f"prompt.{exposure}.guider",
-        timeout_s=WAIT_S,
+        timeout_s=TIMEOUT_S,
     )
 
 

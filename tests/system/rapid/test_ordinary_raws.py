@@ -17,7 +17,7 @@ from rapid.stores.results.store import open_results
 from tests.support.ordinary import move_to, put, put_archive, put_expanding, put_with_odd_name, take_again
 from tests.support.raws import make_raw, raw_name
 from tests.support.records import make_result, make_summary
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 N_BACKLOG_RAWS = 300
 """Number of exposures that exist when the head starts. It is more than the head keeps in memory in full."""
@@ -58,7 +58,7 @@ class RunningHead:
 
     def stop(self) -> None:
         self._process.terminate()
-        self._process.wait(30)
+        self._process.wait(TIMEOUT_S)
 
     def count_in_log(self, text: str) -> int:
         return self.log.read_text().count(text)

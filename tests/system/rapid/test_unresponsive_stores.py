@@ -17,7 +17,7 @@ from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.postgres import frozen, serve_postgres
 from tests.support.s3 import serve_s3
 from tests.support.silent_disk import mounted, suspended
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = [pytest.mark.slow("a store counts as silent after seconds"), pytest.mark.timeout(600)]
 
@@ -87,7 +87,7 @@ def test_a_frozen_postgresql_is_named_and_does_not_delay_a_stop(tmp_path, monkey
             assert night.get("readyz").status_code == 503
             head = night.roles.processes()["head"]
             psutil.Process(head).terminate()
-            night.roles.wait_for_end("head", head, timeout_s=30)
+            night.roles.wait_for_end("head", head, timeout_s=TIMEOUT_S)
         night.wait_for_summary(exposure_id)
 
 

@@ -19,6 +19,7 @@ from replay.recording.files import read_recording, write_recording
 from replay.recording.live import LiveRecorder
 from replay.recording.recorder import Recorder
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 from tests.system.replay.conftest import make_night
 
 BIAS = [{"kind": "bias", "n": 2}]
@@ -94,7 +95,7 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
             def cancel_between(exposure):
                 if exposure == max(night.exposures):
                     canceled = announcements.cancel(NextVisitCanceled(groupId="gone"))
-                    asyncio.run_coroutine_threadsafe(canceled, loop).result(30)
+                    asyncio.run_coroutine_threadsafe(canceled, loop).result(TIMEOUT_S)
 
             target = DirectoryTarget(tmp_path / "raws")
             await asyncio.to_thread(Player(night, target, NightClock(math.inf), before_exposure=cancel_between).run)

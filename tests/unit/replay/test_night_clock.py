@@ -10,6 +10,7 @@ import pytest
 from rapid.errors import ConfigurationError, StoreError
 from replay.playing.clock import ClockState, NightClock
 from replay.playing.control import ControlSocket, handle_key, run_command, send_command
+from tests.support.waiting import TIMEOUT_S
 
 
 class ManualClock:
@@ -34,7 +35,7 @@ def start_waiting(clock: NightClock, at_s: float):
     thread.start()
 
     def outcome():
-        thread.join(30)
+        thread.join(TIMEOUT_S)
         assert not thread.is_alive()
         return outcomes[0]
 

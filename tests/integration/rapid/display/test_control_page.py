@@ -11,6 +11,7 @@ from pydantic import SecretStr
 from rapid.board.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -324,7 +325,7 @@ def test_a_detector_is_excluded_with_a_reason_and_included_again(open_control, e
 
 def test_nothing_is_covered_on_a_laptop(open_control, url, stage):
     headers = {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=20)
+    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=TIMEOUT_S)
     page = open_control(token="", width=1366, height=768)
     page.locator("#modes").get_by_text("Exclude").click()
     click_detector(page, stage, "R22_S21")
@@ -367,7 +368,7 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
 def test_an_exclusion_by_another_user_appears_without_a_reload(open_control, url):
     page = open_control(token="")
     headers = {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=20)
+    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=TIMEOUT_S)
     read_plane_label(page, "1 excluded")
     expect(page.locator("#plane-note")).to_contain_text("1 of them excluded")
     expect(page.locator("#off tbody tr")).to_contain_text("R22_S11")

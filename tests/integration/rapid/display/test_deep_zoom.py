@@ -192,7 +192,7 @@ def test_plots_appear_on_an_open_page(exposure, address, open_page, summary):
     made = exposure.draw(summary)
     key = BatchKey(exposure_id=exposure.exposure_id, pipeline="quicklook")
     exposure.stage.board.publish(EventKind.PRODUCTS_ADDED, batch=key, data={"version": 1, "products": made})
-    expect(page.locator("#psf")).to_be_visible(timeout=15_000)
+    expect(page.locator("#psf")).to_be_visible()
     table = page.locator("#visit-summary")
     expect(table).to_have_attribute("href", f"/products/{made['visit_summary']}")
     response = get(address, f"/products/{made['visit_summary']}")

@@ -394,7 +394,7 @@ def test_a_lost_connection_dims_every_page_then_they_catch_up_without_a_reload(o
     log.write(stage.camera.name, DAY_OBS, author="ann", now=stage.now, text="clouds came in")
     with serve_display(stage.settings, port=int(address.rsplit(":", 1)[1])):
         for page in pages:
-            expect(page.locator("#lost")).to_be_hidden(timeout=20_000)
+            expect(page.locator("#lost")).to_be_hidden()
             expect(page.locator("main")).to_have_css("opacity", "1")
             expect(page.locator("#live")).to_have_text("live")
         expect(focus.locator("#sweep")).to_have_attribute("data-points", "6")

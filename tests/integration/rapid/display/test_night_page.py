@@ -11,6 +11,7 @@ from pydantic import SecretStr
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -179,7 +180,9 @@ def test_night_log_flags_are_a_live_column_that_can_be_filtered(open_page, stage
     expect(page.locator("#live")).to_have_text("live")
     expect(page.locator("tr[data-id] .flag")).to_have_text(["junk"])
     body = {"exposure_id": DAY_OBS * 100_000 + 4, "flag": "questionable"}
-    response = httpx.post(f"{address}/api/log", json=body, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=20.0)
+    response = httpx.post(
+        f"{address}/api/log", json=body, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S
+    )
     assert response.is_success, response.text
     expect(page.locator("tr[data-id] .flag")).to_have_text(["questionable", "junk"])
     page.get_by_label("Filter Observer flag").fill("junk")

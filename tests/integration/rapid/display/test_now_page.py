@@ -215,7 +215,7 @@ def test_a_lost_connection_dims_the_page_and_says_since_when_then_catches_up(ope
     stage.gather()
     stage.post(2)
     with serve_display(stage.settings, port=int(url.rsplit(":", 1)[1])):
-        expect(page.locator("#lost")).to_be_hidden(timeout=20_000)
+        expect(page.locator("#lost")).to_be_hidden()
         expect(page.locator("#seq")).to_have_text("000002")
         expect(page.locator("#night-note")).to_have_text("2 exposures")
         expect(page.locator("main")).to_have_css("opacity", "1")
@@ -381,7 +381,7 @@ def test_eight_tabs_of_one_browser_are_all_live_with_pictures(browser, stage, ur
     with browser.new_context() as context:
         tabs = [context.new_page() for _ in range(8)]
         for tab in tabs:
-            tab.goto(url, wait_until="domcontentloaded", timeout=20_000)
+            tab.goto(url, wait_until="domcontentloaded")
             expect(tab.locator("#live")).to_have_text("live")
         tabs.pop().close()
         stage.post(2)

@@ -20,6 +20,7 @@ from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import make_jpeg, sky_metrics
 from tests.integration.rapid.display.test_api import wait_for_rebuild
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.display.test_headline import blurred
 
 
@@ -126,7 +127,7 @@ def test_ccds_that_were_not_read_out_are_named_first(open_page, stage, serve):
 def test_a_script_reads_the_verdict_with_its_evidence(stage, serve):
     write_summary(stage, 1, metrics={}, verdict=blurred())
     url = serve(stage.settings.model_copy(update={"troubleshooting": {"focus": "https://site/focus"}}))
-    response = httpx.get(f"{url}/api/exposures/2026112000001/verdict", timeout=30.0).json()
+    response = httpx.get(f"{url}/api/exposures/2026112000001/verdict", timeout=TIMEOUT_S).json()
     assert response["headline"]["mark"] == "bad"
     assert response["verdict"]["causes"][0]["kind"] == "focus"
     assert response["explanations"][0]["link"] == "https://site/focus"
@@ -162,7 +163,7 @@ def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
         stage.post(1)
         stage.finish(range(9))
         gather(stage, Verdict(judgement=Judgement.GOOD))
-        waiting = pool.submit(client.next_verdict, timeout_s=30.0)
+        waiting = pool.submit(client.next_verdict, timeout_s=TIMEOUT_S)
         while not waiting.done():  # A new verdict arrives whenever the client starts to listen.
             seq_num = stage.board.recent(1)[0].exposure_id % 100_000 + 1
             stage.post(seq_num)

@@ -20,6 +20,7 @@ from tests.integration.rapid.ingest.conftest import (
     write_raw,
 )
 from tests.support.raws import make_raw, raw_name
+from tests.support.waiting import TIMEOUT_S
 
 
 async def test_raws_are_read_back_by_a_plain_client_with_all_their_metadata(stage) -> None:
@@ -190,7 +191,7 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
     for name in SCIENCE_DETECTOR_NAMES[:3]:
         write_raw(stage.raws, 9, name)
     for _ in range(6):
-        assert await asyncio.to_thread(n_refused.acquire, timeout=30)
+        assert await asyncio.to_thread(n_refused.acquire, timeout=TIMEOUT_S)
 
     async def reports_outage() -> bool:
         statuses = await stage.board.execute(store.get_statuses)

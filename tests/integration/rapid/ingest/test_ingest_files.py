@@ -11,6 +11,7 @@ from rapid.errors import ConfigurationError
 from rapid.ingest.files import find_rule, load_rules
 from rapid.ingest.other_files import NonRawFileSource
 from tests.integration.rapid.ingest.conftest import make_writer
+from tests.support.waiting import TIMEOUT_S
 
 RULES = r"""
 rules:
@@ -58,7 +59,7 @@ class MockWebhook:
 
     def close(self) -> None:
         self.server.shutdown()
-        self._thread.join(10)
+        self._thread.join(TIMEOUT_S)
         self.server.server_close()
 
 

@@ -20,6 +20,7 @@ from tests.integration.rapid.ingest.conftest import (
     raws_in,
     write_raw,
 )
+from tests.support.waiting import TIMEOUT_S
 
 
 class RecordingIngestedFiles(IngestedFiles):
@@ -43,7 +44,7 @@ def make_archive(stage: IngestHarness):
 
         def read_announced(exposure: int, kind: str) -> frozenset[int]:
             reading = stage.board.execute(store.get_announced, exposure, kind)
-            return asyncio.run_coroutine_threadsafe(reading, loop).result(30)
+            return asyncio.run_coroutine_threadsafe(reading, loop).result(TIMEOUT_S)
 
         archive = RecordingIngestedFiles(
             str(stage.repo), load_camera("LSSTCam"), run=RUN, read_announced=read_announced

@@ -14,6 +14,8 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
+from tests.support.waiting import TIMEOUT_S
+
 ZERNIKES = [f"z{j}" for j in range(4, 29)]
 TABLES = {
     "visit1_quicklook": {
@@ -65,12 +67,12 @@ class ConsDBServer:
         self.lock = threading.Lock()
         self.recorded = threading.Condition(self.lock)
 
-    def wait_for_rows(self, n: int, timeout_s: float = 60.0) -> None:
+    def wait_for_rows(self, n: int, timeout_s: float = TIMEOUT_S) -> None:
         """Wait until the server has a number of rows."""
         with self.recorded:
             assert self.recorded.wait_for(lambda: len(self.rows) >= n, timeout_s), self.rows.keys()
 
-    def wait_for_requests(self, n: int, timeout_s: float = 60.0) -> None:
+    def wait_for_requests(self, n: int, timeout_s: float = TIMEOUT_S) -> None:
         """Wait until the server has received a number of requests in total."""
         with self.recorded:
             assert self.recorded.wait_for(lambda: len(self.requests) >= n, timeout_s), self.requests
@@ -183,4 +185,4 @@ def serve_consdb() -> Iterator[ConsDBServer]:
     finally:
         server.shutdown()
         server.server_close()
-        thread.join(10)
+        thread.join(TIMEOUT_S)

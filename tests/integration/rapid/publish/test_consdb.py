@@ -21,8 +21,8 @@ from tests.integration.rapid.publish.test_active_optics import make_report
 from tests.support.deliver import delivering, until_delivered
 from tests.support.records import make_result, make_summary
 from tests.support.traced_donuts import nominal_telescope, wavefront_um, with_mirror_figure
+from tests.support.waiting import TIMEOUT_S
 
-TIMEOUT_S = 60.0
 METRICS = {"psf_sigma_px": 1.7, "psf_fwhm_zenith_arcsec": 0.81, "n_psf_stars": 120, "image_median_electron": 880.0}
 
 

@@ -9,8 +9,7 @@ import pytest
 from rapid.errors import NotFoundError, RefusedError, StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-
-TIMEOUT_S = 30.0
+from tests.support.waiting import TIMEOUT_S
 
 
 class RecordingDestination:

@@ -27,9 +27,8 @@ from rapid.stores.results.store import ResultsStore
 from tests.support.records import make_result, make_summary
 from tests.support.s3 import S3Server
 from tests.support.users import add_users, remove_users, url_for_role
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
-TIMEOUT_S = 60.0
 DAY = 20261120
 TABLE = "lsstcam/2026-11-20/metadata.json"
 MOSAIC = "lsstcam/2026-11-20/focal_plane_mosaic/{0:06d}/lsstcam_focal_plane_mosaic_2026-11-20_{0:06d}.jpg"

@@ -8,6 +8,7 @@ from rapid.stores.results.afterburner import AfterburnerMergeError, OutdatedErro
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from tests.support.records import make_result, make_summary
+from tests.support.waiting import TIMEOUT_S
 
 FLATS = {"flat": "LSSTCam-094-flat-v1"}
 
@@ -107,7 +108,7 @@ def test_simultaneous_additions_to_a_summary_are_all_kept(results):
     begin = threading.Barrier(2)
 
     def add(**what) -> None:
-        begin.wait(30)
+        begin.wait(TIMEOUT_S)
         for _ in range(10):
             results.add_to_summary(make_summary(), **what)
 

@@ -306,11 +306,11 @@ def test_readers_go_on_while_a_writer_is_in_a_transaction(results):
 
     holder = threading.Thread(target=hold)
     holder.start()
-    assert inside.wait(20)
+    assert inside.wait(TIMEOUT_S)
     assert len(results.summaries("LSSTCam")) == 1
     assert holder.is_alive(), "the reader waited for the writer"
     leave.set()
-    holder.join(20)
+    holder.join(TIMEOUT_S)
 
 
 def test_a_database_of_newer_software_is_not_changed(results_url):

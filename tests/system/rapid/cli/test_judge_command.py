@@ -287,7 +287,8 @@ def test_the_files_of_a_mosaic_are_one_exposure_and_a_damaged_one_counts_against
 )
 def test_a_mistake_is_named(arguments, status, message, tmp_path):
     (tmp_path / "raws").mkdir()
-    process = run_judge(tmp_path / "raws", *arguments)
+    no_redis = {"RAPID_REDIS_URL": f"unix://{tmp_path}/none"}  # An unknown camera is looked up in Redis.
+    process = run_judge(tmp_path / "raws", *arguments, variables=no_redis)
     assert (process.returncode, process.stdout) == (status, b"")
     assert message in process.stderr
 

@@ -13,6 +13,7 @@ from rapid.base.http.http_server import ACCEPT_BATCH_SIZE
 from rapid.base.runtime.open_files import N_RESERVED_FILES, raise_file_limit
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.support.crowd import play_crowd
+from tests.support.waiting import TIMEOUT_S
 
 VIEWERS = 1100
 DEFAULT_FILE_LIMIT = 1024
@@ -88,7 +89,7 @@ def test_every_viewer_gets_a_response_and_the_log_stays_small(valkey, tmp_path, 
         assert log.stat().st_size < 20_000, log.read_text()[-2000:]
     finally:
         display.terminate()
-        display.wait(30)
+        display.wait(TIMEOUT_S)
         display.stdout.close()
 
 

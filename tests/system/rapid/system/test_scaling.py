@@ -12,9 +12,9 @@ from rapid.stores.results.store import open_results
 from rapid.system.scaling import WorkerScaler
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from tests.support.waiting import TIMEOUT_S
 
 CAMERA = "LSSTComCam"
-WAIT_S = 120.0
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_workers_are_started_and_drained_by_order(running):
             )
             board.publish(EventKind.CLUSTER_CHANGED, data={"order": submitted.id, "state": "waiting"})
             while True:
-                events = board.events(last, timeout_s=WAIT_S)
+                events = board.events(last, timeout_s=TIMEOUT_S)
                 assert events, "the order was not carried out"
                 last = events[-1].event_id
                 if any(
@@ -55,7 +55,7 @@ def test_workers_are_started_and_drained_by_order(running):
                     return next(recent for recent in store.recent(CAMERA) if recent.id == submitted.id)
 
         assert order(2).outcome == "1 before, 2 now"
-        assert supervisor.wait_for_process("worker-1", timeout_s=WAIT_S)
+        assert supervisor.wait_for_process("worker-1", timeout_s=TIMEOUT_S)
         assert store.supervisors(CAMERA, now=datetime.now(UTC))[0].n_workers == 2
 
         refused = order(3)

@@ -10,6 +10,7 @@ from rapid.errors import StoreError
 from rapid.stores.results.store import open_results
 from rapid.system.starting import open_with_retries
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 
 async def test_a_redis_whose_password_was_changed(tmp_path):
@@ -19,7 +20,7 @@ async def test_a_redis_whose_password_was_changed(tmp_path):
         starting = asyncio.create_task(open_with_retries(board.load, asyncio.Event()))
         assert not (await asyncio.wait({starting}, timeout=0.2))[0]
         await asyncio.to_thread(operator.execute_command, "ACL", "SETUSER", "default", "nopass")
-        await asyncio.wait_for(starting, 15)
+        await asyncio.wait_for(starting, TIMEOUT_S)
         assert await board.status()
         await board.close()
 
@@ -34,7 +35,7 @@ async def test_a_results_store_whose_disk_is_not_mounted_yet(tmp_path):
     starting = asyncio.create_task(open_with_retries(open_store, stop))
     assert not (await asyncio.wait({starting}, timeout=0.2))[0]
     (tmp_path / "data").unlink()
-    (await asyncio.wait_for(starting, 15)).close()
+    (await asyncio.wait_for(starting, TIMEOUT_S)).close()
 
 
 async def test_a_role_that_is_stopped_meanwhile_reports_why_it_has_not_started():
@@ -46,4 +47,4 @@ async def test_a_role_that_is_stopped_meanwhile_reports_why_it_has_not_started()
     assert not (await asyncio.wait({starting}, timeout=0.05))[0]
     stop.set()
     with pytest.raises(StoreError, match="no such host"):
-        await asyncio.wait_for(starting, 5)
+        await asyncio.wait_for(starting, TIMEOUT_S)

@@ -5,7 +5,7 @@ import signal
 import psutil
 
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 LEASE_MS = 4000
 
@@ -19,7 +19,7 @@ def test_a_worker_stopped_while_its_payloads_load_exits_at_once_and_leaves_no_pr
     worker.send_signal(signal.SIGTERM)
     try:
         assert worker.wait(60) == 0
-        _, alive = psutil.wait_procs([child], timeout=10)
+        _, alive = psutil.wait_procs([child], timeout=TIMEOUT_S)
     finally:
         if child.is_running():
             child.kill()

@@ -7,6 +7,7 @@ import pytest
 
 from rapid.board.dispatch.redis_operation import stream_position
 from rapid.display.live.broadcast import WAKEUPS_PER_ITERATION, EventBroadcaster, ServerSentEvent
+from tests.support.waiting import TIMEOUT_S
 
 
 def make_event(n: int) -> ServerSentEvent:
@@ -19,7 +20,7 @@ def parse_event_numbers(frames: bytes) -> list[int]:
 
 
 async def read_next_frames(viewer, heartbeat_s: float = 5.0) -> bytes:
-    return await asyncio.wait_for(anext(viewer.frames(heartbeat_s=heartbeat_s)), 5)
+    return await asyncio.wait_for(anext(viewer.frames(heartbeat_s=heartbeat_s)), TIMEOUT_S)
 
 
 async def yield_to_event_loop() -> None:

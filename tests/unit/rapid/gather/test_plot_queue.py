@@ -12,6 +12,7 @@ from rapid.gather.plot_messages import PLOTS_DURATION_KEY, PlotProcessResponse, 
 from rapid.gather.plot_queue import PlotQueue, PlotQueueMetrics
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
+from tests.support.waiting import TIMEOUT_S
 
 
 def make_summary(seq_num: int, version: int, *states: DetectorState) -> ExposureSummary:
@@ -47,7 +48,7 @@ class RecordingPlotQueue:
             self.plot_queue.enqueue(summary)
         stop = asyncio.Event()
         running = asyncio.create_task(self.plot_queue.run(stop))
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(TIMEOUT_S):
             while len(self.drawn_tasks) < n:
                 self._task_drawn.clear()
                 await self._task_drawn.wait()

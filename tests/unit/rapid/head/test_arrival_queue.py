@@ -4,6 +4,7 @@ import asyncio
 from types import SimpleNamespace
 
 from rapid.head.arrival_queue import MAX_QUEUED_ARRIVALS, ArrivalQueue
+from tests.support.waiting import TIMEOUT_S
 
 
 class EndlessSource:
@@ -26,7 +27,7 @@ class EndlessSource:
 async def test_reading_begins_at_once_and_ends_while_the_queue_is_full():
     source = EndlessSource()
     queue = ArrivalQueue(source)
-    async with asyncio.timeout(5.0):
+    async with asyncio.timeout(TIMEOUT_S):
         await source.queue_filled.wait()
     arrivals = [queue.pending.get_nowait() for _ in range(MAX_QUEUED_ARRIVALS)]
     # The newest exposure first, and the raws of one in their order.

@@ -15,6 +15,7 @@ from rapid.system.preparation import WorkerStartup
 from rapid.system.run import open_async_job_queue
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import MAX_DISPLAY_STARTS, RoleProcess, Supervisor
+from tests.support.waiting import TIMEOUT_S
 
 
 def make_queue_status(now_ms: int, *seen_ms: int) -> JobQueueStatus:
@@ -67,7 +68,7 @@ async def test_a_stopping_role_does_not_wait_for_an_unreachable_redis():
     stop = asyncio.Event()
     async with (
         open_async_job_queue(make_settings(redis_url="redis://127.0.0.1:1/0"), stop) as job_queue,
-        asyncio.timeout(20),
+        asyncio.timeout(TIMEOUT_S),
     ):
         asyncio.get_running_loop().call_later(0.2, stop.set)
         with pytest.raises(StoreError):

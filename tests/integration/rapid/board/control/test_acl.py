@@ -20,6 +20,7 @@ from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.results.models import DetectorState
 from tests.support.paths import ROOT
 from tests.support.users import PASSWORDS, add_users, remove_users, url_for_role
+from tests.support.waiting import TIMEOUT_S
 
 PERMISSION_ERROR_PATTERN = r"(?i)permission"
 KEY = BatchKey(exposure_id=2026112000001, pipeline="quicklook")
@@ -71,28 +72,28 @@ def test_each_role_can_do_its_part_of_an_exposure(make_role_board, make_store):
     receipt = head.post(spec(), fencing_token=token)
     assert receipt.queued == 4
     head.expect(KEY, range(4))
-    (job,) = [worker.claim(me, timeout_s=5)]
+    (job,) = [worker.claim(me, timeout_s=TIMEOUT_S)]
     assert worker.heartbeat("w", job).held
     job = worker.complete(job, {"sky_level_adu": 1.0}, claim_next=True)
     assert worker.release(job) == "queued"
-    job = worker.claim(me, timeout_s=5)
+    job = worker.claim(me, timeout_s=TIMEOUT_S)
     worker.fail(job, {"code": "payload_failed", "message": "no", "retry": "never"})
     while (job := worker.claim(me)) is not None:
         worker.complete(job, {})
-    work = gather.next_gather("g", timeout_s=5)
+    work = gather.next_gather("g", timeout_s=TIMEOUT_S)
     gather.renew_gather(work)
     assert gather.complete_gather(work, {"is_complete": False}) == 1
     gather.tick()
     assert display.state(KEY).finished == frozenset(work.finished)
     assert display.status().dead_letters == 1
-    assert EventKind.SUMMARY_READY in {event.kind for event in display.events("0", timeout_s=1)}
+    assert EventKind.SUMMARY_READY in {event.kind for event in display.events("0", timeout_s=TIMEOUT_S)}
     assert display.recent() == [KEY]
     assert display.dead_letters()[0].detector is not None
     assert make_store(display).change({"pattern": "minimal"}, by="ann", door="http").version == 1
     operator = make_role_board("operator")
     operator.retry_dead_letter(display.dead_letters()[0].job_id)
     assert operator.connection.run(order_restart(operator.prefix, "wavefront")) == 1
-    assert worker.wait_for_order("w", timeout_s=5).order is Order.RESTART
+    assert worker.wait_for_order("w", timeout_s=TIMEOUT_S).order is Order.RESTART
     worker.leave("w")
     head.resign("h", token)
 
@@ -163,7 +164,7 @@ def test_a_display_that_changes_the_worker_mode_leaves_the_jobs_to_the_timers(ma
     assert worker.claim(me) is None
     store.change({"worker_mode": "MURDEROUS"}, by="ann", door="http")
     head.run_timers(timeout_s=0.01)
-    job = worker.claim(me, timeout_s=5)
+    job = worker.claim(me, timeout_s=TIMEOUT_S)
     assert job is not None
     assert worker.heartbeat("w", job).mode is WorkerMode.PREEMPTING
 
@@ -181,7 +182,7 @@ def test_a_script_can_post_a_request_and_wait_for_the_answer(make_role_board, ma
     for spelled in ("LSSTCam", "lsstcam"):
         script.lpush(f"{spelled}-FROM-OCS_DONUTPAIR", "2026112000001,2026112000002")
     client.rpush(f"{prefix}answer:r1", "{}")
-    assert script.blpop([f"{prefix}answer:r1"], timeout=5) == (f"{prefix}answer:r1", "{}")
+    assert script.blpop([f"{prefix}answer:r1"], timeout=TIMEOUT_S) == (f"{prefix}answer:r1", "{}")
     assert script.get(f"{prefix}request:r1") is None
     with pytest.raises(NoPermissionError):
         script.set(f"{prefix}request:r1", "{}")
@@ -198,7 +199,7 @@ def test_what_a_script_posts_reaches_the_head(make_role_board):
     for board in (script, display):
         requests = RequestQueue(board.connection, "LSSTCam")
         requests.report_refused(b"{}", by="ocs", door="redis")
-        posts += inbox.next_posts(timeout_s=5)
+        posts += inbox.next_posts(timeout_s=TIMEOUT_S)
         assert requests.recent(10) == []
     assert len(posts) == 2
 
@@ -208,10 +209,10 @@ def test_rubintv_sets_its_controls_and_receives_readbacks(make_role_client, clie
     client.config_set("notify-keyspace-events", "K$")
     with rubintv.pubsub() as listener:
         listener.subscribe("__keyspace@0__:RUBINTV_CONTROL_CHIP_SELECTION_READBACK")
-        assert listener.get_message(timeout=5)["type"] == "subscribe"
+        assert listener.get_message(timeout=TIMEOUT_S)["type"] == "subscribe"
         rubintv.set("RUBINTV_CONTROL_CHIP_SELECTION", "ALL")
         client.set("RUBINTV_CONTROL_CHIP_SELECTION_READBACK", "ALL")
-        assert listener.get_message(timeout=5)["data"] == "set"
+        assert listener.get_message(timeout=TIMEOUT_S)["data"] == "set"
     assert rubintv.get("RUBINTV_CONTROL_CHIP_SELECTION_READBACK") == "ALL"
     with pytest.raises(NoPermissionError):
         rubintv.get("rapid:{LSSTCam}:control_state")
@@ -255,7 +256,7 @@ def test_a_server_accepts_the_acl_file_and_refuses_other_users(tmp_path):
     finally:
         server.terminate()
         server.stdout.close()
-        assert server.wait(20) == 0
+        assert server.wait(TIMEOUT_S) == 0
 
 
 def test_the_users_of_one_camera_cannot_reach_the_keys_of_another(make_role_board, make_role_client):

@@ -17,8 +17,8 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
+from tests.support.waiting import TIMEOUT_S
 
-WAIT_S = 30.0
 STATE_KEY = "rapid:{LSSTCam}:control_state"
 
 
@@ -46,7 +46,7 @@ def backup(store: AsyncControlStore, log: ControlLog) -> ControlBackup:
 
 async def until(condition: Callable[[], bool], changed: Callable[[], object]) -> None:
     """Wait until a condition holds, checking again after each change."""
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while not condition():
             await changed()
 

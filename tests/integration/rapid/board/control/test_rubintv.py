@@ -20,8 +20,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
-WAIT_S = 30.0
 BARRIER = "page-barrier"
 
 
@@ -44,9 +44,9 @@ class AdminPage:
     async def wait_for_readback(self, name: str, *, other_than: str | None = None) -> str:
         """Return a control's readback once it is set again."""
         key = f"{PREFIX}{name}_READBACK"
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while True:
-                message = await self._listener.get_message(ignore_subscribe_messages=True, timeout=WAIT_S)
+                message = await self._listener.get_message(ignore_subscribe_messages=True, timeout=TIMEOUT_S)
                 if message and message["channel"].endswith(f":{key}") and message["data"] == "set":
                     value = await self.client.get(key)
                     if value != other_than:
@@ -61,11 +61,11 @@ class AdminPage:
     async def drain(self) -> None:
         """Consume all events so far, by waiting for a marker that is sent after them."""
         mark = uuid.uuid4().hex
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while not await self.client.publish(BARRIER, mark):
                 pass  # it has not subscribed yet
             while True:
-                message = await self._listener.get_message(ignore_subscribe_messages=True, timeout=WAIT_S)
+                message = await self._listener.get_message(ignore_subscribe_messages=True, timeout=TIMEOUT_S)
                 if message and message["data"] == mark:
                     return
 
@@ -81,12 +81,12 @@ class AdminPage:
 
     async def until_taken(self, name: str) -> None:
         """Wait until the head has deleted a command's key."""
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while await self.client.exists(f"{PREFIX}{name}"):
                 pass
 
     async def until_readback(self, name: str, wanted: Callable[[str | None], bool]) -> str | None:
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while not wanted(value := await self.readback(name)):
                 pass
         return value
@@ -216,7 +216,7 @@ async def test_commands_set_without_a_leader_are_executed_at_the_start(valkey, b
 
 async def test_reset_head_node_ends_the_service(service, page, client):
     await page.client.set(f"{PREFIX}RESET_HEAD_NODE", "1")
-    await asyncio.wait_for(asyncio.shield(service), WAIT_S)
+    await asyncio.wait_for(asyncio.shield(service), TIMEOUT_S)
     assert not client.exists(f"{PREFIX}RESET_HEAD_NODE")
 
 
@@ -224,11 +224,11 @@ async def test_a_worker_group_is_ordered_to_restart(service, page, board):
     await board.claim(WorkerSpec(worker_id="w1", pools=("science", "wavefront")), timeout_s=0)
     await board.claim(WorkerSpec(worker_id="w2", pools=("wavefront",)), timeout_s=0)
     await page.client.set(f"{PREFIX}RESET_SFM_SET_0", "1")
-    assert await board.wait_for_order("w1", timeout_s=WAIT_S) == WorkerOrder(order=Order.RESTART)
+    assert await board.wait_for_order("w1", timeout_s=TIMEOUT_S) == WorkerOrder(order=Order.RESTART)
     assert await page.until_readback("RESET_SFM_SET_0", bool) == "RESTARTING 1 workers"
     await page.client.set(f"{PREFIX}RESET_AOS_SET_3", "1")
     for name in ("w1", "w2"):
-        assert await board.wait_for_order(name, timeout_s=WAIT_S) == WorkerOrder(order=Order.RESTART)
+        assert await board.wait_for_order(name, timeout_s=TIMEOUT_S) == WorkerOrder(order=Order.RESTART)
 
 
 async def test_an_unknown_control_is_left_alone_and_answered(service, page, client):
@@ -272,7 +272,7 @@ async def test_if_events_are_off_and_cannot_be_enabled_the_log_explains_how(tmp_
             store = AsyncControlStore(board.connection, camera, default_pipeline_registry())
             running = asyncio.create_task(RubinTVCommands(board, url, store).run())
             output = ""
-            async with asyncio.timeout(WAIT_S):
+            async with asyncio.timeout(TIMEOUT_S):
                 while "will not be received" not in output:
                     await board.ping()
                     output += capsys.readouterr().out

@@ -14,10 +14,10 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Priority, WorkerMode, WorkerSpec
 from rapid.errors import ConfigurationError, StoreError
 from tests.support.valkey import calls_between
+from tests.support.waiting import TIMEOUT_S
 
 STATE_KEY = "rapid:{LSSTCam}:control_state"
 LOG_KEY = "rapid:{LSSTCam}:control_log"
-WAIT_S = 30.0
 
 
 def post(board: JobQueue, seq_num: int, *, image_type: str = "cwfs", priority=Priority.CURRENT, **info: object) -> None:
@@ -49,7 +49,7 @@ def test_a_change_is_read_back_counted_audited_and_announced(store, board):
     assert entry.after == {"pattern": "minimal", "timeouts.gather_s": 8.0}
     assert (entry.version, entry.changed_by, entry.door, entry.reason) == (1, "ann@summit", "cli", "clouds")
     assert abs(entry.changed_ms - board.now_ms()) < 60_000
-    (event,) = [e for e in board.events("0", timeout_s=1) if e.kind is EventKind.CONTROL_CHANGED]
+    (event,) = [e for e in board.events("0", timeout_s=TIMEOUT_S) if e.kind is EventKind.CONTROL_CHANGED]
     assert event.data["version"] == 1
     assert event.data["fields"] == ["pattern", "timeouts.gather_s"]
     assert board.status().counters["control_changes"] == 1
@@ -91,7 +91,7 @@ def test_changes_made_at_the_same_time_all_take_effect(valkey, camera, make_stor
         try:
             with JobQueue(valkey.url, "LSSTCam") as board:
                 mine = make_store(board)
-                start.wait(WAIT_S)
+                start.wait(TIMEOUT_S)
                 for n in range(5):
                     mine.change({"patterns": {f"{name}_{n}": "R22"}}, by=name, door="cli")
         except BaseException as error:  # noqa: BLE001 - shown below, in the test's own thread
@@ -101,7 +101,7 @@ def test_changes_made_at_the_same_time_all_take_effect(valkey, camera, make_stor
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(WAIT_S)
+        thread.join(TIMEOUT_S)
     assert not failed
     document = store.read()
     assert len(document.state.patterns) == 40
@@ -138,8 +138,8 @@ def test_the_worker_mode_takes_effect_with_the_change(store, board):
     with_keeper = threading.Thread(target=board.run_timers, kwargs={"timeout_s": 1})
     with_keeper.start()
     store.change({"worker_mode": "MURDEROUS"}, by="ann", door="cli")
-    assert board.claim(me, timeout_s=WAIT_S) is not None
-    with_keeper.join(WAIT_S)
+    assert board.claim(me, timeout_s=TIMEOUT_S) is not None
+    with_keeper.join(TIMEOUT_S)
     assert board.status().mode is WorkerMode.PREEMPTING
 
 
@@ -147,11 +147,11 @@ def test_a_waiter_is_woken_by_the_change_and_by_nothing_else(valkey, make_store,
     assert store.wait(after_version=0, timeout_s=0.05) is None
     woken = []
     with JobQueue(valkey.url, "LSSTCam") as other:
-        waiter = threading.Thread(target=lambda: woken.append(make_store(other).wait(0, WAIT_S)))
+        waiter = threading.Thread(target=lambda: woken.append(make_store(other).wait(0, TIMEOUT_S)))
         waiter.start()
         board.publish(EventKind.WORKER_JOINED)
         store.change({"pattern": "minimal"}, by="ann", door="cli")
-        waiter.join(WAIT_S)
+        waiter.join(TIMEOUT_S)
     assert woken[0].version == 1
     assert store.wait(after_version=0, timeout_s=0).version == 1
 

@@ -13,6 +13,7 @@ from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import GatherTimeouts
 from rapid.stores.results.models import GatherReason
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 from tests.unit.rapid.head.test_choice import LSSTCAM, Control, info
 
 RATES = [pytest.param(1.0, id="at its own pace"), pytest.param(10.0, id="ten times as fast")]
@@ -72,9 +73,9 @@ def test_an_invalid_rate_is_refused(board, rate):
 def test_a_lease_scales_with_the_rate_but_has_a_minimum_in_real_time(make_board):
     board = make_board(lease_ms=40_000)
     board.post(make_spec(1, range(2)))
-    assert board.claim(worker("w0"), timeout_s=5).lease_ms == 40_000
+    assert board.claim(worker("w0"), timeout_s=TIMEOUT_S).lease_ms == 40_000
     board.set_clock_rate(10)
-    job = board.claim(worker("w1"), timeout_s=5)
+    job = board.claim(worker("w1"), timeout_s=TIMEOUT_S)
     assert job.lease_ms == 4_000
     board.set_clock_rate(100)
     assert board.heartbeat("w1", job).lease_ms == 1_500
@@ -84,7 +85,7 @@ def test_a_long_lease_that_was_granted_is_kept_when_the_clock_speeds_up(make_boa
     board = make_board(lease_ms=30_000)
     token, _ = board.acquire_leadership("h0", ttl_ms=30_000)
     board.post(make_spec(1, [0]))
-    job = board.claim(worker(), timeout_s=5)
+    job = board.claim(worker(), timeout_s=TIMEOUT_S)
     board.set_clock_rate(100)  # on the new clock the old lease would be over after 300 ms
     threading.Event().wait(0.4)
     board.tick()
@@ -93,31 +94,28 @@ def test_a_long_lease_that_was_granted_is_kept_when_the_clock_speeds_up(make_boa
 
 
 def test_a_silent_worker_loses_its_job_sooner_on_a_faster_clock(make_board):
-    board = make_board(lease_ms=60_000)
-    board.set_clock_rate(40)
+    board = make_board(lease_ms=int(1000 * BEYOND_TIMEOUT_S))
+    board.set_clock_rate(100)
     board.post(make_spec(1, [0]))
-    board.claim(worker("w0"), timeout_s=5)
+    board.claim(worker("w0"), timeout_s=TIMEOUT_S)
     last = board.last_event_id()
-    keeper = threading.Thread(target=lambda: board.run_timers(timeout_s=10))
-    keeper.start()
-    kinds = []
-    while EventKind.JOB_RETURNED not in kinds:
-        events = board.events(last, timeout_s=20)
-        assert events, "the lease outlives its time"
-        last = events[-1].event_id
-        kinds += [event.kind for event in events]
-    keeper.join()
+
+    def is_job_returned() -> bool:
+        board.tick()
+        return EventKind.JOB_RETURNED in {event.kind for event in board.events(last, timeout_s=0.01)}
+
+    wait_until(is_job_returned, "the end of the lease")
 
 
 def decisions(board: JobQueue, rate: float) -> list[tuple]:
     """Return the job queue's decisions about an exposure whose detectors arrive late."""
     board.set_clock_rate(rate)
     board.post(make_spec(1, range(3), arrived=[0, 1], gather_timeout_ms=1_500, regather_timeout_ms=3_000))
-    jobs = [board.claim(worker(f"w{n}"), timeout_s=5) for n in range(2)]
+    jobs = [board.claim(worker(f"w{n}"), timeout_s=TIMEOUT_S) for n in range(2)]
     board.complete(jobs[0], {})
     made = []
     while len(made) < 2:
-        gather = board.next_gather("g0", timeout_s=30)
+        gather = board.next_gather("g0", timeout_s=TIMEOUT_S)
         assert gather is not None
         board.complete_gather(gather, {})
         made.append((gather.reason, gather.version, len(gather.finished)))
@@ -146,7 +144,7 @@ async def shed_levels(
             choice = await chooser.choose(info(seq_num), {}, excluded={}, expected=expected)
             levels.append(choice.control["shed_level"])
             board.post(make_spec(seq_num, [0]))
-            job = board.claim(worker(), timeout_s=5)
+            job = board.claim(worker(), timeout_s=TIMEOUT_S)
             pass_time(job_s, board)
             board.complete(job, {}, claim_next=False)
             pass_time(0.8 - job_s, board)

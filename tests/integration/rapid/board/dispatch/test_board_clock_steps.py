@@ -11,6 +11,7 @@ import redis
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
+from tests.support.waiting import TIMEOUT_S
 
 FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 HOUR_S = 3600
@@ -82,12 +83,12 @@ def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
     board.complete(board.claim(worker("w1")), {"n": 1})
     board.claim(worker("w2"))
     server.set_ahead(HOUR_S)
-    partial = board.next_gather("g0", timeout_s=20)
+    partial = board.next_gather("g0", timeout_s=TIMEOUT_S)
     board.complete_gather(partial)
     board.advance_clock(10_000)  # the job was taken back, and waits a little before it is given again
     board.complete(board.claim(worker("w2")), {"n": 1})
     board.advance_clock(60_000)
-    assert board.next_gather("g0", timeout_s=20).finished == {0, 1}
+    assert board.next_gather("g0", timeout_s=TIMEOUT_S).finished == {0, 1}
 
 
 def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back_under_a_head(server):
@@ -102,7 +103,7 @@ def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back
         board.tick()
         assert board.next_gather("g0", timeout_s=0.1) is None, "the summary came before its time"
         assert board.acquire_leadership("h", ttl_ms=10_000)[0]
-    assert board.next_gather("g0", timeout_s=20).finished == {first.detector}
+    assert board.next_gather("g0", timeout_s=TIMEOUT_S).finished == {first.detector}
     board.complete(second, {"n": 1})  # its lease holds
     counters = board.status().counters
     assert counters["clock_steps"] == 2

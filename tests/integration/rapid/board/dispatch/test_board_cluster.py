@@ -9,7 +9,7 @@ import pytest
 from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.cluster import Cluster
-from tests.support.waiting import wait_until
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +29,7 @@ def test_an_exposure_is_processed_through_any_node(cluster: Cluster, node_index:
             job = board.complete(job, {"n": 1.0}, claim_next=True)
             n_done += 1
         assert n_done == 189
-        gather = board.next_gather("g0", timeout_s=10)
+        gather = board.next_gather("g0", timeout_s=TIMEOUT_S)
         assert gather is not None
         assert len(gather.finished) == 189
         assert board.complete_gather(gather) == 1
@@ -66,7 +66,7 @@ def test_a_job_queue_that_migrates_to_another_node_is_waited_for_and_followed(cl
         new.execute_command("CLUSTER", "SETSLOT", slot, "IMPORTING", old_id)
         old.execute_command("CLUSTER", "SETSLOT", slot, "MIGRATING", new_id)
         refused = old.info("stats")["total_error_replies"]
-        claimed = pool.submit(board.claim, worker("w8"), timeout_s=10)
+        claimed = pool.submit(board.claim, worker("w8"), timeout_s=BEYOND_TIMEOUT_S)
         wait_until(lambda: old.info("stats")["total_error_replies"] > refused)
         assert not claimed.done(), "half a board would have answered"
         keys = old.execute_command("CLUSTER", "GETKEYSINSLOT", slot, 1000)
@@ -76,7 +76,7 @@ def test_a_job_queue_that_migrates_to_another_node_is_waited_for_and_followed(cl
         for node in (new, old, *cluster.nodes):
             if node is not cluster.nodes[3]:
                 node.execute_command("CLUSTER", "SETSLOT", slot, "NODE", new_id)
-        assert claimed.result(timeout=20).batch == make_key(2)
+        assert claimed.result(timeout=TIMEOUT_S).batch == make_key(2)
 
 
 def test_a_replica_takes_over_from_a_node_that_dies(cluster: Cluster):
@@ -86,11 +86,11 @@ def test_a_replica_takes_over_from_a_node_that_dies(cluster: Cluster):
         job = board.claim(worker("w0"))
         cluster.nodes[owner].execute_command("WAIT", 1, 5000)
         before = board.server_id()
-        waiting = pool.submit(board.claim, worker("w1"), timeout_s=30)
+        waiting = pool.submit(board.claim, worker("w1"), timeout_s=BEYOND_TIMEOUT_S)
         wait_until(lambda: cluster.nodes[owner].info("clients")["blocked_clients"])
         cluster.kill(owner)
         assert board.arrive(make_key(9), {1: "/raws/9/1.fits"}) == 1
-        assert waiting.result(timeout=30).detector == 1
+        assert waiting.result(timeout=TIMEOUT_S).detector == 1
         assert board.complete(job, {"n": 1}) is None
         assert board.state(make_key(9)).finished == {0}
         assert board.server_id() != before

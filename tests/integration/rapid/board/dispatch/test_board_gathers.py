@@ -12,6 +12,7 @@ from rapid.errors import LeaseLostError
 from rapid.stores.results.models import DetectorState, GatherReason
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.integration.rapid.board.dispatch.test_board_jobs import run_all
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 
 def gather(board: JobQueue) -> GatherJob | None:
@@ -323,29 +324,29 @@ def test_a_waiting_gatherer_is_woken_by_the_last_completion(make_board: Callable
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0]))
     with ThreadPoolExecutor() as pool:
-        due = pool.submit(waiting.next_gather, "g0", timeout_s=60)
+        due = pool.submit(waiting.next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
         run_all(board)
-        assert due.result(timeout=30).reason is GatherReason.COMPLETE
+        assert due.result(timeout=TIMEOUT_S).reason is GatherReason.COMPLETE
 
 
 def test_a_waiting_gatherer_wakes_when_the_timeout_comes(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=300))
     with ThreadPoolExecutor() as pool:
-        due = pool.submit(waiting.next_gather, "g0", timeout_s=60)
+        due = pool.submit(waiting.next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
         begin = time.monotonic()
         finish_one(board)
-        assert due.result(timeout=30).reason is GatherReason.TIMEOUT
+        assert due.result(timeout=TIMEOUT_S).reason is GatherReason.TIMEOUT
     assert time.monotonic() - begin > 0.25
 
 
 def test_two_waiting_gatherers_share_what_is_due_at_once(make_board: Callable[..., JobQueue]) -> None:
     board = make_board()
     with ThreadPoolExecutor() as pool:
-        waiting = [pool.submit(make_board().next_gather, f"g{i}", timeout_s=60) for i in range(2)]
+        waiting = [pool.submit(make_board().next_gather, f"g{i}", timeout_s=BEYOND_TIMEOUT_S) for i in range(2)]
         board.post(make_spec(1, []))
         board.post(make_spec(2, []))
-        claimed = {future.result(timeout=30).batch for future in waiting}
+        claimed = {future.result(timeout=TIMEOUT_S).batch for future in waiting}
     assert claimed == {make_key(1), make_key(2)}
 
 
@@ -354,8 +355,12 @@ def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callab
     board.post(make_spec(1, [0]))
     board.claim(worker("dead"))
     with ThreadPoolExecutor() as pool:
-        pool.submit(make_board().next_gather, "g0", timeout_s=2)
-        assert make_board(lease_ms=5_000).claim(worker("w1"), timeout_s=3).attempt == 2
+        waiting = pool.submit(make_board().next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
+        other = make_board(lease_ms=600_000)
+        job = other.claim(worker("w1"), timeout_s=TIMEOUT_S)
+        assert job.attempt == 2
+        other.complete(job, {})
+        assert waiting.result(timeout=TIMEOUT_S).reason is GatherReason.COMPLETE
 
 
 def test_a_gather_is_retried_indefinitely_while_its_stores_are_full(board: JobQueue) -> None:

@@ -9,6 +9,7 @@ from rapid.board.dispatch.models import EventKind, Priority, WorkerMode
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError
 from rapid.stores.results.models import DetectorState
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
+from tests.support.waiting import TIMEOUT_S
 
 LEASE_MS = 10_000
 
@@ -267,7 +268,7 @@ def test_a_failed_job_of_an_expired_batch_cannot_be_retried(board: JobQueue) -> 
     board.post(make_spec(1, [0], ttl_ms=60_000))
     job = board.claim(worker())
     board.fail(job, {"code": "bad", "retry": "never"})
-    board.complete_gather(board.next_gather("g", timeout_s=5.0), {})
+    board.complete_gather(board.next_gather("g", timeout_s=TIMEOUT_S), {})
     board.advance_clock(60_001)
     board.tick()
     with pytest.raises(RefusedError):
@@ -283,7 +284,7 @@ def test_a_batch_has_the_default_ttl_unless_it_sets_its_own(
     for _ in range(2):
         board.complete(board.claim(worker()), {})
     for _ in range(2):
-        board.complete_gather(board.next_gather("g", timeout_s=5.0), {})
+        board.complete_gather(board.next_gather("g", timeout_s=TIMEOUT_S), {})
     board.advance_clock(60_001)
     board.tick()
     assert [key.exposure_id for key in board.recent(9)] == [make_key(2).exposure_id]
@@ -304,7 +305,7 @@ def test_a_waiting_job_is_kept_until_it_leaves_the_backlog(make_board: Callable[
     board.advance_clock(100_001)
     board.tick()
     assert {status.state for status in board.state(make_key(1)).detectors.values()} >= {DetectorState.SUPERSEDED}
-    board.complete_gather(board.next_gather("g", timeout_s=5.0), {})
+    board.complete_gather(board.next_gather("g", timeout_s=TIMEOUT_S), {})
     board.advance_clock(60_001)
     board.tick()
     assert board.recent(9) == []

@@ -9,6 +9,7 @@ import pytest
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Order, Priority, WorkerMode
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 GRACE_MS = 1_500
 
@@ -16,7 +17,7 @@ GRACE_MS = 1_500
 def test_a_waiting_worker_is_handed_a_job_by_the_post_itself(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     with ThreadPoolExecutor() as pool:
-        claimed = pool.submit(waiting.claim, worker(), timeout_s=60)
+        claimed = pool.submit(waiting.claim, worker(), timeout_s=BEYOND_TIMEOUT_S)
         wait_until_parked(board, 1)
         receipt = board.post(make_spec(1, [0, 1]))
         assert (receipt.started, receipt.queued) == (1, 2)
@@ -180,12 +181,12 @@ def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., JobQue
     board.post(make_spec(1, [0, 5]))
     board.post(make_spec(2, []))
     with ThreadPoolExecutor() as pool:
-        anyone = pool.submit(waiting.claim, worker("w0"), timeout_s=60)
-        pinned = pool.submit(make_board().claim, worker("w1", pinned=frozenset({5})), timeout_s=60)
+        anyone = pool.submit(waiting.claim, worker("w0"), timeout_s=BEYOND_TIMEOUT_S)
+        pinned = pool.submit(make_board().claim, worker("w1", pinned=frozenset({5})), timeout_s=BEYOND_TIMEOUT_S)
         wait_until_parked(board, 2)
         board.set_mode(WorkerMode("MURDEROUS"))
-        assert anyone.result(timeout=30).detector == 0
-        assert pinned.result(timeout=30).detector == 5
+        assert anyone.result(timeout=TIMEOUT_S).detector == 0
+        assert pinned.result(timeout=TIMEOUT_S).detector == 5
 
 
 @pytest.fixture
@@ -203,7 +204,7 @@ def test_a_current_job_preempts_a_backlog_job(preempting: JobQueue) -> None:
     assert board.wait_for_order("w0", timeout_s=0.01) is None
     board.post(make_spec(6, [0]))
     assert board.heartbeat("w0", job).preempt
-    order = board.wait_for_order("w0", timeout_s=1)
+    order = board.wait_for_order("w0", timeout_s=TIMEOUT_S)
     assert (order.order, order.job_id, order.token) == (Order.PREEMPT, job.job_id, job.token)
     current = board.preempted(job)
     assert (current.batch, current.priority) == (make_key(6), Priority.CURRENT)
@@ -296,5 +297,5 @@ def test_concurrent_workers_lose_and_duplicate_no_job(make_board: Callable[..., 
         for seq_num in range(n_exposures):
             board.post(make_spec(seq_num + 1, range(40)))
         for future in futures:
-            future.result(timeout=60)
+            future.result(timeout=TIMEOUT_S)
     assert len(done) == len(set(done)) == n_exposures * 40

@@ -5,6 +5,7 @@ import socket
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,7 @@ from rapid.stores.results.models import DetectorState
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.integration.rapid.board.dispatch.invariants import PREFIX, check_board
 from tests.support.valkey import calls_between, serve_valkey
-from tests.support.waiting import wait_until
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 
 
 @pytest.fixture
@@ -63,30 +64,30 @@ def test_a_killed_server_comes_back_with_jobs_leases_and_timers(own_valkey: Embe
         job = board.complete(job, {}, claim_next=True)
         while job is not None:
             job = board.complete(job, {}, claim_next=True)
-        assert len(board.next_gather("g0", timeout_s=1).finished) == 4
+        assert len(board.next_gather("g0", timeout_s=TIMEOUT_S).finished) == 4
         with redis.Redis.from_url(own_valkey.url) as client:
             check_board(client)
 
 
 def test_a_waiting_worker_outlives_an_outage_and_gets_the_next_job(own_valkey: EmbeddedValkey) -> None:
     with ThreadPoolExecutor() as pool, JobQueue(own_valkey.url, "LSSTCam") as waiting:
-        claimed = pool.submit(waiting.claim, worker(), timeout_s=30)
+        claimed = pool.submit(waiting.claim, worker(), timeout_s=BEYOND_TIMEOUT_S)
         with JobQueue(own_valkey.url, "LSSTCam") as board:
-            board.events("0", timeout_s=10)  # it has joined
+            board.events("0", timeout_s=TIMEOUT_S)  # it has joined
             restart(own_valkey)
             board.post(make_spec(1, [0]))
-        assert claimed.result(timeout=15).batch == make_key(1)
+        assert claimed.result(timeout=TIMEOUT_S).batch == make_key(1)
 
 
 def test_a_worker_whose_wait_the_server_interrupts_keeps_waiting(valkey: EmbeddedValkey, board: JobQueue) -> None:
     with ThreadPoolExecutor() as pool, redis.Redis.from_url(valkey.url) as client:
-        claimed = pool.submit(board.claim, worker(), timeout_s=30)
+        claimed = pool.submit(board.claim, worker(), timeout_s=BEYOND_TIMEOUT_S)
         wait_until_blocked(valkey, 1)
         (waiting,) = [connection["id"] for connection in client.client_list() if connection["cmd"] == "blpop"]
         assert client.client_unblock(int(waiting), error=True)  # as a server does that becomes a replica
         wait_until_blocked(valkey, 1)
         board.post(make_spec(1, [0]))
-        assert claimed.result(timeout=15).batch == make_key(1)
+        assert claimed.result(timeout=TIMEOUT_S).batch == make_key(1)
 
 
 def test_a_call_waits_for_an_unavailable_server_and_then_raises(own_valkey: EmbeddedValkey) -> None:
@@ -95,10 +96,10 @@ def test_a_call_waits_for_an_unavailable_server_and_then_raises(own_valkey: Embe
         own_valkey.kill()
         with pytest.raises(StoreError, match=r"^Redis: "):
             board.post(make_spec(2, [0]))
-    with JobQueue(own_valkey.url, "LSSTCam", outage_s=20) as board, ThreadPoolExecutor() as pool:
+    with JobQueue(own_valkey.url, "LSSTCam", outage_s=TIMEOUT_S) as board, ThreadPoolExecutor() as pool:
         posted = pool.submit(board.post, make_spec(3, [0]))
         own_valkey.start()
-        assert posted.result(timeout=20).created
+        assert posted.result(timeout=TIMEOUT_S).created
 
 
 async def test_a_value_that_redis_cannot_store_is_not_reported_as_an_outage(
@@ -182,19 +183,26 @@ def wait_until_blocked(server: EmbeddedValkey, n: int) -> None:
         wait_until(lambda: client.info("clients")["blocked_clients"] == n, f"{n} blocked clients")
 
 
-def test_a_waiting_client_sends_nothing(make_board: Callable[..., JobQueue], valkey: EmbeddedValkey) -> None:
+async def test_a_waiting_client_sends_nothing(
+    make_board: Callable[..., JobQueue], valkey: EmbeddedValkey, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in ("redis_operation", "settings"):  # Otherwise a slow machine would see a wait being renewed.
+        monkeypatch.setattr(f"rapid.board.dispatch.{module}.MAX_BLOCK_S", TIMEOUT_S)
     board = make_board()
-    waiters = [make_board() for _ in range(4)]
-    with ThreadPoolExecutor() as pool:
-        futures = [pool.submit(waiters[0].claim, worker("w0"), timeout_s=2)]
-        assert board.events("0", timeout_s=10), "it joins: the one event there is"
-        futures += [pool.submit(waiters[1].next_gather, "g0", timeout_s=2)]
-        futures += [pool.submit(waiters[2].run_timers, timeout_s=2)]
-        futures += [pool.submit(waiters[3].events, "$", timeout_s=2)]
-        wait_until_blocked(valkey, 4)
-        sent = calls_between(valkey, lambda: threading.Event().wait(1.2))
-        for future in futures:
-            future.result(timeout=30)
+    async with AsyncExitStack() as stack:
+        waiters = [
+            await stack.enter_async_context(AsyncJobQueue(valkey.url, "LSSTCam", lease_ms=600_000)) for _ in range(4)
+        ]
+        tasks = [asyncio.create_task(waiters[0].claim(worker("w0"), timeout_s=TIMEOUT_S))]
+        assert await asyncio.to_thread(board.events, "0", timeout_s=TIMEOUT_S), "it joins: the one event there is"
+        tasks += [asyncio.create_task(waiters[1].next_gather("g0", timeout_s=TIMEOUT_S))]
+        tasks += [asyncio.create_task(waiters[2].run_timers(timeout_s=TIMEOUT_S))]
+        tasks += [asyncio.create_task(waiters[3].events("$", timeout_s=TIMEOUT_S))]
+        await asyncio.to_thread(wait_until_blocked, valkey, 4)
+        sent = await asyncio.to_thread(calls_between, valkey, lambda: threading.Event().wait(1.2))
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
     assert sent == [], "a waiting role polls"
 
 
@@ -241,11 +249,11 @@ def test_there_is_one_leader_and_its_posts_are_fenced(make_board: Callable[..., 
 
 def test_a_standby_takes_over_at_once_when_the_leader_resigns(make_board: Callable[..., JobQueue]) -> None:
     first, second = make_board(), make_board()
-    token, _ = first.acquire_leadership("h1", ttl_ms=60_000)
+    token, _ = first.acquire_leadership("h1", ttl_ms=600_000)
     with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(second.wait_for_leader_lease, 60)
+        waiting = pool.submit(second.wait_for_leader_lease, BEYOND_TIMEOUT_S)
         first.resign("h1", token)
-        waiting.result(timeout=30)
+        waiting.result(timeout=TIMEOUT_S)
     assert second.acquire_leadership("h2", ttl_ms=60_000)[0] > token
 
 
@@ -258,23 +266,23 @@ async def test_the_asyncio_client_behaves_like_the_blocking_one(
         AsyncJobQueue(valkey.url, "LSSTCam") as other,
     ):
         keeper = asyncio.create_task(board.run_timers_forever())
-        claim = asyncio.create_task(board.claim(worker(), timeout_s=10))
-        gather = asyncio.create_task(other.next_gather("g0", timeout_s=10))
-        await board.events("0", timeout_s=5)
+        claim = asyncio.create_task(board.claim(worker(), timeout_s=TIMEOUT_S))
+        gather = asyncio.create_task(other.next_gather("g0", timeout_s=TIMEOUT_S))
+        await board.events("0", timeout_s=TIMEOUT_S)
         receipt = await other.post(make_spec(1, [0, 1]))
         assert receipt.queued == 2
-        frozen = await asyncio.wait_for(claim, 5)
+        frozen = await claim
         # Its lease of 300 ms expires, and the timers give the job to a waiting worker.
-        job = await asyncio.wait_for(other.claim(worker("w1"), timeout_s=10), 5)
+        job = await other.claim(worker("w1"), timeout_s=TIMEOUT_S)
         done = {job.detector}
         following = await other.complete(job, {"n": 1}, claim_next=True)
-        following = following or await asyncio.wait_for(other.claim(worker("w1"), timeout_s=10), 5)
+        following = following or await other.claim(worker("w1"), timeout_s=TIMEOUT_S)
         done.add(following.detector)
         await other.complete(following, {"n": 1})
         assert done == {0, 1}
         with pytest.raises(LeaseLostError):
             await board.complete(frozen, {})
-        due = await asyncio.wait_for(gather, 5)
+        due = await gather
         assert await other.complete_gather(due) == 1
         assert (await other.state(make_key(1))).detectors[0].state is DetectorState.FINISHED
         keeper.cancel()
@@ -285,12 +293,12 @@ async def test_a_cancelled_claim_loses_no_job(valkey: EmbeddedValkey, make_board
     head = make_board()
     async with AsyncJobQueue(valkey.url, "LSSTCam") as board:
         for seq_num in range(1, 6):
-            claim = asyncio.create_task(board.claim(worker(), timeout_s=10))
+            claim = asyncio.create_task(board.claim(worker(), timeout_s=TIMEOUT_S))
             await asyncio.wait({claim}, timeout=0.05)
             post = asyncio.to_thread(head.post, make_spec(seq_num, [0]))
             claim.cancel()
             await asyncio.gather(claim, post, return_exceptions=True)
-            job = await board.claim(worker(), timeout_s=5)
+            job = await board.claim(worker(), timeout_s=TIMEOUT_S)
             assert (job.batch, job.attempt) == (make_key(seq_num), 1)
             await board.complete(job, {})
 

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from rapid.board.dispatch.board import AsyncJobQueue
+from tests.support.waiting import TIMEOUT_S
 
 
 @pytest.mark.parametrize("n_steps", range(12))
@@ -23,6 +24,6 @@ async def test_a_cancelled_call_ends_at_any_stage(board, valkey, n_steps):
             loop.call_soon(step.set_result, None)
             await step
         following.cancel()
-        done, _ = await asyncio.wait({following}, timeout=20)
+        done, _ = await asyncio.wait({following}, timeout=TIMEOUT_S)
         assert done, "it goes on as if nothing had happened"
         assert following.cancelled()

@@ -15,6 +15,7 @@ from rapid.head.services.protocol import LeaderContext
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.records import WHEN, make_result
+from tests.support.waiting import TIMEOUT_S
 
 JOB = make_key(1).job_id(0)
 
@@ -41,7 +42,7 @@ class WatchedStore:
 
         def wait():
             with self._changed:
-                assert self._changed.wait_for(lambda: self.jobs() == wanted, timeout=30)
+                assert self._changed.wait_for(lambda: self.jobs() == wanted, timeout=TIMEOUT_S)
 
         await asyncio.to_thread(wait)
 
@@ -97,7 +98,7 @@ async def test_a_failure_is_removed_after_a_successful_retry(board, valkey, resu
         await asyncio.to_thread(lose_a_job, board)
         await results.wait_for({JOB})
         board.retry_dead_letter(JOB)
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=10.0)
+        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
         board.complete(job, {})
         await results.wait_for(set())
 
@@ -106,12 +107,12 @@ async def test_a_job_whose_result_is_stored_is_retried_and_not_recorded_as_faile
     results.store.put_result(make_result(1, 0))
     async with recording(valkey, results):
         await asyncio.to_thread(lose_a_job, board)
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=30.0)
+        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
         assert job.job_id == JOB
         board.complete(job, {})
         # A later failure has been recorded, so the recorder has passed this one.
         board.post(make_spec(2, [0]))
-        other = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=10.0)
+        other = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
         board.fail(other, PayloadError("bad pixels").to_dict())
         await results.wait_for({make_key(2).job_id(0)})
 
@@ -121,7 +122,7 @@ async def test_a_job_that_is_given_up_again_is_recorded_as_failed(board, valkey,
     async with recording(valkey, results) as listening:
         last = await listening.last_event_id()
         await asyncio.to_thread(lose_a_job, board)
-        assert await asyncio.to_thread(board.claim, worker("w1"), timeout_s=30.0)
+        assert await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
         board.advance_clock(60_000)
         board.tick()
         await results.wait_for({JOB})
@@ -137,6 +138,6 @@ async def test_a_failure_that_a_worker_wrote_is_removed_if_an_earlier_attempt_st
         error={"code": "payload_died"}, failed_at=WHEN,
     )  # fmt: skip
     async with recording(valkey, results):
-        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=30.0)
+        job = await asyncio.to_thread(board.claim, worker("w1"), timeout_s=TIMEOUT_S)
         board.complete(job, {})
         await results.wait_for(set())

@@ -9,8 +9,7 @@ from rapid.board.dispatch import event_feed
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import Event, EventKind
 from tests.support.valkey import serve_valkey
-
-WAIT_S = 90.0
+from tests.support.waiting import TIMEOUT_S
 
 
 def is_control(event: Event) -> bool:
@@ -24,7 +23,7 @@ def numbers(events: list[Event]) -> list[object]:
 async def test_events_are_followed_through_an_outage_and_the_gap_is_reported(tmp_path: Path) -> None:
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam", outage_s=0.2) as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam", outage_s=0.2) as board, asyncio.timeout(TIMEOUT_S):
             await board.load()
             await board.publish(EventKind.CONTROL_CHANGED, data={"n": "before"})
             async with board.feed.follow(is_control, on_gap=gaps.set) as follower:
@@ -49,7 +48,7 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
     monkeypatch.setattr(event_feed, "MAX_UNREAD", 3)
     gaps = asyncio.Event()
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(TIMEOUT_S):
             await board.load()
             before = asyncio.all_tasks()
             async with (
@@ -68,7 +67,7 @@ async def test_followers_share_one_reader_and_a_busy_one_delays_nobody(tmp_path:
 
 async def test_an_error_of_the_reader_reaches_its_followers_and_the_next_one_reads_again(tmp_path: Path) -> None:
     with serve_valkey(tmp_path / "valkey") as server:
-        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(WAIT_S):
+        async with AsyncJobQueue(server.url, "LSSTCam") as board, asyncio.timeout(TIMEOUT_S):
             async with board.feed.follow(lambda event: event.data["missing"]) as follower:
                 await board.publish(EventKind.CONTROL_CHANGED, data={"n": 1})
                 with pytest.raises(KeyError, match="missing"):

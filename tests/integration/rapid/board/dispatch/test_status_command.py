@@ -17,6 +17,7 @@ from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import save_definition, store_definition
 from tests.support.night import adopt_small_camera, make_plan, take_all
+from tests.support.waiting import TIMEOUT_S
 
 DEFINITION = """
 base: LSSTComCam
@@ -100,7 +101,7 @@ def test_quarantined_raws_are_counted_and_replaced_ones_are_left_out(valkey):
         for number in range(8):
             board.publish(EventKind.RAW_QUARANTINED, data={"uri": f"/raws/{number}.fits", "reason": "it is empty"})
         board.post(BatchSpec(key=key, raws={7: "/raws/7.fits"}, expected={7}, camera="TestCam205", image_type="bias"))
-        board.complete(board.claim(WorkerSpec(worker_id="worker", host="here"), timeout_s=10), {})
+        board.complete(board.claim(WorkerSpec(worker_id="worker", host="here"), timeout_s=TIMEOUT_S), {})
         shown = status(valkey.url, "TestCam205").output
     assert re.findall(r"quarantined /raws/(\d)", shown) == list("65432")
     assert "and 2 more quarantined files" in shown

@@ -18,8 +18,7 @@ from rapid.worker.metrics import WorkerMetrics
 from rapid.worker.orders import OrderListener
 from rapid.worker.role import Worker
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
-
-WAIT_S = 60.0
+from tests.support.waiting import TIMEOUT_S
 
 
 @pytest.fixture
@@ -50,7 +49,7 @@ def claim_backlog(board: JobQueue) -> Job:
 
 
 async def wait_for_order(watch: OrderListener, job: Job) -> None:
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         await watch.wait_for_preemption(job)
 
 
@@ -65,7 +64,7 @@ async def test_an_order_received_before_its_job_is_watched_is_kept(board: JobQue
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
     board.execute(order_restart, worker_id="w0")
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         await watch.restart.wait()
     await wait_for_order(watch, job)
 
@@ -121,7 +120,7 @@ async def test_a_lost_order_is_delivered_by_the_next_heartbeat(
     board = make_board(lease_ms=900)
     job = claim_backlog(board)
     board.post(make_spec(6, [0]))
-    assert board.wait_for_order("w0", timeout_s=WAIT_S).job_id == job.job_id  # and its reply never arrives
+    assert board.wait_for_order("w0", timeout_s=TIMEOUT_S).job_id == job.job_id  # and its reply never arrives
     results = open_results(f"{tmp_path}/results.sqlite")
     settings = ChildSettings(results_url="", products_url=str(tmp_path), calibs_path=str(tmp_path))
     role = Worker(worker(), own_board, results, settings, metrics=WorkerMetrics(CollectorRegistry()))

@@ -12,6 +12,7 @@ from rapid.board.dispatch.worker_stats import (
     report_worker,
 )
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
+from tests.support.waiting import TIMEOUT_S
 
 
 def read_stats(board: JobQueue) -> dict:
@@ -67,7 +68,7 @@ def test_a_single_worker_is_ordered_to_restart(board):
     assert board.execute(order_restart, worker_id="nobody") == 0
     assert board.execute(order_restart, worker_id="w2") == 1
     assert {name: stats.is_restarting for name, stats in read_stats(board).items()} == {"w1": False, "w2": True}
-    assert board.wait_for_order("w2", timeout_s=5.0).order is Order.RESTART
+    assert board.wait_for_order("w2", timeout_s=TIMEOUT_S).order is Order.RESTART
     assert not read_stats(board)["w2"].is_restarting
     assert board.execute(order_restart, "science") == 2
 

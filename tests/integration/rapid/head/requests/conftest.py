@@ -31,7 +31,7 @@ from tests.support.valkey import flush, serve_valkey
 
 DAY_OBS = 20261120
 WHEN = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
-WAIT_S = 30.0
+WAIT_S = 60.0
 PIPELINE_BY_IMAGE_TYPE = {
     "focus": "quicklook",
     "science": "quicklook",

@@ -8,8 +8,7 @@ from rapid.client import RequestNotDoneError
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.stores.results.models import CalibRecord, CalibState
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
-
-WAIT_S = 30.0
+from tests.support.waiting import TIMEOUT_S
 
 
 def add(stage, calib_id: str, **changes) -> CalibRecord:
@@ -22,13 +21,15 @@ def add(stage, calib_id: str, **changes) -> CalibRecord:
 
 
 async def ask(stage, *ids: str, action: str, **more):
-    return await stage.client.request(select={"calibs": {"ids": list(ids), "action": action, **more}}, accept_s=WAIT_S)
+    return await stage.client.request(
+        select={"calibs": {"ids": list(ids), "action": action, **more}}, accept_s=TIMEOUT_S
+    )
 
 
 async def test_an_override_certifies_and_records_its_author(stage):
     add(stage, "bad", state=CalibState.REJECTED, outcome="fail", failures=["C00 NOISE"])
     request = await ask(stage, "bad", action="certify", override=True, reason="known")
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     (standing,) = answer.calibs
     assert (standing.state.value, standing.is_overridden, standing.failures) == ("certified", True, ("C00 NOISE",))
     event = stage.results.calib_events(stage.camera.name, "bad")[-1]
@@ -46,7 +47,7 @@ async def test_an_impossible_action_fails_and_changes_nothing(stage, words, mess
     add(stage, "bad", state=CalibState.REJECTED, outcome="fail", failures=["C00 NOISE"])
     request = await ask(stage, "bad", **words)
     with pytest.raises(RequestNotDoneError) as caught:
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
     assert message in caught.value.record.error.message
     assert stage.results.calib(stage.camera.name, "bad").state is CalibState.REJECTED
 
@@ -55,10 +56,10 @@ async def test_several_calibs_change_together_or_not_at_all(stage):
     add(stage, "fine")
     request = await ask(stage, "fine", "nothing", action="reject", reason="both")
     with pytest.raises(RequestNotDoneError):
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
     assert stage.results.calib(stage.camera.name, "fine").state is CalibState.CERTIFIED
     request = await ask(stage, "fine", action="reject", reason="this one")
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     assert stage.results.calib(stage.camera.name, "fine").state is CalibState.REJECTED
 
 
@@ -72,7 +73,7 @@ async def test_a_build_reports_the_current_state_of_its_calib(stage):
         request = await stage.client.request(exposures=[exposure(1), exposure(2)], combine="build_bias")
         if not stage.results.results(exposure(2), camera=stage.camera.name, pipeline="build_bias"):
             await stage.work_until("build_bias", metrics=lambda _: {"calib_id": "mine", "calib_state": "certified"})
-        return set((await request.wait(WAIT_S)).calib.states.values())
+        return set((await request.wait(TIMEOUT_S)).calib.states.values())
 
     assert await build() == {"certified"}
     stage.results.set_calib_state(stage.camera.name, "mine", CalibState.REJECTED, author="me", reason="hot")
@@ -86,7 +87,7 @@ async def test_a_dark_is_built_again_when_there_is_a_bias_for_it(stage):
     for _ in range(2):
         request = await stage.client.request(exposures=[exposure(1), exposure(2)], combine="build_dark")
         assert await stage.work_until("build_dark")
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
         add(stage, "a bias")
 
 

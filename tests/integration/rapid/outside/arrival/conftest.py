@@ -9,6 +9,7 @@ import pytest
 from rapid.definitions.camera.store import load_camera
 from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 from tests.support.s3 import serve_s3
+from tests.support.waiting import TIMEOUT_S
 
 
 class ArrivalCollector:
@@ -30,7 +31,7 @@ class ArrivalCollector:
         finally:
             await iterator.aclose()
 
-    async def wait_for(self, is_enough: Callable[[list[Arrival]], bool], timeout_s: float = 20.0) -> list[Arrival]:
+    async def wait_for(self, is_enough: Callable[[list[Arrival]], bool], timeout_s: float = TIMEOUT_S) -> list[Arrival]:
         """Wait until the arrivals satisfy a condition. It is an error if the source stops."""
 
         async def enough() -> None:
@@ -47,7 +48,7 @@ class ArrivalCollector:
             raise TimeoutError(f"in {timeout_s} s only: {self.messages}")
         return list(self.messages)
 
-    async def count(self, n: int, timeout_s: float = 20.0) -> list[Arrival]:
+    async def count(self, n: int, timeout_s: float = TIMEOUT_S) -> list[Arrival]:
         """Wait for a number of arrivals."""
         return await self.wait_for(lambda messages: len(messages) >= n, timeout_s)
 

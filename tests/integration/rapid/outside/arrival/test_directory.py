@@ -19,7 +19,7 @@ from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_source, read_raw
 from tests.support.raws import make_raw, raw_name
-from tests.support.waiting import async_wait_until
+from tests.support.waiting import TIMEOUT_S, async_wait_until
 
 # watchdog's own thread; see rapid.outside.arrival.directory.
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
@@ -85,12 +85,12 @@ async def test_a_raw_arrives_without_waiting_for_a_timer(root, watch, lsstcam):
 
 
 def by_cp(source: Path, target: Path) -> None:
-    subprocess.run(["cp", source, target], check=True, timeout=20)
+    subprocess.run(["cp", source, target], check=True, timeout=TIMEOUT_S)
 
 
 def by_cp_with_times(source: Path, target: Path) -> None:
     os.utime(source, (1_000_000_000, 1_000_000_000))
-    subprocess.run(["cp", "-p", source, target], check=True, timeout=20)
+    subprocess.run(["cp", "-p", source, target], check=True, timeout=TIMEOUT_S)
 
 
 def by_mv(source: Path, target: Path) -> None:
@@ -263,7 +263,7 @@ async def test_a_raw_whose_writer_died_in_the_middle_is_quarantined(root, watche
         await watched.nothing_more(0.8)  # the writer is alive, so the file may grow
     finally:
         writer.kill()
-        writer.communicate(timeout=20)
+        writer.communicate(timeout=TIMEOUT_S)
     (item,) = await watched.count(1)
     assert item.code == "raw_not_fits"
 
@@ -419,7 +419,7 @@ async def test_a_directory_that_was_missing_at_the_start_is_watched_later(root, 
 
     monkeypatch.setattr("rapid.outside.arrival.directory.Observer.start", start)
     item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES, full_listing_interval_s=0.2))
-    await asyncio.wait_for(begun.wait(), 20)
+    await asyncio.wait_for(begun.wait(), TIMEOUT_S)
     (root / raw_name(1)).write_bytes(make_raw(1))
     await item.count(1)
 

@@ -7,6 +7,7 @@ import pytest
 from confluent_kafka import Producer
 
 from rapid.outside.kafka.models import KafkaConfig
+from tests.support.waiting import TIMEOUT_S
 
 SHORT_TIMEOUTS = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
 
@@ -16,7 +17,7 @@ class Broker:
 
     def __init__(self) -> None:
         self._mock_cluster_owner = Producer({"test.mock.num.brokers": 1, "bootstrap.servers": "none", "log_level": 0})
-        [fields] = self._mock_cluster_owner.list_topics(timeout=30).brokers.values()
+        [fields] = self._mock_cluster_owner.list_topics(timeout=TIMEOUT_S).brokers.values()
         self.servers = f"{fields.host}:{fields.port}"
 
     def put(self, topic: str, *values: Any, partition: int = 0) -> None:

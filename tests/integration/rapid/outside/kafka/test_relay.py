@@ -25,9 +25,9 @@ from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.relay import RecordHandler, RecordRelay
 from rapid.outside.kafka.subscription import Subscription
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 CAMERA = load_camera("LSSTCam")
-WAIT_S = 100.0
 VISIT = {"groupId": "g", "instrument": "LSSTCam", "filters": "r_57", "position": [1.5, -2.5], "coordinateSystem": 2}
 
 
@@ -54,7 +54,7 @@ async def relaying(broker, topics: list[str], take: RecordHandler, *, group: str
         yield task
     finally:
         stop.set()
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             await task
 
 
@@ -84,7 +84,7 @@ class CountingHandler:
             self.is_done.set()
 
     async def wait(self) -> list[str]:
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             await self.is_done.wait()
         return self.outcomes
 
@@ -217,7 +217,7 @@ def registry() -> Iterator[str]:
     thread.start()
     yield f"http://127.0.0.1:{server.server_port}"
     server.shutdown()
-    thread.join(30)
+    thread.join(TIMEOUT_S)
     server.server_close()
 
 

@@ -7,6 +7,7 @@ import pytest
 from rapid.base.http.http_client import HttpClient
 from rapid.base.http.site_network import CA_VARIABLES, open_url
 from tests.integration.rapid.publish.alerts.services import make_certificate, serve_web
+from tests.support.waiting import TIMEOUT_S
 
 LOGIN = "Basic bWU6cC93"
 """The header for ``me:p%2Fw``."""
@@ -18,7 +19,7 @@ def get_with_client(url: str) -> str:
 
 def get_with_opener(url: str) -> str:
     try:
-        with open_url(url, {}, timeout_s=30) as response:
+        with open_url(url, {}, timeout_s=TIMEOUT_S) as response:
             return response.read().decode()
     except OSError as error:
         return str(error)

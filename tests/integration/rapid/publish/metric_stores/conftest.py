@@ -10,6 +10,7 @@ import pytest
 
 from rapid.base.http.http_client import HttpClient
 from tests.support.influx import Influx, serve_influx
+from tests.support.waiting import TIMEOUT_S
 
 
 @dataclass
@@ -61,7 +62,7 @@ def recorder() -> Iterator[Recorder]:
     finally:
         server.shutdown()
         server.server_close()
-        thread.join(10)
+        thread.join(TIMEOUT_S)
 
 
 @pytest.fixture

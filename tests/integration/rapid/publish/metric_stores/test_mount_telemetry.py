@@ -24,10 +24,10 @@ from rapid.system.settings import has_destinations
 from tests.support.deliver import deliver, delivering, until_delivered
 from tests.support.influx import Influx, serve_influx
 from tests.support.telemetry import write_series
+from tests.support.waiting import TIMEOUT_S
 
 BEGIN = datetime(2026, 11, 21, 3, 0, 0)  # noqa: DTZ001 - TAI has no zone
 END = BEGIN + timedelta(seconds=30)
-WAIT_S = 60.0
 AZIMUTH_ARCSEC, ELEVATION_ARCSEC = 0.4, 0.1
 
 
@@ -88,7 +88,7 @@ class Mount:
         self.delivery.put(summary)
 
     async def next(self) -> ExposureSummary:
-        return await asyncio.to_thread(self.notified.get, timeout=WAIT_S)
+        return await asyncio.to_thread(self.notified.get, timeout=TIMEOUT_S)
 
 
 @pytest.fixture

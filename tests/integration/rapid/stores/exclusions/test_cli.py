@@ -15,6 +15,7 @@ from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyErr
 from rapid.stores.results.models import ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.valkey import flush, serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 BEGIN = "2026-11-21T03:00:37"  # TAI
 BEGIN_UTC = datetime(2026, 11, 21, 3, tzinfo=UTC)
@@ -87,7 +88,7 @@ def test_without_a_time_it_applies_from_the_next_exposure(rapid, board):
 def test_displays_are_notified(rapid, board):
     last = board.last_event_id()
     rapid("exclude", "add", "R22_S11", "--reason", "noisy")
-    (event,) = board.events(last, timeout_s=10)
+    (event,) = board.events(last, timeout_s=TIMEOUT_S)
     assert (event.kind, event.data) == (EventKind.EXCLUSION_CHANGED, {"what": "excluded", "names": ["R22_S11"]})
 
 

@@ -9,6 +9,7 @@ from structlog.testing import capture_logs
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
 from rapid.errors import NotFoundError, StoreError
+from tests.support.waiting import TIMEOUT_S
 
 
 def test_delays_grow_to_their_limit_and_have_jitter():
@@ -50,7 +51,7 @@ async def test_a_stopping_role_does_not_wait_for_the_backoff():
     stop = asyncio.Event()
     outage = Outage("nothing can be read", stop=stop, first_s=1000.0, longest_s=1000.0)
     asyncio.get_running_loop().call_soon(stop.set)
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(TIMEOUT_S):
         await outage.back_off(StoreError("away"))
 
 

@@ -15,6 +15,7 @@ from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.errors import CorruptRawError, UnlikeCameraError
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.source import read_raw
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.definitions.exposure.mosaics import write_mosaic
 
 LEVELS = {"S29": 100, "N4": 300, "N5": 500}
@@ -37,7 +38,7 @@ def test_every_detector_arrives_as_a_raw_of_its_own(mosaic):
         await watch.aclose()
         return received
 
-    arrivals = asyncio.run(asyncio.wait_for(first(3), 20))
+    arrivals = asyncio.run(asyncio.wait_for(first(3), TIMEOUT_S))
     assert [(one.exposure_id, one.detector) for one in arrivals] == [(2026112034567, number) for number in (1, 2, 3)]
     for arrival, level in zip(arrivals, LEVELS.values(), strict=True):
         data = read_raw(arrival.uri)

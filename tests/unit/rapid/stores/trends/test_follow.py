@@ -10,8 +10,7 @@ from rapid.stores.results.store import open_results
 from rapid.stores.trends.follow import TrendFollower
 from rapid.stores.trends.search import TrendSearch
 from tests.support.records import make_result, make_summary
-
-WAIT_S = 60.0
+from tests.support.waiting import TIMEOUT_S
 
 
 class FakeSearch:
@@ -27,7 +26,7 @@ class FakeSearch:
 
         def run(watch, camera, **fields):
             self.loop.call_soon_threadsafe(self.begun.put_nowait, camera)
-            assert self.may_go.wait(WAIT_S)
+            assert self.may_go.wait(TIMEOUT_S)
             if self.errors:
                 raise self.errors.pop()
             return search(watch, camera, **fields)
@@ -35,7 +34,7 @@ class FakeSearch:
         monkeypatch.setattr(TrendSearch, "run", run)
 
     async def one(self):
-        return await asyncio.wait_for(self.begun.get(), WAIT_S)
+        return await asyncio.wait_for(self.begun.get(), TIMEOUT_S)
 
 
 @pytest.fixture
@@ -56,7 +55,7 @@ async def follow(results):
 
     yield start
     stop.set()
-    await asyncio.wait_for(asyncio.gather(*tasks), WAIT_S)
+    await asyncio.wait_for(asyncio.gather(*tasks), TIMEOUT_S)
 
 
 def make_bias_summary():
