@@ -14,6 +14,8 @@ ADC_MAXIMA = tuple(2**bits - 1 for bits in (12, 14, 15, 16, 18, 20))
 
 MIN_UNLIT_FRACTION = 0.02
 """Minimum unlit fraction of an amplifier that indicates a readout fault rather than a few bad columns."""
+MIN_RECTANGULAR_FRACTION = 0.9
+"""Minimum fraction of a row, a column or a box that must be unlit, and of the unlit pixels that must lie in those."""
 
 
 def find_saturated_amps(planes: IsrPlanes, layout: AmpLayout) -> NDArray[np.bool_]:
@@ -66,8 +68,20 @@ def mask_amp(planes: IsrPlanes, layout: AmpLayout, amp: int, *, value: float | N
     planes.binned[rows, columns] = rebinned
 
 
+def _follows_readout(is_unlit: NDArray[np.bool_]) -> bool:
+    """Return whether a region consists of rows, columns and boxes. The dark sky around the moon, say, does not."""
+    _, labels, boxes, _ = cv2.connectedComponentsWithStats(is_unlit.astype(np.uint8))
+    box_area = boxes[:, cv2.CC_STAT_WIDTH] * boxes[:, cv2.CC_STAT_HEIGHT]
+    is_aligned = (boxes[:, cv2.CC_STAT_AREA] >= MIN_RECTANGULAR_FRACTION * box_area)[labels]
+    for axis in (0, 1):
+        is_aligned |= is_unlit.mean(axis=axis, keepdims=True) >= MIN_RECTANGULAR_FRACTION
+    return bool(is_aligned[is_unlit].mean() >= MIN_RECTANGULAR_FRACTION)
+
+
 def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float, fill_pixels: bool) -> int:
-    """Mask the unlit region of an amplifier in place, and return its number of pixels; 0 if the region is small.
+    """Mask the unlit region of an amplifier in place, and return its number of pixels.
+
+    A region that is small, or does not have the shape of a readout fault, is not masked.
 
     Parameters
     ----------
@@ -81,7 +95,7 @@ def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_lev
     rows, columns = slice(-(-y0 // 8), y1 // 8), slice(-(-x0 // 8), x1 // 8)
     binned_amp = planes.binned[rows, columns]
     is_unlit = binned_amp < min_level
-    if np.count_nonzero(is_unlit) < MIN_UNLIT_FRACTION * is_unlit.size:
+    if np.count_nonzero(is_unlit) < max(MIN_UNLIT_FRACTION * is_unlit.size, 1) or not _follows_readout(is_unlit):
         return 0
     fill_value = float(np.median(binned_amp[~is_unlit])) if not is_unlit.all() else 0.0
     # Grow the region by one binned pixel on each side, because its true edge lies within that binned pixel.

@@ -34,6 +34,7 @@ from payloads.isr.readout import SegmentBuffer, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import run_steps
 from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
+from payloads.isr.subtracted_sky import with_subtracted_sky_noise
 from payloads.plugin import Frame
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import SegmentReader, UndecodedSegments
@@ -124,10 +125,12 @@ class Isr:
                     calib.expect_all_rows()
         planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
         if read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
+            inputs = with_subtracted_sky_noise(inputs, readout.counts)
             run_kernels(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
             stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
+            inputs = with_subtracted_sky_noise(inputs, stack)
             planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
             imaging_box = inputs.layout.data
             overscan_rows = stack[:, slice(*inputs.layout.parallel_rows or (0, 0)), imaging_box.x0 : imaging_box.x1]

@@ -1,0 +1,51 @@
+"""Pixels without a sky level are not bad if another program has subtracted it, or if it is too faint to register."""
+
+import numpy as np
+import pytest
+from astropy.io import fits
+from typer.testing import CliRunner
+
+from payloads.isr.payload import Isr, IsrConfig
+from payloads.mask import BAD
+from rapid.cli import app
+from tests.unit.payloads.raw.amp_raws import make_raw_frame
+
+HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "DATE-OBS": "2026-11-21T03:00:00", "EGAIN": 1.0}
+NOISE_E = 80.0
+SHAPE = (600, 800)
+Y, X = np.mgrid[: SHAPE[0], : SHAPE[1]]
+
+
+@pytest.fixture
+def run_isr(tmp_path, monkeypatch):
+    """Return a function that calibrates an image of a camera whose definition is inferred from that image."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
+
+    def run(pixels):
+        path = tmp_path / "image.fits"
+        fits.writeto(path, pixels, fits.Header(HEADER))
+        assert CliRunner().invoke(app, ["camera", "new", "--name", "Small", str(path)]).exit_code == 0
+        frame = make_raw_frame(path.read_bytes(), camera="Small", detector_id=0)
+        Isr(IsrConfig()).run(frame)
+        return frame
+
+    return run
+
+
+@pytest.mark.parametrize("dtype", [np.float32, np.int16])
+@pytest.mark.parametrize("level_e", [0.0, -300.0, 100.0])
+def test_after_a_subtraction_no_pixel_is_masked_and_the_variance_is_right(run_isr, dtype, level_e):
+    frame = run_isr(np.random.default_rng(1).normal(level_e, NOISE_E, SHAPE).astype(dtype))
+    assert not (frame.mask & BAD).any()
+    assert np.median(frame.variance) == pytest.approx(NOISE_E**2, rel=0.1)
+
+
+@pytest.mark.parametrize(
+    ("is_lit", "is_masked"),
+    [(np.hypot(X - 400, Y - 300) < 295, False), (Y < 400, True), ((X > 200) | (Y > 200), True)],
+    ids=["the moon", "a readout that ends early", "a box"],
+)
+def test_an_unlit_region_is_masked_only_if_it_follows_the_readout(run_isr, is_lit, is_masked):
+    frame = run_isr(np.random.default_rng(2).poisson(900.0 * is_lit).astype(np.uint16))
+    assert np.mean(frame.mask[~is_lit] & BAD != 0) == pytest.approx(float(is_masked), abs=0.01)
