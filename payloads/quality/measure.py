@@ -20,7 +20,7 @@ from payloads.quality.sky import (
 )
 from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import repair_spikes
-from payloads.quality.star_search import StarSearch
+from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
 from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
@@ -167,6 +167,7 @@ def measure_quality(
         min_psf_stars=settings.min_psf_stars,
         n_max_stars=settings.n_max_stars,
         min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
+        min_minor_px=max(MIN_SIGMA_PX, morphology.cosmic_ray_px),
     )
     stars, stamp_half_px = search.run(morphology)
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.

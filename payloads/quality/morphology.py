@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from payloads.measured import Metric
 from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.footprints import Footprint, trace_footprints
+from payloads.quality.impostors import find_cosmic_ray_limit, is_planet
 from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
 from payloads.quality.stars import close_pairs
@@ -38,12 +39,18 @@ class Morphology:
     ----------
     major_px, minor_px
         Standard deviations of a typical bright source along its axes; 0 without one.
+    cosmic_ray_px
+        Standard deviation along the shorter axis below which a source is a cosmic ray; 0 if that is not known.
+    planets
+        The planets among the sources. They count for none of the other attributes.
     """
 
     rings: DefocusedStars = field(default_factory=DefocusedStars)
     trails: Trails = field(default_factory=Trails)
     major_px: float = 0.0
     minor_px: float = 0.0
+    cosmic_ray_px: float = 0.0
+    planets: tuple[Footprint, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def is_defocused(self) -> bool:
@@ -84,8 +91,10 @@ def _detect_wide_sources(sky: SkyBackground) -> Sources:
     return detect_sources(coarse_sky, threshold_sigma=3.0, min_blocks=3)
 
 
-def _are_ordinary_stars(footprints: list[Footprint], profiles: list[RadialProfile]) -> bool:
-    sizes = [footprint.sigma_px for footprint in footprints]
+def _are_ordinary_stars(traced: list[tuple[Footprint, RadialProfile | None]]) -> bool:
+    sizes, profiles = [footprint.sigma_px for footprint, _ in traced], [profile for _, profile in traced if profile]
+    if len(profiles) != N_ORDINARY_STARS:
+        return False
     is_round = all(profile.is_peaked and profile.axis_ratio < MAX_AXIS_RATIO for profile in profiles)
     return is_round and max(sizes) < MAX_SIZE_RATIO * min(sizes)
 
@@ -93,15 +102,20 @@ def _are_ordinary_stars(footprints: list[Footprint], profiles: list[RadialProfil
 def _classify(
     image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
 ) -> Morphology:
-    footprints: list[Footprint] = []
-    profiles: list[RadialProfile] = []
+    traced: list[tuple[Footprint, RadialProfile | None]] = []
     remaining_footprints = trace_footprints(image, mask, sky, sources)
     for footprint in islice(remaining_footprints, MAX_FOOTPRINTS):
-        footprints.append(footprint)
-        if not footprint.is_truncated:
-            profiles.append(measure_radial_profile(footprint))
-        if len(profiles) == N_ORDINARY_STARS and _are_ordinary_stars(footprints, profiles):
+        traced.append((footprint, None if footprint.is_truncated else measure_radial_profile(footprint)))
+        if _are_ordinary_stars(traced):
             break
+    cosmic_ray_px = find_cosmic_ray_limit([footprint for footprint, _ in traced])
+    traced = [(footprint, profile) for footprint, profile in traced if footprint.minor_px >= cosmic_ray_px]
+    planets = tuple(footprint for footprint, profile in traced if profile is not None and is_planet(profile))
+    if len(planets) == 1:  # Several such discs are defocused stars.
+        traced = [(footprint, profile) for footprint, profile in traced if footprint is not planets[0]]
+    else:
+        planets = ()
+    footprints, profiles = [footprint for footprint, _ in traced], [profile for _, profile in traced if profile]
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
         trails = replace(trails, n_points=count_untrailed_sources(chain(footprints, remaining_footprints), trails))
@@ -110,9 +124,9 @@ def _classify(
         (footprint for footprint in footprints if not footprint.is_truncated), key=lambda entry: entry.sigma_px
     )
     if not complete_footprints:
-        return Morphology(rings, trails)
+        return Morphology(rings, trails, planets=planets)
     typical = complete_footprints[2 * len(complete_footprints) // 5]
-    return Morphology(rings, trails, typical.major_px, typical.minor_px)
+    return Morphology(rings, trails, typical.major_px, typical.minor_px, cosmic_ray_px, planets)
 
 
 def measure_morphology(

@@ -27,7 +27,7 @@ MIN_BOX_SIGMA = 8.0
 
 
 class FoundSources(NamedTuple):
-    """The sources of an image, without hot pixels and cosmic rays.
+    """The sources of an image, without hot pixels, sharp cosmic rays and planets.
 
     Attributes
     ----------
@@ -61,7 +61,10 @@ def search_sources(
         pixels, sky = flatten_background(image, sky) if sky.has_diffuse_light else (image, sky)
         sources = remove_spikes(detections, pixels, mask, sky)
         has_many_spikes = len(detections) - len(sources) > MAX_SPIKE_RATIO * len(sources)
-        return FoundSources(pixels, sky, sources, measure_morphology(pixels, mask, sky, sources), has_many_spikes)
+        morphology = measure_morphology(pixels, mask, sky, sources)
+        for planet in morphology.planets:
+            sources = sources.select(~planet.contains(sources.x, sources.y))
+        return FoundSources(pixels, sky, sources, morphology, has_many_spikes)
 
     fine = search(MIN_BOX_PX)
     # If no source was traced, the small cells may have absorbed large ones.

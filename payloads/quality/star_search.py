@@ -54,8 +54,8 @@ class StarSearch:
         Height and width of the image or, if it is joined from strips of the detector's rows, of one strip.
     snr_steps
         Minimum signal-to-noise ratios. The next is tried if fewer than ``min_psf_stars`` are found.
-    min_sigma_px
-        Minimum size of a star.
+    min_sigma_px, min_minor_px
+        Minimum size of a star, and its minimum width along the shorter axis.
     added_variance
         What smoothing has added to the image's second moments [px^2]. It is subtracted from those of the stars.
     """
@@ -70,6 +70,7 @@ class StarSearch:
     min_psf_stars: int
     n_max_stars: int
     min_sigma_px: float = MIN_SIGMA_PX
+    min_minor_px: float = MIN_SIGMA_PX
     added_variance: float = 0.0
 
     def run(self, morphology: Morphology) -> tuple[Stars, int]:
@@ -158,7 +159,7 @@ class StarSearch:
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:
         noise, sigma, major_px = self.sky.noise or 0.0, stars.sigma_px, stars.major_px
-        is_candidate = (sigma**2 / major_px >= MIN_SIGMA_PX) & (sigma >= self.min_sigma_px)
+        is_candidate = (sigma**2 / major_px >= self.min_minor_px) & (sigma >= self.min_sigma_px)
         is_psf = is_candidate.copy()
         is_psf[is_candidate] = mark_star_locus(stars.select(is_candidate), pixel_noise=noise)
         if np.count_nonzero(is_psf) < MIN_LOCUS_STARS:

@@ -132,9 +132,11 @@ def _measure_ridge(overview: CoarseImage, start: complex, end: complex) -> tuple
 def _is_artefact(
     overview: CoarseImage, start: complex, end: complex, half_width: int, heights: NDArray[np.float32]
 ) -> bool:
-    """Return whether a line is a bad row, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
+    """Return whether a line is a bad row or column, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
     span, height = end - start, median(heights)
     # A line that is found within a wide band can cross it diagonally.
+    if abs(span.real) <= MAX_AXIS_SLOPE * abs(span.imag) + half_width // 2:
+        return True
     follows_rows = abs(span.imag) <= MAX_AXIS_SLOPE * abs(span.real) + half_width
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
     if follows_rows and (is_weak or half_width > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):

@@ -309,6 +309,7 @@ def test_a_nebula_is_extended_light_and_vignetting_is_not():
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_the_glow_along_the_boundary_of_two_amplifiers_is_not_a_streak(seed):
-    band = 400.0 * np.exp(-0.5 * ((Y - 300) / 7.0) ** 2) * (np.abs(X - 300) < 150)
+@pytest.mark.parametrize(("across", "along"), [(Y, X), (X, Y)], ids=["rows", "columns"])
+def test_the_glow_along_the_boundary_of_two_amplifiers_is_not_a_streak(seed, across, along):
+    band = 400.0 * np.exp(-0.5 * ((across - 300) / 7.0) ** 2) * (np.abs(along - 300) < 150)
     assert measure(STARS + band, seed=seed)["n_streaks"] == 0
