@@ -330,7 +330,9 @@ def _blend_with_prior(
 
 
 def _read_values(quantity: BaselineQuantity, records: Iterable[Features]) -> list[float]:
-    return [value for record in records if (value := quantity.value.read(record)) is not None]
+    """Return the values of a quantity. Exposures with a doubtful PSF count only if a median can outvote a wrong one."""
+    pairs = [(value, record) for record in records if (value := quantity.value.read(record)) is not None]
+    return [value for value, record in pairs if len(pairs) >= MIN_BASELINE_EXPOSURES or not record.has_doubtful_psf]
 
 
 def _measure_scatter(values: Sequence[float]) -> float:

@@ -171,7 +171,8 @@ class CauseKind(StrEnum):
         {"once": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
                          "If the next exposure is elongated too, check guiding and wind."),
          "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
-                               "Check guiding and wind, or take shorter exposures.")},
+                               "Check guiding and wind, or take shorter exposures."),
+         "few": Message("Too few stars to be sure: axis ratio {ratio}, from tracking or wind, or the source is no star")},
         explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings"),
         is_actionable=True)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
@@ -293,7 +294,9 @@ class CauseKind(StrEnum):
     BRIGHT_SKY = "bright_sky", CauseSpec(
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
         {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
-         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", ACTION_IF_LIGHT)},
+         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", ACTION_IF_LIGHT),
+         "flood": Message("Much brighter sky: the background is {ratio} times what it was minutes ago", ACTION_IF_LIGHT,
+                          Judgement.USABLE)},
         explains=(SKY,), suppressed_by=("twilight", "stray_light", "wrong_filter"), is_actionable=True)
     STREAKS = "streaks", CauseSpec(
         "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",

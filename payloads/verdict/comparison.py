@@ -53,6 +53,8 @@ shows a shadow, and the growth factor of `Structure.excess_e` that shows stray l
 MIN_UNEVENNESS, DEFICIT_MARGIN = 0.01, 1.3
 """Minimum unevenness that is assumed for any background, as a fraction of its level; and the factor by which a pointing
 drift or a darker sky can raise the `Structure.deficit` that an extended target causes."""
+MAX_SHADOWED_SKY_RATIO = 2.0
+"""Maximum level of the darker areas, relative to the brighter ones before, for a shadow. Above it, light was added."""
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
 """In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
 MIN_EXPOSURES_FOR_KNOWN_FAULT = 5
@@ -209,9 +211,11 @@ class BaselineComparison:
             for earlier_structure, time_ratio in earlier_structures
         )
         deficit = statistics.median_low(earlier_structure.deficit for earlier_structure, _ in earlier_structures)
+        ceiling_e = max(earlier.ceiling_e * max(time_ratio, 1.0) for earlier, time_ratio in earlier_structures)
+        is_less_even = structure.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT
         return BackgroundStructureChange(
             is_brighter=structure.excess_e > MIN_UNEVENNESS_GROWTH * expected_e,
-            is_darker=structure.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT,
+            is_darker=is_less_even and structure.floor_e < MAX_SHADOWED_SKY_RATIO * ceiling_e,
         )
 
     @cached_property
@@ -390,9 +394,13 @@ def _has_fainter_stars(record: Features, other: Features) -> bool:
     return first.dimming_mag.value > second.dimming_mag.value + NEW_CLEAREST_MAG
 
 
+def has_rings(features: Features) -> bool:
+    """Return whether most bright sources of an exposure are rings or discs."""
+    return features.sources is not None and features.sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION
+
+
 def _ring_diameter(features: Features) -> float | None:
-    sources = features.sources
-    return sources.ring_diameter_arcsec if sources and sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION else None
+    return features.sources.ring_diameter_arcsec if features.sources and has_rings(features) else None
 
 
 def _with_clear_scatter(level: Baseline) -> Baseline:

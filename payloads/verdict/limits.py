@@ -144,6 +144,8 @@ def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
     error = measured.error if measured else 0.0
     bad_limit = BAD_ELLIPTICITY + error if psf is None or psf.is_certain else math.inf
     limit = _clip(usual.value + comparison.thresholds.significance * max(usual.scatter, error), GOOD_ELLIPTICITY)
+    if comparison.features.has_doubtful_psf:
+        limit += error
     if defocused_ellipticities := [
         record.psf.ellipticity.value
         for record in comparison.equally_defocused_series

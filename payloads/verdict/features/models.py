@@ -278,6 +278,11 @@ class Features(StoredRecord):
     regions: dict[RegionKind, Region] = {}
 
     @property
+    def has_doubtful_psf(self) -> bool:
+        """Whether the PSF is that of one or two sources which neither a catalogue nor an earlier exposure confirms."""
+        return self.psf is not None and not self.psf.is_certain and not (self.sources and self.sources.is_recognised)
+
+    @property
     def star_loss(self) -> float:
         """The strongest evidence that stars are doubled, faded, or degraded in a part of the field, from 0 to 1.
 

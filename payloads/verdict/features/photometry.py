@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf
@@ -31,6 +32,9 @@ UNCERTAIN_PSF_ERROR_MAG = 0.06
 """Error of a flux ratio if one or two stars, which may be blends, set the aperture and the scale of all core fluxes."""
 SHUTTER_ERROR_MAG = 0.03
 """Error of a flux ratio between exposures of very different length, from shutter timing and non-linearity."""
+MAX_UNFLATTENED_SHIFT, VIGNETTING_ERROR_MAG = 0.1, 0.05
+"""Shift of the stars, as a fraction of the field, above which vignetting changes their fluxes unless a flat is applied,
+and the resulting error of the median flux ratio."""
 MAX_BRIGHTENING_MAG = 0.12
 """If stars are brighter than in the reference by more than this, the reference was cloudy, and areas are not compared."""
 SAME_FLUX_MAG = 0.03
@@ -109,10 +113,13 @@ def measure_against_references(
     for reference in references:
         comparison = StarComparison(rows, info, reference, camera)
         if (dimming := comparison.measure_dimming()) is not None:
+            is_vignetted = _has_other_vignetting(comparison, setup)
             if dimming.value > -MAX_BRIGHTENING_MAG:
-                rows = [comparison.compare_by_area(row) for row in rows]
-            photometry = _tie_to_reference(dimming, reference, setup, psf)
-            faded = find_faded_stars(*comparison.compare_cores(dimming.value))
+                min_unchanged_flux = MIN_VIGNETTED_FLUX if is_vignetted else 1.0
+                rows = [comparison.compare_by_area(row, min_unchanged_flux=min_unchanged_flux) for row in rows]
+            faded = None if is_vignetted else find_faded_stars(*comparison.compare_cores(dimming.value))
+            error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
+            photometry = _tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
             photometry = photometry.model_copy(update={"range_mag": _measure_extinction_range(rows), "faded": faded})
             n_known = len(comparison.reference_stars.measured)
             return FluxMeasurement(
@@ -145,6 +152,13 @@ def has_same_fluxes(
     """Return whether an exposure shows the stars of another one, each as bright as it was."""
     dimming = StarComparison(rows, info, other, camera).dimming_mag
     return len(dimming) >= MIN_STARS_TO_RECOGNISE and float(np.median(np.abs(dimming))) < SAME_FLUX_MAG
+
+
+def _has_other_vignetting(comparison: StarComparison, setup: ExposureSetup) -> bool:
+    """Return whether the stars have moved far across a field from which no flat has removed the vignetting."""
+    setups = (setup, comparison.reference.features.setup)
+    lacks_flat = any(item.corrections is not None and "flat" not in item.corrections for item in setups)
+    return lacks_flat and comparison.shift_arcsec > MAX_UNFLATTENED_SHIFT * setup.field_arcsec
 
 
 def _tie_to_reference(

@@ -61,6 +61,8 @@ class _Stars:
     ----------
     plane : ndarray of shape (n, 2)
         Positions in a tangent plane of the sky [arcsec].
+    field_deg : ndarray of shape (n, 2)
+        Field angles.
     """
 
     detector: NDArray[np.int64]
@@ -68,19 +70,23 @@ class _Stars:
     mag: Array
     core_mag: Array
     error_mag: Array
+    field_deg: Array
 
     @classmethod
     def from_rows(cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera) -> "_Stars":
-        pointing, tables = _read_pointing(info, camera), [np.zeros((0, 6))]
+        pointing, tables = _read_pointing(info, camera), [np.zeros((0, 8))]
         for row in rows:
             if row.areas.get("star_x") and row.detector in camera.by_id:
                 x, y, mag, core_mag = np.array([row.areas[name] for name in STAR_COLUMNS], dtype=np.float64)
-                plane = pointing.to_plane(*pixels_to_field_angle(camera, camera.by_id[row.detector], x, y))
+                field_deg = pixels_to_field_angle(camera, camera.by_id[row.detector], x, y)
+                plane = pointing.to_plane(*field_deg)
                 error_mag = _predict_errors(row, mag, StoredMetadata(info).exposure_time_s)
-                tables.append(np.column_stack((np.full(len(x), row.detector), plane, mag, core_mag, error_mag)))
+                tables.append(
+                    np.column_stack((np.full(len(x), row.detector), plane, mag, core_mag, error_mag, *field_deg))
+                )
         table = np.concatenate(tables)
         table = table[np.argsort(table[:, 4], kind="stable")]
-        return cls(table[:, 0].astype(np.int64), table[:, 1:3], table[:, 3], table[:, 4], table[:, 5])
+        return cls(table[:, 0].astype(np.int64), table[:, 1:3], table[:, 3], table[:, 4], table[:, 5], table[:, 6:])
 
     @property
     def measured(self) -> NDArray[np.intp]:
@@ -95,6 +101,8 @@ class StarComparison:
     ----------
     dimming_mag : ndarray of shape (n_matched,)
         How much fainter each matched star is than in the reference; empty if the field was not recognised.
+    shift_arcsec
+        Median distance by which the matched stars have moved across the focal plane.
     """
 
     def __init__(
@@ -119,6 +127,8 @@ class StarComparison:
             np.zeros(0, np.intp),
         )
         self.dimming_mag = self.current_stars.mag[current_indices] - self.reference_stars.mag[reference_indices]
+        shifts_deg = self.current_stars.field_deg[current_indices] - self.reference_stars.field_deg[reference_indices]
+        self.shift_arcsec = 3600.0 * median(np.hypot(*shifts_deg.T)) if len(shifts_deg) else 0.0
         self._error_mag = np.hypot(
             self.current_stars.error_mag[current_indices], self.reference_stars.error_mag[reference_indices]
         )
@@ -277,8 +287,11 @@ class StarComparison:
             errors.append(np.hypot(noise_mag, CORE_ERROR_MAG)[is_compared])
         return np.concatenate(changes), np.concatenate(errors)
 
-    def compare_by_area(self, row: DetectorLike) -> DetectorRow:
-        """Return a detector's result with the relative flux and the missing stars of its areas."""
+    def compare_by_area(self, row: DetectorLike, *, min_unchanged_flux: float = 1.0) -> DetectorRow:
+        """Return a detector's result with the relative flux and the missing stars of its areas.
+
+        A star counts as unchanged if its relative flux is between ``min_unchanged_flux`` and the inverse of that.
+        """
         current_stars, reference_stars, detector = (
             self.current_stars,
             self.reference_stars,
@@ -312,10 +325,12 @@ class StarComparison:
         )
         must_be_detectable &= area_grid.is_isolated(self.expected_positions[expected_indices], width=fwhm)
         core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - current_stars.core_mag[partner])), 0.0)
+        light = 10.0 ** (0.4 * (brightening_mag - median_brightening_mag))
+        ignored_change = np.where((light > min_unchanged_flux) & (light < 1.0 / min_unchanged_flux), light, 1.0)
         areas = area_grid.count_expected_stars(
             area_grid.find_area(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
-            light=10.0 ** (0.4 * (brightening_mag - median_brightening_mag)),
-            core=np.where(must_be_detectable, core, np.nan),
+            light=light / ignored_change,
+            core=np.where(must_be_detectable, core / ignored_change, np.nan),
         )
         return _with_flux(row, 10.0 ** (0.4 * median_brightening_mag), n_known=len(expected_indices), areas=areas)
 

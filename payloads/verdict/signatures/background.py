@@ -25,6 +25,8 @@ RISING_MOON_DEG = (-5.0, 10.0)
 """Altitudes at which a rising moon brightens the sky faster than the model predicts."""
 SKY_STEP_PRIOR, MIN_SKY_STEP = 0.07, 0.03
 """Scatter of the log background at one pointing within minutes: the prior before it is measured, and its lower limit."""
+MIN_FLOOD_RATIO = 3.0
+"""Sudden rise of the background above which an exposure is not good, even without a limit on the sky."""
 NOISE_PRIOR, MIN_NOISE_SCATTER = 0.06, 0.03
 """Scatter of the log variance of the background: the prior before it is measured, and its lower limit."""
 SEVERE_NOISE_RATIO, MIN_DARK_NOISE_RATIO = 3.0, 1.4
@@ -119,7 +121,8 @@ def _find_sudden_light(comparison: BaselineComparison) -> Finding | None:
         return None
     # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
     loss = 1.0 - 1.0 / min(ratio, (sky.noise_e / reference.noise_e) ** 2)
-    return replace(_brightness_finding(ratio), variant="sudden", loss=loss)
+    variant = "flood" if loss > 1.0 - 1.0 / MIN_FLOOD_RATIO else "sudden"
+    return replace(_brightness_finding(ratio), variant=variant, loss=loss)
 
 
 def _is_free_of_dawn_and_moonrise(sky: Background, earlier_sky: Background) -> bool:

@@ -79,13 +79,22 @@ def _measure_fwhm_jump(comparison: BaselineComparison) -> Deviation | None:
     return comparison.compare(value, baseline, error=0.0, is_from_series=True)
 
 
+def _measure_fwhm_ratio(comparison: BaselineComparison, growth: Deviation) -> float:
+    """Return the whole FWHM relative to that of the exposures with which its growth was measured."""
+    psf, over_night = comparison.features.psf, comparison.deviation(BaselineQuantity.LOG_FWHM)
+    widths = [record.psf.fwhm_arcsec.value for record in comparison.recent_identical_exposures if record.psf]
+    if psf is not None and growth.is_from_series and widths:
+        return psf.fwhm_arcsec.value / statistics.median(widths[-N_LAST_EXPOSURES:])
+    return math.exp(over_night.excess) if over_night else 1.0
+
+
 def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evidence: Evidence) -> Finding:
     """Return a finding for a growth of the log FWHM. Its loss is the fraction of the PSF's area that is new."""
     budget = comparison.budget
     remainder, total = (budget.undiagnosed_fwhm, budget.total) if budget else (1.0, 1.0)
-    # Only the unexplained part of the FWHM has grown, but observers see the whole FWHM.
     added_variance = remainder**2 * (1.0 - math.exp(-2.0 * growth.excess))
-    ratio = total / math.sqrt(total**2 - added_variance)
+    # Observers see the whole FWHM, which other contributions may have raised too.
+    ratio = max(total / math.sqrt(total**2 - added_variance), _measure_fwhm_ratio(comparison, growth))
     reference = "that of the last exposures" if growth.is_from_series else "its usual value"
     return Finding(
         values={"growth": format_percent(ratio - 1.0), "reference": reference},

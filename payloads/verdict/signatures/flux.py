@@ -40,6 +40,8 @@ CLOSED_SKY_RATIO = 0.2
 """Background, relative to a dark sky, below which no sky light arrives."""
 FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
 """Minimum level of a flat, absolute and relative to the scatter of its pixels."""
+MAX_NIGHT_SKY_RATIO = 2.0
+"""Level of a starless exposure, relative to the last one with stars, below which it shows the sky and is no flat."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
 """Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
 
@@ -312,6 +314,14 @@ def _make_star_count_evidence(comparison: BaselineComparison) -> list[Evidence]:
     return evidence + ([make_evidence("Background per pixel", sky.level_e, unit="e⁻", digits=1)] if sky else [])
 
 
+def _is_level_of_night_sky(comparison: BaselineComparison, level_e: float) -> bool:
+    """Return whether the last exposure with stars, of a similar length, had about this background."""
+    for record in reversed(comparison.comparable_exposures_tonight):
+        if record.psf and record.background and comparison.setup.has_similar_exposure_time(record.setup):
+            return level_e < MAX_NIGHT_SKY_RATIO * record.background.level_e
+    return False
+
+
 @register_signature_test(CauseKind.LOOKS_LIKE_FLAT)
 def find_flat(comparison: BaselineComparison) -> Finding | None:
     """Find a bright, smooth image without stars, at a pointing where none were seen before."""
@@ -321,6 +331,8 @@ def find_flat(comparison: BaselineComparison) -> Finding | None:
     if max(sources.ring_fraction, sources.trail_fraction) > 0 or sky.level_e < FLAT_LEVEL_E:
         return None
     if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _has_too_few_results(comparison):
+        return None
+    if _is_level_of_night_sky(comparison, sky.level_e):
         return None
     return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_make_star_count_evidence(comparison))
 

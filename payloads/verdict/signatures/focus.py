@@ -5,9 +5,15 @@ import statistics
 from dataclasses import replace
 from operator import attrgetter
 
-from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity, learn_series_baseline
+from payloads.verdict.baselines import (
+    MIN_BASELINE_EXPOSURES,
+    BaselineQuantity,
+    learn_long_term_baseline,
+    learn_series_baseline,
+    select_comparable,
+)
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison, Deviation
+from payloads.verdict.comparison import BaselineComparison, Deviation, has_rings
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import Estimate, Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
@@ -80,7 +86,7 @@ def _find_fitted_defocus(comparison: BaselineComparison) -> Finding | None:
 
 def _find_rings(comparison: BaselineComparison) -> Finding | None:
     sources = comparison.features.sources
-    if sources is None or sources.ring_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.ring_diameter_arcsec is None:
+    if sources is None or not has_rings(comparison.features) or sources.ring_diameter_arcsec is None:
         return None
     budget = comparison.budget
     is_tilted = budget is not None and budget.fraction(budget.tilt) > MAX_TILT_FRACTION
@@ -92,17 +98,18 @@ def _find_rings(comparison: BaselineComparison) -> Finding | None:
 def _has_usual_size(comparison: BaselineComparison) -> bool:
     """Return whether the FWHM is close to the smaller of tonight's lower quartile and the long-term baseline.
 
-    Some telescopes always have flat-topped stars, which must not be reported as rings.
+    Some telescopes always have flat-topped stars, which must not be reported as rings. Tonight's exposures with rings are
+    left out of both, so that a defocus does not become usual by lasting.
     """
-    psf, usual = comparison.features.psf, comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
-    if psf is None or usual is None:
+    features, history = comparison.features, comparison.history
+    without_rings = [record for record in history.tonight if not has_rings(record)]
+    usual = learn_long_term_baseline(BaselineQuantity.LOG_FWHM, features, replace(history, tonight=without_rings))
+    if features.psf is None or usual is None:
         return False
-    earlier = [record for record in comparison.comparable_exposures_tonight if record.psf]
-    widths = sorted(record.psf.fwhm_arcsec.value for record in earlier if record.psf)
-    if len(widths) >= MIN_BASELINE_EXPOSURES:
-        return psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * min(widths[len(widths) // 4], math.exp(usual.value))
-    had_rings = any(record.sources and record.sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION for record in earlier)
-    return not had_rings and psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * math.exp(usual.value)
+    comparable = select_comparable(without_rings, comparison.setup.configuration)
+    widths = sorted(record.psf.fwhm_arcsec.value for record in comparable if record.psf)
+    lower_quartile = widths[len(widths) // 4] if len(widths) >= MIN_BASELINE_EXPOSURES else math.inf
+    return features.psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * min(lower_quartile, math.exp(usual.value))
 
 
 def _describe_rings(fraction: float, diameter_arcsec: float, *, variant: str) -> Finding:
@@ -173,7 +180,8 @@ def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation |
         fwhms, values = zip(*series, strict=True)
         baseline = learn_series_baseline(values)
         seeing_error = KURTOSIS_SEEING_ERROR * math.log(psf.fwhm_arcsec.value / statistics.median(fwhms))
-        error = math.hypot(baseline.scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
+        scatter = max(baseline.scatter, BaselineQuantity.KURTOSIS.value.min_scatter)
+        error = math.hypot(scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
         deviations.append(comparison.compare(kurtosis.value, baseline, error=error, is_from_series=True))
     return min(filter(None, deviations), key=attrgetter("sigma"), default=None)
 

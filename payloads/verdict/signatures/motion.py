@@ -93,6 +93,8 @@ def find_elongation(comparison: BaselineComparison) -> Finding | None:
         len(previous_motions) == 2 and min(previous_motions) > deviation.baseline.value + deviation.excess / 2
     )
     is_persistent &= finding.is_significant or deviation.value > BaselineQuantity.MOTION.value.maximum
+    if comparison.features.has_doubtful_psf and not is_persistent:
+        return replace(finding, variant="few")
     return replace(finding, variant="persistent" if is_persistent else "once")
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
-from payloads.verdict.features.models import RegionKind
+from payloads.verdict.features.models import Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
@@ -22,6 +22,8 @@ MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
 EXTREME_FWHM_ARCSEC, EXTREME_FWHM_PX = 6.0, 12.0
 """A FWHM above both of these is unusual for any telescope, even one without a baseline."""
+MAX_USUAL_EXTREME_RATIO = 1.25
+"""Such a FWHM counts as usual only up to this ratio to the night's sharpest exposures, because seeing hardly changes it."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
@@ -70,26 +72,33 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
+def _is_extreme(comparison: BaselineComparison, psf: Psf) -> bool:
+    """Return whether the FWHM is unusual for any telescope, and this one is not known to be limited to it."""
+    is_very_wide = psf.fwhm_arcsec.value > EXTREME_FWHM_ARCSEC and psf.fwhm_px > EXTREME_FWHM_PX
+    if not is_very_wide or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
+        return False
+    if comparison.long_term_baseline(BaselineQuantity.LOG_FWHM) is None:
+        return True
+    earlier = [record.psf for record in comparison.comparable_exposures_tonight if record.psf]
+    widths = sorted(item.fwhm_arcsec.value for item in earlier if item.is_certain)
+    return bool(widths) and psf.fwhm_arcsec.value > MAX_USUAL_EXTREME_RATIO * widths[len(widths) // 10]
+
+
 def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding | None:
     psf, growth = comparison.features.psf, measure_fwhm_growth(comparison)
     budget = psf.budget if psf else None
     if psf is None or budget is None or is_seeing_confirmed(comparison):
         return None
     fwhm = make_evidence("FWHM", psf.fwhm_arcsec.value, psf.fwhm_arcsec.error, "″")
+    has_grown = growth is not None and growth.excess > 0 and growth.is_significant
+    if not has_grown and not budget.is_fitted and _is_extreme(comparison, psf):
+        return Finding(variant="extreme", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(fwhm,))
     if growth is not None and growth.excess > 0 and (growth.is_significant or not budget.is_fitted):
         return make_growth_finding(comparison, growth, fwhm)
     if budget.is_fitted:
         unexplained = (budget.undiagnosed_fwhm**2 - budget.remainder.value**2) / budget.total**2
         is_large = unexplained > MAX_UNEXPLAINED_FRACTION
         return Finding(variant="limit", evidence=(fwhm,), loss=unexplained) if is_large else None
-    has_limit = LimitedQuantity.IMAGE_QUALITY in comparison.requirements
-    if (
-        growth is None
-        and not has_limit
-        and psf.fwhm_arcsec.value > EXTREME_FWHM_ARCSEC
-        and psf.fwhm_px > EXTREME_FWHM_PX
-    ):
-        return Finding(variant="extreme", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(fwhm,))
     fwhm_requirement = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
     fwhm_limit = (fwhm_requirement.limit or math.inf) / comparison.setup.zenith_factor if fwhm_requirement else math.inf
     loss = max(1.0 - (TYPICAL_FRACTION_OF_LIMIT * fwhm_limit / budget.remainder.value) ** 2, 0.0)

@@ -358,7 +358,7 @@ def test_a_defocus_after_a_spell_of_good_seeing_is_reported_although_the_fwhm_is
 def test_the_growth_of_elongated_stars_is_that_of_their_whole_fwhm():
     series = make_steady_series(fwhm=3.87, ellipticity=0.45)
     verdict = judge_last([*series, make_features(12, fwhm=5.8, ellipticity=0.2)])
-    assert "the FWHM is 48 % above its usual value" in verdict.text
+    assert "the FWHM is 50 % above its usual value" in verdict.text
 
 
 @pytest.mark.parametrize(("n_left", "kinds"), [(2, ["stars_missing"]), (5, [])])
@@ -371,3 +371,61 @@ def test_the_loss_of_stars_of_a_sparse_field_must_exceed_their_counting_error(n_
 def test_a_jump_of_the_fwhm_is_reported_even_if_it_leaves_only_two_stars():
     two_stars = {"fwhm_arcsec": {"value": 3.8, "error": 0.55}, "is_certain": False}
     assert reported(judge_last([*make_steady_series(), make_features(12, fwhm=3.8, psf=two_stars)])) == ["blur"]
+
+
+def make_new_field(index, **fields):
+    return make_features(index, system=index + 1, setup={"ra_deg": 10.0 * index, "target": f"field {index}"}, **fields)
+
+
+def test_rings_do_not_become_usual_by_lasting():
+    records = [make_new_field(index, fwhm=10.0, sources=RING_FEATURES) for index in range(12)]
+    assert {(verdict.judgement.value, *reported(verdict)) for verdict in judge_records(records)} == {("bad", "focus")}
+
+
+def test_flat_topped_stars_that_earlier_nights_had_too_are_no_fault():
+    earlier = [make_features(index, fwhm=5.0) for index in range(12)]
+    tonight = [make_features(index, night=1, fwhm=5.0, sources=RING_FEATURES) for index in range(2)]
+    assert not judge_last([*earlier, *tonight]).reason
+
+
+def test_very_wide_stars_that_keep_growing_do_not_become_good():
+    verdicts = judge_records([make_features(index, fwhm=fwhm) for index, fwhm in enumerate((14.0, 18.0, 18.5, 21.0))])
+    assert {(verdict.judgement.value, *reported(verdict)) for verdict in verdicts} == {("usable", "blur")}
+
+
+def make_single_source(index, *, fwhm=2.5, ellipticity=0.08):
+    psf = {"is_certain": False, "ellipticity": {"value": ellipticity, "error": 0.2}}
+    return make_features(index, fwhm=fwhm, ellipticity=ellipticity, psf=psf, sources={"n_stars": 1})
+
+
+def test_one_unconfirmed_source_is_no_evidence_of_a_tracking_error():
+    assert judge_last([make_single_source(0, ellipticity=0.5)]).judgement.value == "good"
+    verdict = judge_last([make_single_source(0, ellipticity=0.7)])
+    assert verdict.reason.startswith("Too few stars to be sure")
+    assert not verdict.advice
+
+
+def test_one_unconfirmed_source_does_not_set_the_usual_fwhm():
+    assert not judge_last([make_single_source(0, fwhm=1.0), make_features(1, fwhm=4.0)]).reason
+
+
+def test_the_reported_growth_includes_that_from_an_elongation():
+    verdict = judge_last([*make_steady_series(), make_features(12, fwhm=7.5, ellipticity=0.55)])
+    assert "the FWHM is 200 % above" in verdict.text
+
+
+@pytest.mark.parametrize(("sky", "is_flat"), [(7000.0, False), (30_000.0, True)])
+def test_a_starless_exposure_at_the_level_of_the_night_sky_is_no_flat(sky, is_flat):
+    starless = make_new_field(1, fwhm=None, dimming=None, sky=sky, sources={"n_stars": 0, "n_sources": 0})
+    assert ("looks_like_flat" in reported(judge_last([make_features(0, sky=6000.0), starless]))) is is_flat
+
+
+@pytest.mark.parametrize(("floor_e", "ceiling_e", "kinds"), [(500, 900, ["dark_part"]), (3000, 6000, ["bright_sky"])])
+def test_the_less_lit_part_of_a_flooded_field_is_no_shadow(floor_e, ceiling_e, kinds):
+    even = {"structure": {"floor_e": 890, "excess_e": 8, "ceiling_e": 910, "deficit": 0.01}}
+    uneven = {"structure": {"floor_e": floor_e, "excess_e": ceiling_e / 4, "ceiling_e": ceiling_e, "deficit": 0.2}}
+    shadow = {"shadow": {"loss": {"value": 0.2}, "extent": 0.4, "unusable": 0.0}}
+    last = make_features(12, sky=(floor_e + ceiling_e) / 2, background=uneven, regions=shadow)
+    verdict = judge_last([*make_steady_series(background=even), last])
+    assert reported(verdict) == kinds
+    assert verdict.judgement.value == ("usable" if kinds == ["bright_sky"] else "good")

@@ -254,3 +254,16 @@ def test_the_field_is_recognised_again_after_an_exposure_whose_sources_match_not
     faulty.metrics["n_stars"] = 2 * N_STARS
     before = [make_summary_and_result(seq_num) for seq_num in (1, 2, 3)]
     assert judge_series(results, *before, (summary, faulty), make_summary_and_result(5)).is_plain
+
+
+@pytest.mark.parametrize(("calibs", "is_reported"), [({}, False), ({"flat": "a flat"}, True)], ids=["no flat", "flat"])
+def test_after_a_large_shift_fainter_stars_at_the_edge_are_vignetting_unless_a_flat_is_applied(
+    results, calibs, is_reported
+):
+    exposures = [make_summary_and_result(1), make_summary_and_result(2, shift_px=1000.0)]
+    for _, result in exposures:
+        is_at_edge = np.array(result.areas["star_x"]) > 0.75 * CAMERA.detectors[0].width
+        for name in ("star_mag", "star_core_mag"):
+            result.areas[name] = (np.array(result.areas[name]) + 0.4 * is_at_edge).tolist()
+        result.provenance = result.provenance.model_copy(update={"calibs": calibs})
+    assert bool(judge_series(results, *exposures).reason) is is_reported
