@@ -16,7 +16,7 @@ from payloads.quantiles import percentiles
 SAMPLE_STEP = 7
 """Step between the rows and columns that are sampled."""
 NOISE_PERCENTILES = (15.87, 50.0, 84.13)
-"""The median of a normal distribution, and the values one standard deviation below and above it."""
+"""The percentiles of a normal distribution at -1, 0 and +1 standard deviations."""
 MIN_NEGATIVE_FRACTION = 0.01
 """Fraction of negative counts above which the sky has been subtracted. A camera writes none."""
 

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from payloads.measured import Metric
 from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.footprints import Footprint, trace_footprints
-from payloads.quality.impostors import find_cosmic_ray_limit, is_planet
+from payloads.quality.non_stellar import find_cosmic_ray_limit, is_planet
 from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
 from payloads.quality.stars import close_pairs
@@ -41,8 +41,8 @@ class Morphology:
         Standard deviations of a typical bright source along its axes; 0 without one.
     cosmic_ray_px
         Standard deviation along the shorter axis below which a source is a cosmic ray; 0 if that is not known.
-    planets
-        The planets among the sources. They count for none of the other attributes.
+    planet
+        The source that is a planet, if there is one. It counts for none of the other attributes.
     """
 
     rings: DefocusedStars = field(default_factory=DefocusedStars)
@@ -50,7 +50,7 @@ class Morphology:
     major_px: float = 0.0
     minor_px: float = 0.0
     cosmic_ray_px: float = 0.0
-    planets: tuple[Footprint, ...] = field(default=(), compare=False, repr=False)
+    planet: Footprint | None = field(default=None, compare=False, repr=False)
 
     @property
     def is_defocused(self) -> bool:
@@ -110,11 +110,9 @@ def _classify(
             break
     cosmic_ray_px = find_cosmic_ray_limit([footprint for footprint, _ in traced])
     traced = [(footprint, profile) for footprint, profile in traced if footprint.minor_px >= cosmic_ray_px]
-    planets = tuple(footprint for footprint, profile in traced if profile is not None and is_planet(profile))
-    if len(planets) == 1:  # Several such discs are defocused stars.
-        traced = [(footprint, profile) for footprint, profile in traced if footprint is not planets[0]]
-    else:
-        planets = ()
+    discs = [footprint for footprint, profile in traced if profile is not None and is_planet(profile)]
+    planet = discs[0] if len(discs) == 1 else None  # Several such discs are defocused stars.
+    traced = [(footprint, profile) for footprint, profile in traced if footprint is not planet]
     footprints, profiles = [footprint for footprint, _ in traced], [profile for _, profile in traced if profile]
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
@@ -124,9 +122,9 @@ def _classify(
         (footprint for footprint in footprints if not footprint.is_truncated), key=lambda entry: entry.sigma_px
     )
     if not complete_footprints:
-        return Morphology(rings, trails, planets=planets)
+        return Morphology(rings, trails, planet=planet)
     typical = complete_footprints[2 * len(complete_footprints) // 5]
-    return Morphology(rings, trails, typical.major_px, typical.minor_px, cosmic_ray_px, planets)
+    return Morphology(rings, trails, typical.major_px, typical.minor_px, cosmic_ray_px, planet)
 
 
 def measure_morphology(

@@ -62,8 +62,8 @@ def search_sources(
         sources = remove_spikes(detections, pixels, mask, sky)
         has_many_spikes = len(detections) - len(sources) > MAX_SPIKE_RATIO * len(sources)
         morphology = measure_morphology(pixels, mask, sky, sources)
-        for planet in morphology.planets:
-            sources = sources.select(~planet.contains(sources.x, sources.y))
+        if morphology.planet is not None:
+            sources = sources.select(~morphology.planet.contains(sources.x, sources.y))
         return FoundSources(pixels, sky, sources, morphology, has_many_spikes)
 
     fine = search(MIN_BOX_PX)

@@ -172,7 +172,8 @@ class CauseKind(StrEnum):
                          "If the next exposure is elongated too, check guiding and wind."),
          "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
                                "Check guiding and wind, or take shorter exposures."),
-         "few": Message("Too few stars to be sure: axis ratio {ratio}, from tracking or wind, or the source is no star")},
+         "unconfirmed": Message("Elongated source: axis ratio {ratio}. With so few sources, it may be a galaxy or a cosmic "
+                                "ray rather than a trailed star")},
         explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings"),
         is_actionable=True)
     FOCUS_DRIFT = "focus_drift", CauseSpec(

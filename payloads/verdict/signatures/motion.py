@@ -94,7 +94,7 @@ def find_elongation(comparison: BaselineComparison) -> Finding | None:
     )
     is_persistent &= finding.is_significant or deviation.value > BaselineQuantity.MOTION.value.maximum
     if comparison.features.has_doubtful_psf and not is_persistent:
-        return replace(finding, variant="few")
+        return replace(finding, variant="unconfirmed")
     return replace(finding, variant="persistent" if is_persistent else "once")
 
 

@@ -401,7 +401,7 @@ def make_single_source(index, *, fwhm=2.5, ellipticity=0.08):
 def test_one_unconfirmed_source_is_no_evidence_of_a_tracking_error():
     assert judge_last([make_single_source(0, ellipticity=0.5)]).judgement.value == "good"
     verdict = judge_last([make_single_source(0, ellipticity=0.7)])
-    assert verdict.reason.startswith("Too few stars to be sure")
+    assert verdict.reason.startswith("Elongated source: axis ratio 2.38. With so few sources")
     assert not verdict.advice
 
 
