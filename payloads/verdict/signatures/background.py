@@ -9,6 +9,7 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import Background, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_percent, format_ratio
+from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
 from payloads.verdict.sky_model import predict_twilight_ratio
@@ -26,7 +27,7 @@ RISING_MOON_DEG = (-5.0, 10.0)
 SKY_STEP_PRIOR, MIN_SKY_STEP = 0.07, 0.03
 """Scatter of the log background at one pointing within minutes: the prior before it is measured, and its lower limit."""
 MIN_FLOOD_RATIO = 3.0
-"""Sudden rise of the background above which an exposure is not good, even without a limit on the sky."""
+"""Sudden rise of the background above which an exposure is not good, if no requirement on the sky applies to it."""
 NOISE_PRIOR, MIN_NOISE_SCATTER = 0.06, 0.03
 """Scatter of the log variance of the background: the prior before it is measured, and its lower limit."""
 SEVERE_NOISE_RATIO, MIN_DARK_NOISE_RATIO = 3.0, 1.4
@@ -121,8 +122,14 @@ def _find_sudden_light(comparison: BaselineComparison) -> Finding | None:
         return None
     # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
     loss = 1.0 - 1.0 / min(ratio, (sky.noise_e / reference.noise_e) ** 2)
-    variant = "flood" if loss > 1.0 - 1.0 / MIN_FLOOD_RATIO else "sudden"
-    return replace(_brightness_finding(ratio), variant=variant, loss=loss)
+    is_flood = loss > 1.0 - 1.0 / MIN_FLOOD_RATIO and not _has_sky_requirement(comparison)
+    return replace(_brightness_finding(ratio), variant="flood" if is_flood else "sudden", loss=loss)
+
+
+def _has_sky_requirement(comparison: BaselineComparison) -> bool:
+    """Return whether a requirement decides how bright the sky may be. The packaged one needs the level of a dark sky."""
+    requirement = comparison.requirements.get(LimitedQuantity.SKY)
+    return requirement is not None and (requirement.moon_margin is None or comparison.sky_over_dark_sky is not None)
 
 
 def _is_free_of_dawn_and_moonrise(sky: Background, earlier_sky: Background) -> bool:

@@ -23,7 +23,7 @@ MAX_UNEXPLAINED_FRACTION = 0.5
 EXTREME_FWHM_ARCSEC, EXTREME_FWHM_PX = 6.0, 12.0
 """A FWHM above both of these is unusual for any telescope, even one without a baseline."""
 MAX_USUAL_EXTREME_RATIO = 1.25
-"""Such a FWHM counts as usual only up to this ratio to the night's sharpest exposures, because seeing hardly changes it."""
+"""If even the night's sharpest exposures have such a FWHM, the growth over them above which it is reported again."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
@@ -72,16 +72,21 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
+def _is_very_wide(psf: Psf) -> bool:
+    return psf.fwhm_arcsec.value > EXTREME_FWHM_ARCSEC and psf.fwhm_px > EXTREME_FWHM_PX
+
+
 def _is_extreme(comparison: BaselineComparison, psf: Psf) -> bool:
-    """Return whether the FWHM is unusual for any telescope, and this one is not known to be limited to it."""
-    is_very_wide = psf.fwhm_arcsec.value > EXTREME_FWHM_ARCSEC and psf.fwhm_px > EXTREME_FWHM_PX
-    if not is_very_wide or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
+    """Return whether the FWHM is unusual for any telescope, and there is no ordinary baseline to judge it by."""
+    if not _is_very_wide(psf) or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
         return False
     if comparison.long_term_baseline(BaselineQuantity.LOG_FWHM) is None:
         return True
-    earlier = [record.psf for record in comparison.comparable_exposures_tonight if record.psf]
-    widths = sorted(item.fwhm_arcsec.value for item in earlier if item.is_certain)
-    return bool(widths) and psf.fwhm_arcsec.value > MAX_USUAL_EXTREME_RATIO * widths[len(widths) // 10]
+    earlier = [record.psf for record in comparison.comparable_exposures_tonight if record.psf and record.psf.is_certain]
+    if not earlier:
+        return False
+    sharpest = sorted(earlier, key=lambda item: item.fwhm_arcsec.value)[len(earlier) // 10]
+    return _is_very_wide(sharpest) and psf.fwhm_arcsec.value > MAX_USUAL_EXTREME_RATIO * sharpest.fwhm_arcsec.value
 
 
 def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding | None:

@@ -429,3 +429,22 @@ def test_the_less_lit_part_of_a_flooded_field_is_no_shadow(floor_e, ceiling_e, k
     verdict = judge_last([*make_steady_series(background=even), last])
     assert reported(verdict) == kinds
     assert verdict.judgement.value == ("usable" if kinds == ["bright_sky"] else "good")
+
+
+def test_ordinary_seeing_of_a_finely_sampled_telescope_is_no_extreme_width():
+    fwhms = (6.0, 5.4, 6.6, 5.5, 7.0, 6.2, 5.6, 6.8, 6.1, 7.4)
+    assert not judge_last([make_features(index, fwhm=fwhm) for index, fwhm in enumerate(fwhms)]).reason
+
+
+@pytest.mark.parametrize("limit", ["10", "null"])
+def test_a_sites_limit_on_the_sky_decides_whether_a_sudden_light_matters(tmp_path, limit):
+    text = f"requirements: [{{require: sky, limit: {limit}, reason: Bright targets., source: the site}}]"
+    records = [*make_steady_series(), make_features(12, sky=4500.0)]
+    assert judge_last(records).judgement.value == "usable"
+    assert judge_last(records, load_site_requirements(tmp_path, text)).judgement.value == "good"
+
+
+def test_a_kurtosis_that_happened_to_be_steady_does_not_make_a_small_change_a_defocus():
+    varied = [make_features(index, kurtosis=2.13 + 0.02 * (-1) ** index, setup={"ra_deg": 90.0}) for index in range(8)]
+    series = [make_features(8 + index, kurtosis=2.127) for index in range(6)]
+    assert not judge_last([*varied, *series, make_features(14, fwhm=2.52, kurtosis=2.108)]).reason
