@@ -23,7 +23,7 @@ from rapid.stores.results.models import CalibState
 from rapid.stores.results.registry import CLEANUP_AUTHOR
 from rapid.stores.results.store import open_results
 from rapid.stores.retention.cleanup import Cleanup
-from rapid.stores.retention.forecast import MAX_NIGHTS, forecast_disks
+from rapid.stores.retention.forecast import forecast_disks
 from rapid.stores.retention.models import FileCategory, RetentionPolicy
 from tests.support.paths import ROOT
 from tests.support.records import make_result, make_summary
@@ -278,7 +278,7 @@ def test_the_command_says_how_long_the_disk_will_last_without_a_running_system(f
     assert "will last about 2 nights" in last_line
     assert last_line.endswith("Shorten the retention periods, or move raws away.")
     (disk,) = json.loads(invoke(tmp_path, "--keep-pictures-days", "0", "--json"))["disks"]
-    assert (disk["nights_left"] or MAX_NIGHTS) > 100
+    assert disk["nights_left"] is None or disk["nights_left"] > 100
 
 
 @pytest.mark.parametrize("release", ["e761e73", "2e0fdabf", "2dc2454f"])

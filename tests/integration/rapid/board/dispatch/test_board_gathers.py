@@ -12,7 +12,7 @@ from rapid.errors import LeaseLostError
 from rapid.stores.results.models import DetectorState, GatherReason
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.integration.rapid.board.dispatch.test_board_jobs import run_all
-from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 
 
 def gather(board: JobQueue) -> GatherJob | None:
@@ -356,6 +356,8 @@ def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callab
     board.claim(worker("dead"))
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(make_board().next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
+        # A claim would run the timers too, so the job must be back before it.
+        wait_until(lambda: EventKind.JOB_RETURNED in {event.kind for event in board.events("0", timeout_s=0.01)})
         other = make_board(lease_ms=600_000)
         job = other.claim(worker("w1"), timeout_s=TIMEOUT_S)
         assert job.attempt == 2

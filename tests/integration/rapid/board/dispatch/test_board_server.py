@@ -200,6 +200,7 @@ async def test_a_waiting_client_sends_nothing(
         tasks += [asyncio.create_task(waiters[3].events("$", timeout_s=TIMEOUT_S))]
         await asyncio.to_thread(wait_until_blocked, valkey, 4)
         sent = await asyncio.to_thread(calls_between, valkey, lambda: threading.Event().wait(1.2))
+        assert not any(task.done() for task in tasks)
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
