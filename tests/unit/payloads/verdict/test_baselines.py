@@ -445,6 +445,11 @@ def test_a_sites_limit_on_the_sky_decides_whether_a_sudden_light_matters(tmp_pat
 
 
 def test_a_kurtosis_that_happened_to_be_steady_does_not_make_a_small_change_a_defocus():
-    varied = [make_features(index, kurtosis=2.13 + 0.02 * (-1) ** index, setup={"ra_deg": 90.0}) for index in range(8)]
+    other_field = [
+        make_features(
+            index, fwhm=2.5 + 0.3 * (-1) ** index, kurtosis=2.13 + 0.02 * (-1) ** index, setup={"ra_deg": 90.0}
+        )
+        for index in range(8)
+    ]
     series = [make_features(8 + index, kurtosis=2.127) for index in range(6)]
-    assert not judge_last([*varied, *series, make_features(14, fwhm=2.52, kurtosis=2.108)]).reason
+    assert not judge_last([*other_field, *series, make_features(14, fwhm=2.55, kurtosis=2.106)]).reason
