@@ -149,6 +149,28 @@ class HeaderError(RawError):
         self.field = field
 
 
+class UndatedRawError(HeaderError):
+    """A header has no start time, and nothing else from which the exposure's id follows.
+
+    Attributes
+    ----------
+    camera
+        Name of the raw's camera.
+    day_obs
+        The observing day, if the header has a date without a time.
+    """
+
+    def __init__(self, camera: str, day_obs: int | None) -> None:
+        super().__init__(
+            "DATE-OBS",
+            "it has no date and time since 1990. Such raws can be numbered only if they are in a folder and each file has "
+            "a whole exposure. Let the camera write DATE-OBS, or name another key with `headers: {begin: KEY}` in the "
+            f"definition of {camera}",
+        )
+        self.camera = camera
+        self.day_obs = day_obs
+
+
 class SharedBeginError(RawError):
     """Two raws have the same start time, and so the same exposure id, on a camera whose ids derive from that time."""
 

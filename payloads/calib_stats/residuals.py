@@ -190,7 +190,8 @@ def add_residuals(
     ``residual_mean_e``, ``residual_stdev_e`` and ``residual_n_px`` (clipped), ``residual_calib_variance_e2`` (what the calib
     itself adds to a pixel's variance), ``cr_noise_e`` (scatter of all pixels but
     cosmic rays and bad ones, not clipped), ``amp_corner_e``, and ``read_noise_expected_e`` with ``read_noise_source``:
-    ptc, bias (for cameras without overscan) or camera.
+    ptc, bias (for cameras without overscan) or camera. A flat of an amplifier with an uncertain gain also gets
+    ``residual_gain_ratio``: the gain that was measured in the inputs of the master flat, over the gain in use.
     """
     if frame.image is None:
         return
@@ -234,6 +235,9 @@ def add_residuals(
                 mean_e = as_finite_float(amp_metrics.get("mean_e"))
                 amp_metrics["amp_corner_e"] = None if mean_e is None else corner.mean * gain - mean_e
             continue
+        flat = frame.calibs.get("flat") if frame.info.image_type is ImageType.FLAT else None
+        if flat is not None and (amp.is_guess or not amp.has_overscan):
+            amp_metrics["residual_gain_ratio"] = as_finite_float(flat.table.get(amp.name, {}).get("gain_pair_ratio"))
         statistics = measure_region(residual, mask, box, clip_sigma=clip_sigma, n_iterations=n_iterations)
         amp_metrics["residual_mean_e"] = statistics.mean * gain if statistics else None
         amp_metrics["residual_stdev_e"] = statistics.stdev * gain if statistics else None

@@ -38,6 +38,9 @@ from rapid.definitions.exposure.readout_keys import read_readout
 MAX_NOISE_RATIO = 1.5
 """Maximum ratio between the measured read noise and that in the header. Above it, the header value is flagged."""
 
+MAX_GAIN_RATIO = 1.15
+"""Maximum ratio between the gain measured in flats and that in the header. Above it, the header value counts as a guess."""
+
 GUESSED_ELECTRONICS_LINE = (
     "      is_guess: true  # calibs may disagree with gain and read_noise; set to false once both are right"
 )
@@ -88,8 +91,9 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     pixel_um = _read_pixel_size(values) or (
         instrument_preset.pixel_um and instrument_preset.pixel_um * read_binning(values)
     )
-    measured_gain = None if header_electronics.gain else _measure_gain_in_flats(files, layout)
+    measured_gain = _measure_gain_in_flats(files, layout)
     gain = header_electronics.gain or measured_gain or header_electronics.ambiguous_gain or 1.0
+    is_gain_contradicted = measured_gain is not None and not 1 / MAX_GAIN_RATIO < measured_gain / gain < MAX_GAIN_RATIO
     noise_adu = next(filter(None, (_measure_first_amp_noise(raw, layout) for _, raw in files)), None)
     exposure_name_prefix = (re.sub(r"[^A-Z]", "", name.upper()) + "XX")[:2]
     filters = sorted(
@@ -135,14 +139,16 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
             "    electronics:",
             format_value_line(
                 "      gain",
-                header_electronics.gain,
+                None if is_gain_contradicted else header_electronics.gain,
                 gain,
-                _describe_gain(header_electronics.gain, measured_gain, adu_step),
+                f"electron/ADU from the header, but the flats give {measured_gain:g}"
+                if is_gain_contradicted
+                else _describe_gain(header_electronics.gain, measured_gain, adu_step),
             ),
             _noise_line(header_electronics.read_noise, noise_adu and noise_adu * gain),
             *(
                 []
-                if header_electronics.gain and (header_electronics.read_noise or noise_adu)
+                if header_electronics.gain and (header_electronics.read_noise or noise_adu) and not is_gain_contradicted
                 else [GUESSED_ELECTRONICS_LINE]
             ),
             format_value_line(

@@ -20,7 +20,7 @@ from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processed_files import is_stack
+from rapid.definitions.exposure.processed_files import count_processing_indications, is_stack
 from rapid.definitions.exposure.times import is_time_scale
 from rapid.definitions.exposure.translate import Translator, parse_image_type
 
@@ -51,6 +51,9 @@ _EXPOSURE_TIME_KEY_PATTERN = re.compile(
 _DATE_FORMATS = tuple(
     day + clock for day in ("%d/%m/%Y", "%m/%d/%Y", "%d/%m/%y", "%d.%m.%Y", "%d-%m-%Y") for clock in (" %H:%M:%S", "")
 )
+
+_PROCESSING_DATE_KEY_PATTERN = re.compile("TLM|PROC|CREAT|MOD|SAVE|WCS|CAL|RED|VERS|HISTORY|COMMENT")
+"""Matches keys whose dates are those of a program or of later work on the file, not of the exposure."""
 
 _FILTER_KEY_PATTERN = re.compile("FILT|BAND$")
 
@@ -149,8 +152,11 @@ def _time_lines(header: Mapping[str, Any]) -> list[str]:
     )
     if find_begin(values) is not None:
         return lines
+    keys = [key for key in header if not _PROCESSING_DATE_KEY_PATTERN.search(key)]
     # Try DATE last, because it is usually the time at which the file was written.
-    for key in sorted(header, key=lambda key: (key == "DATE", "END" in key, "OBS" not in key)):
+    for key in sorted(keys, key=lambda key: (key == "DATE", "END" in key, "OBS" not in key)):
+        if key == "DATE" and not _is_written_at_exposure(values):
+            continue
         for date_format in (None, *_DATE_FORMATS) if re.search(r"\d[-/.]\d+[-/.]\d", str(header[key])) else ():
             if find_begin(values, TimeKey(keys=(key,), format=date_format)) is not None:
                 guess = to_flow_yaml({"keys": key, "format": date_format}) if date_format else key
@@ -158,10 +164,19 @@ def _time_lines(header: Mapping[str, Any]) -> list[str]:
                     *lines,
                     f"  begin: {guess}  {GUESS_MARKER} start of the exposure; the first raw has {json.dumps(header[key])}",
                 ]
-    return [
-        *lines,
-        f"  # begin: KEY  {GUESS_MARKER} key with the start date; add `time: KEY` if the time is separate",
-    ]
+    comment = (
+        "key with the start date, if there is one (add `time: KEY` for a separate time); "
+        "without it, exposures are ordered by the times and names of their files"
+    )
+    return [*lines, f"  # begin: KEY  {GUESS_MARKER} {comment}"]
+
+
+def _is_written_at_exposure(values: HeaderValues) -> bool:
+    """Return whether DATE, the time at which a file was written, can be taken for the time of its exposure."""
+    if count_processing_indications(values, ""):
+        return False
+    observed, written = values.text("DATE-OBS"), values.text("DATE") or ""
+    return observed is None or written.startswith(observed)
 
 
 def _find_text_key(structure: FitsStructure, pattern: re.Pattern[str]) -> str | None:

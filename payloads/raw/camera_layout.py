@@ -12,6 +12,7 @@ from rapid.definitions.camera.sections import Section, parse_section
 from rapid.definitions.exposure.detector_files import DETECTOR_KEYS
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.readout_keys import read_binning_factors
 
 _AMP_KEYS = (("DATASEC", "BIASSEC"), ("DSEC", "BSEC"), ("TRIMSEC", "BIASSEC"), ("TSEC", "BSEC"))
 """Prefixes of the keys for the data and overscan sections of amps that share an image: DATASECA, TSEC11, ..."""
@@ -89,8 +90,10 @@ class InferredLayout:
 
 def read_binning(values: HeaderValues) -> int:
     """Return the binning factor in x."""
+    if factors := read_binning_factors(values):
+        return factors[0]
     match = re.match(r"\s*(\d+)[\s,x]+\d+", values.text("CCDSUM", "BINNING") or "")
-    return values.integer("XBINNING", "CCDXBIN", "DETXBIN", low=1, high=64) or (int(match[1]) if match else 1) or 1
+    return values.integer("ADELX_01", "BIN-FCT1", "BINX1", low=1, high=64) or (int(match[1]) if match else 1) or 1
 
 
 def read_illuminated_section(values: HeaderValues, ccd_section: str | None) -> Section | None:

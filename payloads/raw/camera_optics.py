@@ -5,6 +5,7 @@ key, and by the WCS.
 """
 
 import math
+from collections.abc import Sequence
 
 from payloads.raw.camera_layout import read_binning
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
@@ -17,9 +18,13 @@ SCALE_TOLERANCE = 0.05
 """Maximum relative difference of two pixel scales that agree. A nominal focal length is often a few percent off."""
 
 _SCALE_KEYS = (
-    "PIXSCAL1", "PIXSCALE", "SECPIX", "SECPIX1", "ESO INS PIXSCALE", "IM_SCALE", "IMSCALE", "PIX_SCAL", "PIXSCAL",
-    "XPIXSCAL", "CCDSCALE", "PIXELSCL", "PIXSCL", "PXSCALE", "SECPPIX", "XSECPIX", "CCDSCL", "IMGSCALE", "SCALE",
+    "SECPIXX", "PIXSCAL1", "PIXSCALE", "SECPIX", "SECPIX1", "ESO INS PIXSCALE", "IM_SCALE", "IMSCALE", "PIX_SCAL", "PIXSCAL",
+    "XPIXSCAL", "CCDSCALE", "PIXELSCL", "PIXSCL", "PXSCALE", "SECPPIX", "XSECPIX", "CCDSCL", "IMGSCALE", "PIXSCALX",
+    "SCALE",
 )  # fmt: skip
+"""Keys with the pixel scale [arcsec]. Most programs write that of the binned pixels."""
+_DEGREES_PER_UNIT = {"arcmin": 1 / 60, "arcsec": 1 / 3600, "mas": 1 / 3_600_000}
+_CELESTIAL_AXES = ("RA-", "DEC", "GLON", "GLAT", "ELON", "ELAT")
 _PLATE_SCALE_KEYS = ("PLTSCALE", "PLATESCL", "PLATESCA", "PLATE_SC", "TELSCALE")
 """Keys with the plate scale in arcsec/mm."""
 MIN_PLATE_SCALE = 1.5
@@ -39,7 +44,7 @@ def format_optics_lines(values: HeaderValues, preset: InstrumentPreset, pixel_um
     aperture_mm = values.number("APTDIA", low=5.0, high=1e5)
     f_ratio = focal_mm / aperture_mm if focal_mm and aperture_mm else values.number("FOCRATIO", low=0.2, high=200.0)
     scale_from_optics = ARCSEC_PER_RADIAN / focal_mm * pixel_um / 1000 if focal_mm and pixel_um else None
-    pixel_arcsec, guess_comment = _choose_scale(values, scale_from_optics)
+    pixel_arcsec, doubt = _choose_scale(values, scale_from_optics)
     if preset.pixel_arcsec and scale_from_optics is None:
         # The header's scale may refer to binned or unbinned pixels, so it is used only if it is near the preset's. It
         # is then preferred, because the instrument's CCD may have been replaced since the preset was written.
@@ -47,21 +52,21 @@ def format_optics_lines(values: HeaderValues, preset: InstrumentPreset, pixel_um
         pixel_arcsec = (
             pixel_arcsec if pixel_arcsec and 0.8 < pixel_arcsec / preset_pixel_arcsec < 1.25 else preset_pixel_arcsec
         )
-        guess_comment = ""
+        doubt = ""
     comment = "206265 / focal length [mm]"
     if pixel_arcsec and pixel_um:
         scale_line = format_value_line("plate_scale_arcsec_per_mm", 1000 * pixel_arcsec / pixel_um, 0.0, comment)
     elif pixel_arcsec:
         scale_line = format_value_line("pixel_arcsec", pixel_arcsec, 0.0, "size of a pixel on the sky")
-    elif focal_mm:
-        scale_line = format_value_line("plate_scale_arcsec_per_mm", ARCSEC_PER_RADIAN / focal_mm, 0.0, comment)
-        guess_comment = f"  {GUESS_MARKER} the pixel scale also depends on pixel_mm, which the headers do not give"
     else:
-        scale_line = (
-            f"pixel_arcsec: null  {GUESS_MARKER} size of a pixel on the sky; without it, sizes are reported in pixels"
-        )
+        scale_line = "pixel_arcsec: null"
+        if focal_mm and not doubt:
+            doubt = (
+                f"the headers give no pixel size; the scale is {ARCSEC_PER_RADIAN / focal_mm / 1000:.4g} arcsec per um"
+            )
+        doubt = doubt or "the headers do not give the size of a pixel on the sky"
     return [
-        scale_line + guess_comment,
+        scale_line + (f"  {GUESS_MARKER} {doubt}" if doubt else ""),
         format_value_line("f_ratio", f_ratio or preset.f_ratio, 5.0, "focal length / aperture"),
     ]
 
@@ -80,45 +85,71 @@ def _read_focal_length(values: HeaderValues) -> float | None:
 
 
 def _choose_scale(values: HeaderValues, scale_from_optics: float | None) -> tuple[float | None, str]:
-    """Return the pixel scale that most estimates agree on [arcsec], and a comment for the user if they conflict.
+    """Return the pixel scale that most estimates agree on [arcsec], and a remark for the user if they conflict.
 
     The scale of a celestial WCS is preferred unless the two other estimates agree. A WCS is usually measured,
-    whereas a focal length is entered by hand and often ignores a focal reducer.
+    whereas a focal length is entered by hand and often ignores a focal reducer. If nothing decides a conflict, there is
+    no scale, because a wrong one is worse than none.
     """
+    axis_type = values.text("CTYPE1")
+    is_celestial = (axis_type or "").startswith(_CELESTIAL_AXES)
     scale_from_matrix = 3600.0 * math.sqrt(abs(pixel_area_deg2(values)))
-    scale_from_wcs = scale_from_matrix if 1e-4 < scale_from_matrix < 1000.0 else None
-    scale_from_key = values.number(*_SCALE_KEYS, low=1e-4, high=1000.0)
-    is_celestial = (values.text("CTYPE1") or "")[:3] in {"RA-", "DEC"}
+    # Some programs write a matrix without any axis type. Other types, such as PIXEL or WAVE, have other units.
+    scale_from_wcs = (
+        scale_from_matrix if 1e-4 < scale_from_matrix < 1000.0 and (is_celestial or not axis_type) else None
+    )
+    scale_from_key = _read_scale_key(values, [scale for scale in (scale_from_wcs, scale_from_optics) if scale])
     scales = [scale for scale in (scale_from_optics, scale_from_key, scale_from_wcs) if scale is not None]
     if not scales:
         return None, ""
 
     def count_agreeing(scale: float) -> int:
-        return sum(math.isclose(scale, other, rel_tol=SCALE_TOLERANCE) for other in scales)
+        return sum(_is_same_scale(scale, other) for other in scales)
 
     best_scale = max(scales, key=count_agreeing)
-    if (
-        scale_from_wcs is not None
-        and is_celestial
-        and not math.isclose(best_scale, scale_from_wcs, rel_tol=SCALE_TOLERANCE)
-    ):
+    if scale_from_wcs is not None and is_celestial and not _is_same_scale(best_scale, scale_from_wcs):
         best_scale = scale_from_wcs if count_agreeing(best_scale) == 1 else best_scale
     elif count_agreeing(best_scale) > 1 or None in {scale_from_optics, scale_from_key}:
         return best_scale, ""
-    conflicting_scales = " and ".join(
-        f"{scale:.3g}" for scale in scales if not math.isclose(scale, best_scale, rel_tol=SCALE_TOLERANCE)
-    )
-    return (
-        best_scale,
-        f"  {GUESS_MARKER} {best_scale:.3g} arcsec per pixel is used, but the header also gives {conflicting_scales}",
-    )
+    else:
+        return None, f"the headers give both {scale_from_optics:.3g} and {scale_from_key:.3g} arcsec per pixel"
+    others = " and ".join(f"{scale:.3g}" for scale in scales if not _is_same_scale(scale, best_scale))
+    origin = "the WCS" if best_scale == scale_from_wcs else "the focal length"
+    return best_scale, f"{best_scale:.3g} arcsec per pixel from {origin} is used, but the headers also give {others}"
+
+
+def _is_same_scale(scale: float, other: float) -> bool:
+    return math.isclose(scale, other, rel_tol=SCALE_TOLERANCE)
+
+
+def _read_scale_key(values: HeaderValues, other_estimates: Sequence[float]) -> float | None:
+    """Return the size of a binned pixel from a pixel-scale key [arcsec].
+
+    The key is taken for the size of an unbinned pixel if another estimate confirms that, or if it is the PIXSCAL of
+    Lowell Observatory's program LOIS.
+    """
+    key = next((key for key in _SCALE_KEYS if values.number(key, low=1e-4, high=1000.0)), None)
+    scale = values.number(key) if key else None
+    if scale is None or any(_is_same_scale(scale, other) for other in other_estimates):
+        return scale
+    if_unbinned = scale * read_binning(values)
+    is_lois_key = values.has("LOISVERS") and scale == values.number("PIXSCAL")
+    is_unbinned = is_lois_key or any(_is_same_scale(if_unbinned, other) for other in other_estimates)
+    return if_unbinned if is_unbinned else scale
 
 
 def pixel_area_deg2(values: HeaderValues) -> float:
     """Return the signed area of a pixel on the sky, which is the determinant of the WCS matrix; 0 without a WCS."""
-    cdelt = [values.number(key, low=-1.0, high=1.0) or 0.0 for key in ("CDELT1", "CDELT2")]
-    for matrix_name, cdelt_factor in (("CD", 1.0), ("PC", cdelt[0] * cdelt[1])):
-        a, b, c, d = (values.number(f"{matrix_name}{key}", low=-1.0, high=1.0) for key in ("1_1", "1_2", "2_1", "2_2"))
-        if a is not None and d is not None:
-            return cdelt_factor * (a * d - (b or 0.0) * (c or 0.0))
-    return cdelt[0] * cdelt[1]
+    unit_deg = _DEGREES_PER_UNIT.get((values.text("CUNIT1") or "").lower(), 1.0)
+
+    def read_deg(key: str) -> float:
+        return unit_deg * (values.number(key, low=-1.0 / unit_deg, high=1.0 / unit_deg) or 0.0)
+
+    # As in the FITS standard, a missing element of CD is 0, and one of PC is that of the unit matrix.
+    if cd_area := read_deg("CD1_1") * read_deg("CD2_2") - read_deg("CD1_2") * read_deg("CD2_1"):
+        return cd_area
+    a, b, c, d = (
+        default if (element := values.number(f"PC{index}")) is None else element
+        for index, default in (("1_1", 1.0), ("1_2", 0.0), ("2_1", 0.0), ("2_2", 1.0))
+    )
+    return read_deg("CDELT1") * read_deg("CDELT2") * (a * d - b * c)

@@ -31,13 +31,18 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
     judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
+    # Summaries of earlier releases have neither of these.
+    finding, action = (str(metrics.get(name) or "") for name in ("verify_finding", "verify_action"))
     if judgement is Judgement.CANNOT_TELL:
         not_measured = NotMeasured(code="verification", what="Verification", why="a required test had no value")
-        return Verdict(judgement=judgement, reason="The verification is incomplete.", not_measured=(not_measured,))
+        reason = "The verification is incomplete." + (f" {finding}." if finding else "")
+        return Verdict(judgement=judgement, reason=reason, not_measured=(not_measured,))
     failures, warnings = (str(metrics.get(name) or "") for name in ("verify_failures", "verify_warnings"))
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
     variant = "failed" if judgement is Judgement.BAD else "warning"
-    text = f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
+    text = finding or (
+        f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
+    )
     median_level_e = as_finite_float(metrics.get("image_median_electron_median"))
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:
         if median_level_e is not None and median_level_e < MIN_LIT_LEVEL_E:
@@ -50,9 +55,8 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
         "Tests with warnings, and their number": warnings,
     }
     evidence = tuple(Evidence(what=what, value=value) for what, value in details.items() if value)
-    cause = Cause(
-        kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=ACTION_BY_VARIANT[variant], evidence=evidence
-    )
+    advice = action if action and variant == "failed" else ACTION_BY_VARIANT[variant]
+    cause = Cause(kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=advice, evidence=evidence)
     return Verdict(judgement=judgement, reason=f"{text}.", advice=cause.advice, causes=(cause,))
 
 

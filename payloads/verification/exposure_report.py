@@ -6,8 +6,9 @@ from dataclasses import dataclass
 
 from payloads.measured import MeasuredDetector, Metric
 from payloads.verification.decide import MAX_FAILURES_LISTED, combine_detector_results
+from payloads.verification.explanations import explain_test
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
-from payloads.verification.models import Outcome, Verification
+from payloads.verification.models import ExposureVerification, Outcome, TestResult, Verification
 from payloads.verification.thresholds import Thresholds
 from rapid.definitions.camera.models import Camera
 
@@ -83,7 +84,43 @@ def report_exposure(
             "verify_n_failed_amps": verdict.n_failed_amps,
             "verify_failures": ", ".join(failures[:MAX_FAILURES_LISTED]) + omitted_suffix,
             "verify_warnings": ", ".join(f"{test} {n}" for test, n in warning_counts.most_common(MAX_FAILURES_LISTED)),
+            **_explain_main_test(verdict, list(verifications.values()), camera),
         },
         yaml_document=as_yaml(document),
         json_document=as_json({**document, "DETECTORS": detectors}),
     )
+
+
+def _explain_main_test(
+    verdict: ExposureVerification, verifications: Sequence[Verification], camera: Camera
+) -> dict[str, Metric]:
+    """Return the metrics that explain the test that most often has the exposure's outcome; none if it has passed."""
+    if verdict.outcome is Outcome.PASS:
+        return {}
+    # The tests over all detectors are listed like those of a detector without a name.
+    whole = verifications[0].model_copy(
+        update={"detector_name": "", "amps": {}, "tests": verdict.tests, "limits": verdict.limits, "amp_limits": {}}
+    )
+    results = [
+        result
+        for verification in (*verifications, whole)
+        for result in verification.results()
+        if result.outcome is verdict.outcome
+        and (result.value is not None or verification.limits_of(result.amp, result.test).required)
+    ]
+    if not results:
+        return {}
+    test, count = Counter(result.test for result in results).most_common(1)[0]
+    worst = max((result for result in results if result.test == test), key=_measure_excess)
+    finding, action = explain_test(worst, verdict.kind)
+    has_several_amps = len(camera.detectors[0].amps) > 1
+    names = (worst.detector if len(camera.detectors) > 1 else None, worst.amp if has_several_amps else None)
+    location = " ".join(filter(None, names))
+    if location:
+        finding += f" in {location}" + (f", and similarly in {count - 1} more" if count > 1 else "")
+    return {"verify_finding": finding, "verify_action": action}
+
+
+def _measure_excess(result: TestResult) -> float:
+    interval = result.warn or result.error
+    return interval.excess(result.value) if interval is not None and result.value is not None else 0.0

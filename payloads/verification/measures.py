@@ -189,6 +189,17 @@ def _residual_mean(inputs: AmpInputs) -> Statistic:
     return Statistic(mean, mean_error(inputs.amp, stdev, n_px), is_in_standard_errors=True)
 
 
+def _gain_ratio(inputs: AmpInputs) -> float:
+    """Return the gain measured in pairs of flats over the gain in use; 1 if the latter is trusted.
+
+    With a wrong gain, photon noise is wrong by the root of this ratio, although the flat is not affected. Where the test
+    GAIN tolerates a wrong gain, the test NOISE must therefore not fail for it.
+    """
+    is_uncertain = inputs.amp.is_guess or not inputs.amp.has_overscan
+    ratio = inputs.number("gain_pair_ratio") or inputs.number("residual_gain_ratio")
+    return ratio if is_uncertain and ratio is not None and ratio > 0 else 1.0
+
+
 def _excess_noise(inputs: AmpInputs) -> Statistic:
     stdev, mean, n_px = (inputs.number(name) for name in ("residual_stdev_e", "residual_mean_e", "residual_n_px"))
     read_noise = _expected_read_noise(inputs)
@@ -198,7 +209,7 @@ def _excess_noise(inputs: AmpInputs) -> Statistic:
         return Statistic(note="the read noise is not known")
     signal_e = 0.0
     if inputs.kind == "flat":
-        signal_e = max(mean, 0.0)
+        signal_e = max(mean, 0.0) / _gain_ratio(inputs)
     elif inputs.kind == "dark":
         # Add the noise of the subtracted dark current.
         signal_e = max(inputs.number("mean_e") or 0.0, 0.0)

@@ -201,8 +201,12 @@ class Verification(FrozenModel):
         for test, measurement in self.tests.items():
             yield self._result(None, test, measurement)
 
+    def limits_of(self, amp: str | None, test: str) -> Limits:
+        """Return the limits of a test of an amplifier, or of the detector if ``amp`` is None."""
+        return self.amp_limits.get(f"{amp or 'DET'} {test}") or self.limits.get(test) or Limits()
+
     def _result(self, amp: str | None, test: str, measurement: Measurement) -> TestResult:
-        limits = self.amp_limits.get(f"{amp or 'DET'} {test}") or self.limits.get(test) or Limits()
+        limits = self.limits_of(amp, test)
         return TestResult(
             detector=self.detector_name,
             amp=amp,

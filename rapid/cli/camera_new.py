@@ -26,8 +26,9 @@ from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.processed_files import count_processing_indications
 from rapid.definitions.exposure.reader import read_info
-from rapid.errors import NotFoundError, RawError, RefusedError, WrongCameraError
+from rapid.errors import NotFoundError, RawError, RefusedError, UndatedRawError, WrongCameraError
 from rapid.outside.arrival.decide import FileKind, classify_file
+from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.range_reader import RangedBytes
 
 MAX_SAMPLES_PER_TYPE = 3
@@ -63,6 +64,8 @@ class InferredCamera:
         Whether the definition was written just now.
     is_readable
         Whether the files can be read with it. If not, `question` says why.
+    scale_note
+        A sentence that says why the pixel scale is unknown or doubtful; None if it is neither.
     """
 
     camera: Camera
@@ -71,6 +74,7 @@ class InferredCamera:
     question: str | None = None
     is_new: bool = False
     is_readable: bool = True
+    scale_note: str | None = None
 
 
 def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: Iterable[Path] = ()) -> list[Path]:
@@ -130,17 +134,18 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         path = write_new_camera(raws, folder, name=name or _choose_unused_name(instrument, folder))[0]
     text = path.read_text(encoding="utf-8")
     read_error = explain_read_failure(path, raws[:1])
-    question = None
+    question = scale_note = None
     camera = load_camera(str(path.resolve()))
     if read_error:
         question = f"The raws cannot be read until you have corrected {path}: {read_error}"
     elif guess := next((guess for guess in find_guesses(text) if guess.key in PIXEL_SCALE_KEYS), None):
-        effect = "sizes in arcsec may be wrong" if camera.has_pixel_scale else "verdicts give sizes in pixels"
-        question = (
-            f"What is the pixel scale in arcsec? The headers do not give it, so {effect}. "
-            f"Replace line {guess.line} of {path} by `pixel_arcsec: VALUE`."
-        )
-    return InferredCamera(camera, path, _list_guessed_lines(text), question, is_new=is_new, is_readable=not read_error)
+        effect = "Sizes in arcsec may be wrong" if camera.has_pixel_scale else "Verdicts give sizes in pixels"
+        scale_note = f"{effect}: {guess.question}."
+        question = f"What is the pixel scale in arcsec? {scale_note} Replace line {guess.line} of {path} by `pixel_arcsec: VALUE`."
+    guesses = _list_guessed_lines(text)
+    return InferredCamera(
+        camera, path, guesses, question, is_new=is_new, is_readable=not read_error, scale_note=scale_note
+    )
 
 
 def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
@@ -225,8 +230,13 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
 def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
     """Return the reason why the raws cannot be read with a new camera definition; None if they can."""
     for raw in raws:
+        definition = load_camera(str(camera.resolve()))
         try:
-            read_info(raw.read_bytes(), uri=str(raw), camera=load_camera(str(camera.resolve())))
+            read_info(raw.read_bytes(), uri=str(raw), camera=definition)
+        except UndatedRawError:
+            snapshot = inspect_file(str(raw), kind=FileKind.RAW, camera=definition)
+            if snapshot is not None and snapshot.problem is not None:
+                return f"{raw}: {snapshot.problem.message}"
         except RawError as error:
             return f"{raw}: {error.message}"
     return None

@@ -97,9 +97,12 @@ def _judge_cameras(
     from rich.progress import MofNCompleteColumn, Progress
 
     from payloads.kernel import store
+    from rapid.cli.judge_notes import describe_missing_metadata
     from rapid.cli.judge_output import print_note
     from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
 
+    for note in describe_missing_metadata(cameras):
+        print_note(note)
     if cameras and store.count_kernels() == 0:
         print_note("Kernels are compiled once on this machine, which takes a minute or so.")
     progress = Progress(
@@ -112,12 +115,7 @@ def _judge_cameras(
     task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera_files in cameras:
-            if camera_files.is_scale_guessed:
-                print_note(
-                    f"The headers of {camera_files.name} ({camera_files.paths[0]}) do not give the pixel scale, so sizes are in "
-                    "pixels. To set it, run `rapid camera new` on the files, edit the definition, and pass it with --camera."
-                )
-            add_exposure = partial(output.add_exposure, has_pixel_scale=not camera_files.is_scale_guessed)
+            add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
             callbacks = ResultCallbacks(add_exposure, output.add_problem, partial(progress.advance, task), print_note)
             data_folder = Path(tempfile.mkdtemp(dir=folder))
             asyncio.run(

@@ -18,12 +18,12 @@ class CameraFiles:
 
     Attributes
     ----------
-    is_scale_guessed
-        Whether the camera was inferred from headers that do not give its pixel scale.
+    scale_note
+        A sentence that says why the inferred pixel scale is unknown or doubtful; None if it is neither.
     """
 
     camera: Camera
-    is_scale_guessed: bool = False
+    scale_note: str | None = None
     paths: list[Path] = field(default_factory=list)
     exposures: list[FileExposure] = field(default_factory=list)
 
@@ -88,9 +88,7 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
             ]
             continue
         definition_paths += [inferred.path] if inferred.path else []
-        # If the files are readable, the only thing that the user can still be asked for is the pixel scale.
-        is_scale_guessed = inferred.is_readable and inferred.question is not None
-        cameras.setdefault(inferred.camera.name, CameraFiles(inferred.camera, is_scale_guessed)).paths += paths
+        cameras.setdefault(inferred.camera.name, CameraFiles(inferred.camera, inferred.scale_note)).paths += paths
     for definition_path in definition_paths:
         # Register them only now. An earlier registration would make a definition match the files of the same
         # instrument on another telescope.

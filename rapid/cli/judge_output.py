@@ -138,7 +138,7 @@ class GradeOutput(ABC):
 
 
 class TableOutput(GradeOutput):
-    """Prints an aligned table. The FWHM is in pixels if the camera's pixel scale had to be guessed."""
+    """Prints an aligned table. The FWHM is in pixels if the camera's pixel scale is unknown."""
 
     def __init__(self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)

@@ -46,6 +46,7 @@ def process(
     The exit status is 1 if a raw could not be processed. Its JSON object then has "error" instead of results.
     """
     from rapid.definitions.camera.store import load_camera
+    from rapid.definitions.exposure.naming import split_stand_in_uri
     from rapid.definitions.pipeline.store import load_pipeline
     from rapid.worker.run import PipelineRunner, RawInput
 
@@ -81,7 +82,9 @@ def process(
 
             _print_result({"file": uri, "error": describe_error(error)}, as_json=as_json)
             continue
-        _print_result({"file": uri, **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose)
+        _print_result(
+            {"file": split_stand_in_uri(uri)[0], **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose
+        )
     if has_failed:
         raise typer.Exit(1)
 
@@ -92,19 +95,31 @@ def _split_raws(
     """Yield the URI, a function that reads the data, and the camera of each raw in a file (one per detector)."""
     from rapid.definitions.exposure.detector_files import extract_hdus, split_uri
     from rapid.definitions.exposure.formats import choose_format
+    from rapid.errors import UndatedRawError
+    from rapid.outside.arrival.decide import FileKind
+    from rapid.outside.arrival.inspect_file import inspect_file
+
+    def read_uris(camera: "Camera | None") -> tuple[str, list[str]]:
+        try:
+            return str(path), list(choose_format(str(path), camera).read(data, uri=str(path), camera=camera).parts)
+        except UndatedRawError:
+            snapshot = inspect_file(str(path), kind=FileKind.RAW, camera=camera)
+            if snapshot is None or snapshot.header is None:
+                raise
+            return snapshot.header.uri, [part.uri for part in snapshot.header.parts]
 
     try:
-        data, read_format = read_file(path), choose_format(str(path), camera).read
+        data = read_file(path)
         try:
-            detector_uris = read_format(data, uri=str(path), camera=camera).parts
+            file_uri, detector_uris = read_uris(camera)
         except WrongCameraError:
             camera = camera or _load_preset_camera(path, reported_cameras)
-            detector_uris = read_format(data, uri=str(path), camera=camera).parts
+            file_uri, detector_uris = read_uris(camera)
     except Exception:  # noqa: BLE001 - the caller reads the file again and reports the error
         yield str(path), lambda: read_file(path), camera
         return
     if not detector_uris:
-        yield str(path), lambda: data, camera
+        yield file_uri, lambda: data, camera
     for uri in detector_uris:
         yield uri, partial(extract_hdus, data, split_uri(uri)[2]), camera
 

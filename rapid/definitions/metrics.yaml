@@ -240,12 +240,15 @@ metrics:
   residual_stdev_e: {title: Residual scatter after calibration, decimals: 2, description: "Standard deviation of the image after the calibs are applied."}
   residual_n_px: {title: Pixels used for the residuals, description: "Number of pixels in the residual statistics."}
   residual_calib_variance_e2: {title: Variance added by the calibs, description: "Contribution of the calibs' noise to the variance of the residual."}
+  residual_gain_ratio: {title: Gain of the master flat, decimals: 3, description: "Gain measured in the inputs of the master flat, divided by the gain in use."}
   read_noise_expected_e: {title: Expected read noise, decimals: 2, description: "Read noise from the newest photon transfer curve, or else the nominal value."}
   verify_n_amps: {title: Amplifiers verified, description: "Number of amplifiers that verification tested."}
   verify_n_failed_amps: {title: Amplifiers failed, description: "Number of amplifiers that failed a verification test."}
   verify_outcome: {title: Verification, description: "The worst result of all tests: pass, warn or fail."}
   verify_failures: {title: Tests failed, description: "The tests that failed."}
   verify_warnings: {title: Test warnings, description: "The tests that warned, and how often."}
+  verify_finding: {title: Main test result, description: "The test that failed or warned most often, with its worst value and its limit."}
+  verify_action: {title: Action for the failed test, description: "What to do about that test if it failed."}
 
   # Instrument signature removal
   read_noise_electron: {title: Read noise, decimals: 2, description: "Scatter of an amplifier's overscan."}

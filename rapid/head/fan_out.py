@@ -14,6 +14,7 @@ from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
@@ -154,8 +155,11 @@ class FanOut:
             await self._quarantine.add(_make_quarantine_record(arrival, error))
             return None
         uri = format_uri(arrival.uri)
-        if uri in self._quarantine.errors_by_uri and not await self._quarantine.release(uri, raw):
-            return None
+        # A file that could not be read was quarantined before any number was assigned to it.
+        for quarantined_uri in dict.fromkeys((uri, split_stand_in_uri(uri)[0])):
+            is_quarantined = quarantined_uri in self._quarantine.errors_by_uri
+            if is_quarantined and not await self._quarantine.release(quarantined_uri, raw):
+                return None
         self._metrics.arrivals.inc()
         self._unreadable_raws.pop(uri, None)
         return raw

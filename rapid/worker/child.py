@@ -19,6 +19,7 @@ if __name__ == "__main__":
 import contextlib
 import errno
 import json
+import logging
 import os
 import sys
 import traceback
@@ -336,9 +337,6 @@ class ChildWorker:
             message = f"pipeline {pipeline.name} built nothing"
             raise PayloadError(message, pipeline=pipeline.name)
         info = run.info
-        if info.begin is None:
-            message = "the calib's date cannot be set, because the exposure has no start time"
-            raise PayloadError(message, exposure=info.exposure_id)
         try:
             calib = pack_calib(pipeline.builds, frame.image, frame.variance, frame.counts)
         except ValueError as error:
@@ -366,7 +364,7 @@ class ChildWorker:
             physical_filter=calib_key(pipeline.builds, info) or None,
             image=calib,
             table=table,
-            valid_from=frame.valid_from or info.begin,
+            valid_from=frame.valid_from or info.begin or camera.start_of_day(info.day_obs),
             inputs=inputs,
             certified_by="policy",
             note=f"{pipeline.name} {pipeline.version}",
@@ -433,8 +431,11 @@ def main() -> None:
     cv2.setNumThreads(1)
     numba.set_num_threads(1)
     with open_reply_pipe(watch_compilations) as send:
-        if settings := sys.stdin.readline():  # otherwise the parent is already gone
-            worker = ChildWorker(ChildSettings.model_validate_json(settings))
+        if line := sys.stdin.readline():  # otherwise the parent is already gone
+            settings = ChildSettings.model_validate_json(line)
+            if settings.logs_only_errors:
+                structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
+            worker = ChildWorker(settings)
             work(worker, sys.stdin, lambda reply: send(reply.model_dump_json()))
 
 

@@ -35,6 +35,7 @@ class ChildSettings(NoExtraFieldsModel):
     pipelines_to_preload: list[str] = Field(
         default_factory=list, description="Pipelines whose payloads to load before the first job."
     )
+    logs_only_errors: bool = Field(default=False, description="Whether to log nothing below the severity of errors.")
 
 
 class Preload(NoExtraFieldsModel):

@@ -167,6 +167,13 @@ thresholds:
     error: {low: -0.30, high: 0.10}
     reason: "The noise is compared with photon noise plus read noise (DMTN-101 10.X). The brighter-fatter effect lowers it by up to 15 % near full well, and the noise of the master flat raises it."
     valid_from: 1990-01-01
+  - test: NOISE
+    kinds: [flat]
+    overscan: false
+    warn: {low: -0.30, high: 1.0}
+    error: {low: -0.70, high: 4.0}
+    reason: "The gradient of the twilight sky changes between flats by more than their photon noise, which is about 0.5 %. The gain of a small camera is approximate."
+    valid_from: 1990-01-01
   - test: RATIO
     kinds: [flat]
     warn: {low: -0.02, high: 0.02}
@@ -255,6 +262,15 @@ thresholds:
     error: {low: -0.7, high: 0.5}
     required: []
     reason: "The pixel scatter between input exposures is compared with the expected noise. An excess means that the inputs differ; a deficit means that they have no noise."
+    valid_from: 1990-01-01
+  - test: INPUT_SCATTER
+    kinds: [flat]
+    subjects: [master]
+    overscan: false
+    warn: {low: -0.3, high: 1.0}
+    error: {low: -0.7, high: 4.0}
+    required: []
+    reason: "The gradient of the twilight sky changes between flats."
     valid_from: 1990-01-01
   - test: INPUT_SCATTER
     kinds: [dark]

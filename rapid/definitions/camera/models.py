@@ -213,6 +213,10 @@ class Camera(FrozenModel):
         east_deg = 0.0 if self.headers.preset == "rubin" else (self.longitude_deg + 180.0) % 360.0 - 180.0
         return timedelta(hours=12.0 - east_deg / 15.0)
 
+    def start_of_day(self, day_obs: int) -> datetime:
+        """Return the start of an observing day in UTC, without a time zone."""
+        return datetime.fromisoformat(str(day_obs)) + self.night_turn
+
     def day_obs_at(self, utc: datetime) -> int:
         """Return the observing day of a moment in UTC, as YYYYMMDD."""
         day = (utc - self.night_turn).date()

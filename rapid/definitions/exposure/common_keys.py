@@ -75,6 +75,9 @@ _USUAL_KEYS = {
 
 EXPOSURE_TIME_KEYS = (*_USUAL_KEYS["EXPTIME"], *_ALTERNATIVE_KEYS["EXPTIME"])
 
+BIAS_NAME = re.compile("bias|zero|offset", re.IGNORECASE)
+"""Matches the image types and target names of biases."""
+
 _OPEN_SLOT = re.compile(r"(open|air|empty|clear|none)[\d_ -]*", re.IGNORECASE)
 _TIME_OF_DAY = re.compile(r"(?:^|T)(\d{1,2})[: ](\d{1,2})(?:[: ](\d{1,2}(?:\.\d*)?))?Z?$")
 MIN_YEAR = 1990
@@ -130,6 +133,8 @@ def with_standard_keys(header: Mapping[str, Any], camera: Camera, name: RawName 
                 and (text := values.text(*alternatives))
             ):
                 key_overrides[standard_key] = text
+        if keys.exposure_time_s is None:
+            key_overrides |= _replace_zero_exposure_time(HeaderValues({**header, **key_overrides}))
         wheel_filters = [values.text(f"FILTER{number}") for number in (1, 2, 3)]
         if "FILTER" not in key_overrides and (text := values.text("FILTER")) is not None and text in wheel_filters:
             key_overrides |= {"FILTER1": None, "FILTER2": None}  # FILTER already combines the wheels
@@ -162,6 +167,18 @@ def filter_in_wheels(values: HeaderValues, keys: Iterable[str]) -> str | None:
 def has_rubin_headers(camera: Camera) -> bool:
     """Whether a camera writes the headers of the Rubin Observatory."""
     return camera.headers.preset == "rubin" or camera.translator != "lsst"
+
+
+def _replace_zero_exposure_time(values: HeaderValues) -> dict[str, Any]:
+    """Return EXPTIME from another key if it is 0, because some programs write 0 for a value that they do not know.
+
+    ELAPTIME is not used, because it may include the readout of a bias.
+    """
+    is_called_bias = any(BIAS_NAME.search(values.text(key) or "") for key in (*IMAGE_TYPE_KEYS, "OBJECT"))
+    if values.number("EXPTIME") != 0.0 or is_called_bias:
+        return {}
+    time_s = values.number(*(key for key in EXPOSURE_TIME_KEYS if key != "ELAPTIME"), low=1e-6, high=1e5)
+    return {} if time_s is None else {"EXPTIME": time_s}
 
 
 def _seq_num_from_counter(values: HeaderValues, is_mapped: bool) -> dict[str, Any]:

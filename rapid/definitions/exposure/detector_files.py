@@ -12,7 +12,7 @@ from typing import Any
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, FitsStructure, Hdu, scan
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.naming import RAW_ENDING
+from rapid.definitions.exposure.naming import RAW_ENDING, split_stand_in_uri
 from rapid.errors import CorruptRawError
 
 _DETECTOR_URI = re.compile(
@@ -44,6 +44,7 @@ def split_uri(uri: str) -> tuple[str, int | None, tuple[int, ...]]:
     >>> split_uri("a/0042.fits.fz#detector=3&hdu=5,6"), split_uri("a/0042.fits")
     (('a/0042.fits.fz', 3, (5, 6)), ('a/0042.fits', None, ()))
     """
+    uri = split_stand_in_uri(uri)[0]
     match = _DETECTOR_URI.fullmatch(uri)
     if match is None:
         numbered = _NUMBERED_URI.fullmatch(uri)
@@ -60,6 +61,18 @@ def numbered_uri(file: str, seq_num: int) -> str:
     ('a/bias.fits#seq=37201', 'a/bias.fits')
     """
     return f"{file}#seq={seq_num}"
+
+
+def stand_in_uri(uri: str, day_obs: int, seq_num: int) -> str:
+    """Return the URI of a raw without a start time, with the given numbers in place of any earlier ones.
+
+    Examples
+    --------
+    >>> stand_in_uri("a.fits#day=20261119&seq=1#detector=3&hdu=5", 20261120, 7)
+    'a.fits#day=20261120&seq=7#detector=3&hdu=5'
+    """
+    file = split_uri(uri)[0]
+    return f"{file}#day={day_obs}&seq={seq_num}{split_stand_in_uri(uri)[0].removeprefix(file)}"
 
 
 def read_detector_key(header: Any, camera: Camera) -> Detector | None:

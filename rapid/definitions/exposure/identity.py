@@ -14,7 +14,7 @@ from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, make_exposure_id
 from rapid.definitions.exposure.naming import CONTROLLERS, RawName, exposure_id_for, make_obs_id
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.errors import HeaderError, NotFoundError, WrongCameraError
+from rapid.errors import HeaderError, NotFoundError, UndatedRawError, WrongCameraError
 
 _OBS_ID = re.compile(r"([A-Z]{2})_([A-Z])_(\d{8})_(\d{1,6})")
 _RAFT_AND_SLOT = re.compile(r"(R[0-9X]{2})[-_]?(S[0-9GW][0-9])")
@@ -136,11 +136,14 @@ def has_id_from_time(info: ExposureInfo, camera: Camera) -> bool:
     )
 
 
-def with_seq_num(info: ExposureInfo, seq_num: int) -> ExposureInfo:
-    """Return a copy of an exposure's metadata with another sequence number, and the ids that follow from it."""
-    exposure_id = exposure_id_for(info.controller, info.day_obs, seq_num)
-    obs_id = make_obs_id(info.obs_id[:2], info.controller, info.day_obs, seq_num)
-    return info.model_copy(update={"seq_num": seq_num, "exposure_id": exposure_id, "obs_id": obs_id})
+def with_seq_num(info: ExposureInfo, seq_num: int, *, day_obs: int | None = None) -> ExposureInfo:
+    """Return a copy of an exposure's metadata with another sequence number or day, and the ids that follow from them."""
+    day_obs = day_obs or info.day_obs
+    exposure_id = exposure_id_for(info.controller, day_obs, seq_num)
+    obs_id = make_obs_id(info.obs_id[:2], info.controller, day_obs, seq_num)
+    return info.model_copy(
+        update={"day_obs": day_obs, "seq_num": seq_num, "exposure_id": exposure_id, "obs_id": obs_id}
+    )
 
 
 def _parse_day_obs(digits: object) -> int | None:
@@ -169,8 +172,14 @@ def identify_exposure(
     Raises
     ------
     HeaderError
-        Raised, naming the key, if neither the header nor the name has a value.
+        Raised, naming the key, if neither the header nor the name has a value. It is an `UndatedRawError` if the raw can
+        be read under a URI with assigned numbers.
     """
+    if name is not None and name.is_stand_in and name.day_obs is not None and name.seq_num is not None:
+        day, number = name.day_obs, name.seq_num
+        return ExposureIdentity(
+            make_exposure_id(day, number), make_obs_id(camera.code, "O", day, number), "O", day, number
+        )
     values = HeaderValues(header)
     obs_id = values.text("OBSID", "IMGNAME")
     parsed_id = _OBS_ID.match(obs_id or "") or _OBS_ID.match((name.obs_id if name else None) or "")
@@ -185,17 +194,10 @@ def identify_exposure(
         or _parse_day_obs(name.day_obs if name else None)
     )
     day_obs = day_obs or _read_day_obs(values, begin, camera)
-    if (
-        begin is None
-        and camera.headers.is_numbered_by_time
-        and not parsed_id
-        and values.integer("SEQNUM") is None
-        and not (name and name.seq_num is not None)
-    ):
-        raise HeaderError(
-            "DATE-OBS",
-            "no header key has both a date and a time: specify the key with `headers: {begin: KEY}` in the definition",
-        )
+    has_number = bool(parsed_id) or values.integer("SEQNUM") is not None or bool(name and name.seq_num is not None)
+    lacks_number = camera.headers.is_numbered_by_time and not has_number
+    if begin is None and (lacks_number or (day_obs is None and camera.headers.preset != "rubin")):
+        raise UndatedRawError(camera.name, day_obs)
     if day_obs is None:
         raise HeaderError("DAYOBS", "missing, and neither OBSID nor a date gives the day")
     seq_num = values.integer("SEQNUM", high=99_999)

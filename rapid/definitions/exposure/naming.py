@@ -29,6 +29,13 @@ RAW_ENDING = r"\.(?:xisf|(?:fits?|fts)(?:\.(?:fz|gz|bz2|xz|z|zst|lz4|zip))?)"
 _RAW_SUFFIX = re.compile(f"{RAW_ENDING}$", re.IGNORECASE)
 _NUMBERED_NAME = re.compile(rf".+{RAW_ENDING}#seq=(?P<seq_num>\d{{1,5}})", re.IGNORECASE)
 
+STAND_IN_FRAGMENT = r"#day=(?P<day_obs>\d{8})&seq=(?P<seq_num>\d{1,5})"
+"""Pattern for the part of a URI that numbers a raw without a start time; see `rapid.outside.arrival.undated_files`."""
+_STAND_IN = re.compile(rf"(?P<file>.+{RAW_ENDING}){STAND_IN_FRAGMENT}(?P<rest>#detector=.*)?", re.I | re.S)
+
+N_SEQ_NUMS = 100_000
+"""Number of possible sequence numbers in a night."""
+
 
 class RawName(FrozenModel):
     """The metadata in the name of a raw."""
@@ -42,6 +49,23 @@ class RawName(FrozenModel):
     detector_name: str | None = None
     detector: int | None = None
     is_guider: bool = False
+    is_stand_in: bool = Field(
+        default=False, description="Whether the day and number were assigned, because the header has no start time."
+    )
+
+
+def split_stand_in_uri(uri: str) -> tuple[str, tuple[int, int] | None]:
+    """Return a URI without its assigned observing day and sequence number, and these two if it has them.
+
+    Examples
+    --------
+    >>> split_stand_in_uri("a.fits#day=20261120&seq=7#detector=3&hdu=5"), split_stand_in_uri("a.fits")
+    (('a.fits#detector=3&hdu=5', (20261120, 7)), ('a.fits', None))
+    """
+    match = _STAND_IN.fullmatch(uri) if "#day=" in uri else None
+    if match is None:
+        return uri, None
+    return match["file"] + (match["rest"] or ""), (int(match["day_obs"]), int(match["seq_num"]))
 
 
 def controller_offset(controller: str, day_obs: int) -> int:
@@ -98,7 +122,11 @@ def parse_raw_name(path: str) -> RawName | None:
 
     A FITS file with an unknown kind of name gives an empty `RawName`: its header decides.
     """
-    name = path.rsplit("/", 1)[-1]
+    name, stand_in = split_stand_in_uri(path.rsplit("/", 1)[-1])
+    if stand_in is not None:
+        plain_name = parse_raw_name(name)
+        numbers = {"day_obs": stand_in[0], "seq_num": stand_in[1], "is_stand_in": True}
+        return plain_name and plain_name.model_copy(update=numbers)
     if numbered_match := _NUMBERED_NAME.fullmatch(name):  # see `rapid.outside.arrival.exposure_numbers`
         return RawName(seq_num=int(numbered_match["seq_num"]))
     name, _, detector_fragment = name.partition("#detector=")  # see `rapid.definitions.exposure.detector_files`

@@ -19,7 +19,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
-from rapid.definitions.exposure.common_keys import has_rubin_headers, with_standard_keys
+from rapid.definitions.exposure.common_keys import BIAS_NAME, has_rubin_headers, with_standard_keys
 from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
@@ -91,6 +91,9 @@ REQUIREMENT_KEYS = {
 _BAND = re.compile(r"(?:(?i:SDSS|Sloan|LSST)[ _.-]?)?([ugrizy])['ps]?(?:[_~. ].*)?")
 _NO_FILTER = re.compile(r"(?:empty|ef|ph|white|clear).*", re.IGNORECASE)
 _EMPTY_SLOT = re.compile(r"empty_?\d*", re.IGNORECASE)
+
+_NO_TARGET = re.compile(r"no[ _-]?(target|object|name)|unknown|unnamed|test|dark|cal(ib(ration)?)?|\W*", re.IGNORECASE)
+"""Matches values of OBJECT that name no target."""
 
 _FOCUS_TARGET = re.compile(r"(auto)?[ _-]?focus(?![a-z])", re.IGNORECASE)
 """Matches target names of focus sweeps. Most programs have no image type for them, so observers use the name."""
@@ -166,6 +169,18 @@ class Translator:
             return ImageType.BIAS
         return image_type
 
+    def _is_bias_doubtful(self, values: HeaderValues, begin: datetime | None) -> bool:
+        """Return whether only an exposure time of 0 suggests a bias, and the header suggests that this is a placeholder.
+
+        It does if it names a target, or if the file has lost its start time and the integer pixels of a raw.
+        """
+        if parse_image_type(*(values.text(key) for key in self.image_type_keys)) is not ImageType.UNKNOWN:
+            return False
+        target = values.text("OBJECT", "OBJNAME", "TARGNAME")
+        if target is not None and not _NO_TARGET.fullmatch(target):
+            return not BIAS_NAME.search(target)
+        return begin is None and (values.number("ZBITPIX", "BITPIX") or 16) < 16
+
     def physical_filter(self, values: HeaderValues) -> str | None:
         """Return the filters in the beam, joined by ``~``, empty slots at the end left out."""
         names = [name for key in ("FILTER", "FILTER1", "FILTER2") if (name := values.text(key))]
@@ -200,6 +215,8 @@ class Translator:
         identity = identify_exposure(header, camera=camera, name=name, begin=begin)
         detector = identify_detector(header, camera=camera, name=name)
         image_type = self.image_type(values)
+        if image_type is ImageType.BIAS and not has_rubin_headers(camera) and self._is_bias_doubtful(values, begin):
+            image_type = ImageType.UNKNOWN
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
@@ -209,6 +226,8 @@ class Translator:
         camera_in_readout_mode = camera_in_mode(camera, non_default_readout.name)
         detector = camera_in_readout_mode.by_id[detector.id]
         exposure_time_s = self.exposure_time_s(values)
+        if exposure_time_s == 0.0 and image_type.is_sky and not has_rubin_headers(camera):
+            exposure_time_s = None  # no image of the sky is that short
         physical_filter = self.physical_filter(values)
         end = values.timestamp_tai("END")
         if begin and (end is None or end < begin):

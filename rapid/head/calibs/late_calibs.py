@@ -7,7 +7,7 @@ calibs exist, its jobs run again as backlog, and a new summary follows.
 
 import asyncio
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import structlog
 
@@ -134,9 +134,9 @@ class LateCalibReprocessor:
         """Return the calibs that the results of a batch lack, by detector."""
         late_calibs_by_detector: dict[int, set[str]] = {}
         for result in stored_batch.results.values():
-            if result.begin is None:
-                continue
-            valid_calibs, _ = self._results.calibs_in_force(self._camera.name, result.detector, result.begin)
+            # Workers give an exposure without a start time the calibs that are valid now.
+            at = result.begin or datetime.now(UTC).replace(tzinfo=None)
+            valid_calibs, _ = self._results.calibs_in_force(self._camera.name, result.detector, at)
             metadata = (
                 stored_batch.summary.metadata
                 if stored_batch.summary

@@ -3,6 +3,8 @@
 For a camera without an exposure counter, the sequence number is the second of the observing day in which the exposure
 starts. If another exposure already has that number, the next unused one is assigned. The assigned number is appended to
 the raw's URI, as in ``bias_7.fits#seq=37201``, so that workers and later requests derive the same exposure id.
+
+A raw without a start time gets the same treatment, starting from the number of `rapid.outside.arrival.undated_files`.
 """
 
 from collections.abc import Callable, Mapping
@@ -11,8 +13,9 @@ from functools import partial
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import numbered_uri
+from rapid.definitions.exposure.detector_files import numbered_uri, split_uri, stand_in_uri
 from rapid.definitions.exposure.identity import has_id_from_time, with_seq_num
+from rapid.definitions.exposure.naming import N_SEQ_NUMS, split_stand_in_uri
 from rapid.errors import SharedBeginError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind
@@ -25,8 +28,6 @@ from rapid.stores.results.store import ResultsStore
 EnqueuedRawsReader = Callable[[int], Mapping[int, EnqueuedRaws]]
 """Function that returns the enqueued raws of an observing day by exposure id. It may raise `StoreError`."""
 
-N_SEQ_NUMS = 100_000
-"""Number of possible sequence numbers in a night."""
 N_CACHED_NIGHTS = 8
 """Number of nights that are cached in memory. Others are read from the results store again."""
 
@@ -41,9 +42,12 @@ class TimeNumberedRaw:
     fingerprint: Fingerprint
     exposure_time_s: float
 
-    def uri_for_seq_num(self, seq_num: int) -> str:
-        """Return the URI that identifies this raw under the given sequence number."""
-        return self.uri if seq_num == self.start_second else numbered_uri(self.uri, seq_num)
+    def uri_for_seq_num(self, seq_num: int, part_uri: str | None = None) -> str:
+        """Return the URI that identifies this raw, or one detector in it, under the given sequence number."""
+        uri = part_uri or self.uri
+        if seq_num == self.start_second:
+            return uri
+        return numbered_uri(uri, seq_num) if self.fingerprint.begin else stand_in_uri(uri, self.day_obs, seq_num)
 
 
 @dataclass(frozen=True)
@@ -63,10 +67,21 @@ class _NightNumbers:
     raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
     seq_nums_without_start: set[int] = field(default_factory=set)
     """Numbers assigned by an earlier release, which stored no start time. Any raw of that second is assumed to match."""
+    undated_seq_nums: dict[str, int] = field(default_factory=dict)
+    """Numbers of the raws whose headers have no start time, by the digest of their pixels."""
 
     def add(self, numbered: _NumberedRaw) -> None:
         self.used_seq_nums.add(numbered.seq_num)
-        self.raws_by_start.setdefault(numbered.fingerprint.begin, []).append(numbered)
+        if numbered.fingerprint.begin:
+            self.raws_by_start.setdefault(numbered.fingerprint.begin, []).append(numbered)
+        else:
+            self.undated_seq_nums.setdefault(numbered.fingerprint.pixel_digest, numbered.seq_num)
+
+    def find(self, timed_raw: TimeNumberedRaw) -> int | None:
+        """Return the number of a raw's exposure; None if it is new. Without a start time, only equal pixels match."""
+        if timed_raw.fingerprint.begin:
+            return _find_seq_num(self.raws_by_start.get(timed_raw.fingerprint.begin, []), timed_raw)
+        return self.undated_seq_nums.get(timed_raw.fingerprint.pixel_digest)
 
 
 def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> EnqueuedRawsReader:
@@ -104,6 +119,8 @@ class SequenceNumberAssigner:
         timed_raw = self.make_time_numbered_raw(raw)
         if timed_raw is None or (seq_num := self.assign_seq_num(timed_raw)) == timed_raw.start_second:
             return raw
+        if raw.has_stand_in_id:
+            return raw.with_stand_in_id(raw.info.day_obs, seq_num)
         return replace(raw, uri=timed_raw.uri_for_seq_num(seq_num), info=with_seq_num(raw.info, seq_num))
 
     def make_time_numbered_raw(self, raw: RawHeader) -> TimeNumberedRaw | None:
@@ -117,12 +134,12 @@ class SequenceNumberAssigner:
     def assign_seq_num(self, timed_raw: TimeNumberedRaw) -> int:
         """Return the sequence number of a raw, and assign one if it is a new exposure. Raises as `assign` does."""
         night, start_second = self._night(timed_raw.day_obs), timed_raw.start_second
-        seq_num = _find_seq_num(night.raws_by_start.get(timed_raw.fingerprint.begin, []), timed_raw)
+        seq_num = night.find(timed_raw)
         if seq_num is None:
             candidates = (number % N_SEQ_NUMS for number in range(start_second, start_second + N_SEQ_NUMS))
             seq_num = (
                 start_second
-                if start_second in night.seq_nums_without_start
+                if timed_raw.fingerprint.begin and start_second in night.seq_nums_without_start
                 else next((n for n in candidates if n not in night.used_seq_nums), None)
             )
             if seq_num is None:
@@ -132,11 +149,15 @@ class SequenceNumberAssigner:
 
     def resolve_uri(self, path: str) -> str:
         """Return the URI of a file, including its assigned sequence number; the path itself if the file is unreadable."""
-        snapshot = inspect_file(path, kind=FileKind.RAW, camera=self._camera)
-        return path if snapshot is None or snapshot.header is None else self.assign(snapshot.header).uri
+        is_stand_in = split_stand_in_uri(path)[1] is not None
+        snapshot = inspect_file(split_uri(path)[0] if is_stand_in else path, kind=FileKind.RAW, camera=self._camera)
+        if snapshot is None or snapshot.header is None:
+            return path
+        raw = self.assign(snapshot.header)
+        return stand_in_uri(path, raw.info.day_obs, raw.info.seq_num) if is_stand_in else raw.uri
 
     def _needs_assigned_number(self, raw: RawHeader) -> bool:
-        return len(self._camera.detectors) == 1 and has_id_from_time(raw.info, self._camera)
+        return raw.has_stand_in_id or (len(self._camera.detectors) == 1 and has_id_from_time(raw.info, self._camera))
 
     def _night(self, day_obs: int) -> _NightNumbers:
         return self._nights.fetch(day_obs, lambda: self._read_night(day_obs))

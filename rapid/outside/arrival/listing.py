@@ -127,7 +127,7 @@ class RawListing:
             if raw.timed_raw is not None:
                 seq_num = exposure_numbers.assign_seq_num(raw.timed_raw)
                 uri, exposure_id = (
-                    raw.timed_raw.uri_for_seq_num(seq_num),
+                    raw.timed_raw.uri_for_seq_num(seq_num, raw.uri),
                     exposure_id - raw.timed_raw.start_second + seq_num,
                 )
             raws = by_exposure.setdefault(exposure_id, ExposureRaws())

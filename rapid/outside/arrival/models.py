@@ -4,14 +4,16 @@ No raw is dropped silently: every new one gives a `RawArrived` or a `RawQuaranti
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
 from pydantic import Field, SkipValidation
 
+from rapid.definitions.exposure.detector_files import stand_in_uri
+from rapid.definitions.exposure.identity import with_seq_num
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.naming import RawName
+from rapid.definitions.exposure.naming import RawName, split_stand_in_uri
 from rapid.documents import FrozenModel
 from rapid.outside.arrival.fingerprint import Fingerprint
 
@@ -30,6 +32,8 @@ class RawHeader:
         None for an object in a bucket, where the ETag is used to detect changes.
     has_unwritten_pixels
         Whether its pixels seem to be still missing, although the file has its full length.
+    is_night_from_file_time
+        Whether its observing day is that of the file's modification time, because neither header nor path has a date.
     """
 
     uri: str
@@ -38,6 +42,21 @@ class RawHeader:
     parts: tuple["RawHeader", ...] = ()
     fingerprint: Fingerprint | None = None
     has_unwritten_pixels: bool = False
+    is_night_from_file_time: bool = False
+
+    @property
+    def has_stand_in_id(self) -> bool:
+        """Whether its exposure id was assigned, because its header has no start time."""
+        return split_stand_in_uri(self.uri)[1] is not None
+
+    def with_stand_in_id(self, day_obs: int, seq_num: int) -> "RawHeader":
+        """Return the raw with an assigned observing day and sequence number, also in its URI and its parts."""
+        return replace(
+            self,
+            uri=stand_in_uri(self.uri, day_obs, seq_num),
+            info=with_seq_num(self.info, seq_num, day_obs=day_obs),
+            parts=tuple(part.with_stand_in_id(day_obs, seq_num) for part in self.parts),
+        )
 
     def select_by_uri(self, uri: str) -> "RawHeader":
         """Return the entry of ``parts`` that has this URI, or this header itself if there is none."""

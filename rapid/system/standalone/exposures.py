@@ -1,13 +1,15 @@
 """Group files into exposures, by the same rules as the head applies to arriving raws."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.naming import N_SEQ_NUMS
 from rapid.definitions.exposure.times import chronological_key
 from rapid.errors import (
     NotFoundError,
@@ -23,11 +25,12 @@ from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
+from rapid.outside.arrival.undated_files import sort_by_name
 
 DUPLICATE = "duplicate"
 """Code of a file that is skipped because another file has the same exposure and detector."""
 
-EARLIEST_TIME = datetime.min  # noqa: DTZ901 - TAI has no time zone
+LATEST_TIME = datetime.max  # noqa: DTZ901 - TAI has no time zone
 
 
 @dataclass(frozen=True)
@@ -85,13 +88,14 @@ class FileExposure:
     def time_order(self) -> tuple[int, datetime, int]:
         """A key that sorts exposures in the order in which they were taken."""
         info = self.info
-        return info.day_obs, info.begin or EARLIEST_TIME, chronological_key(info.exposure_id)
+        return info.day_obs, info.begin or LATEST_TIME, chronological_key(info.exposure_id)
 
 
 def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExposure], list[FileProblem]]:
     """Return the exposures of the files in time order, and a problem for every file that belongs to none of them."""
     path_by_uri = {str(path.absolute()): path for path in paths}
     files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in path_by_uri}
+    files |= _number_undated_files({uri: file for uri, file in files.items() if file}, camera)
     problems = [
         FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in path_by_uri.items() if not files[uri]
     ]
@@ -101,7 +105,7 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
     exposure_numbers, arrival_filter = SequenceNumberAssigner(camera), ArrivalFilter()
     # Sort by time, because exposures that start in the same second get their sequence numbers in order of arrival.
     for uri, file in sorted(
-        ((uri, file) for uri, file in files.items() if file), key=lambda item: _get_start_time(item[1])
+        ((uri, file) for uri, file in files.items() if file), key=lambda item: _get_arrival_order(item[1])
     ):
         try:
             header = exposure_numbers.assign(_require_header(file, camera))
@@ -131,8 +135,43 @@ def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExpo
     return sorted(exposures.values(), key=lambda exposure: exposure.time_order), problems
 
 
-def _get_start_time(file: FileSnapshot) -> datetime:
-    return (file.header and file.header.info.begin) or EARLIEST_TIME
+def _number_undated_files(files: Mapping[str, FileSnapshot], camera: Camera) -> dict[str, FileSnapshot]:
+    """Return the files without a start time and an id of their own, numbered in the order of their names.
+
+    Modification times are ignored, because copying changes them. Files without any date join the newest night, after its
+    other exposures, so that they share its calibs and baselines.
+    """
+    headers = {uri: file.header for uri, file in files.items() if file.header is not None}
+    own_ids = Counter(
+        (header.info.exposure_id, header.info.detector) for header in headers.values() if not header.has_stand_in_id
+    )
+
+    def needs_number(header: RawHeader) -> bool:
+        is_whole_exposure = bool(header.parts) or len(camera.detectors) == 1
+        has_shared_id = own_ids[header.info.exposure_id, header.info.detector] > 1 and is_whole_exposure
+        return header.has_stand_in_id or (header.info.begin is None and has_shared_id)
+
+    undated = {Path(uri): header for uri, header in headers.items() if needs_number(header)}
+    last_seq_nums: Counter[int] = Counter()
+    for uri, header in headers.items():
+        if Path(uri) not in undated:
+            last_seq_nums[header.info.day_obs] = max(last_seq_nums[header.info.day_obs], header.info.seq_num)
+    nights = {path: None if header.is_night_from_file_time else header.info.day_obs for path, header in undated.items()}
+    known_nights = [*last_seq_nums, *filter(None, nights.values())]
+    newest_night = max(known_nights or [header.info.day_obs for header in undated.values()], default=0)
+    numbered = {}
+    for path in sort_by_name(undated):
+        day_obs = nights[path] or newest_night
+        last_seq_nums[day_obs] += 1
+        header = undated[path].with_stand_in_id(day_obs, last_seq_nums[day_obs] % N_SEQ_NUMS)
+        numbered[str(path)] = replace(files[str(path)], header=header)
+    return numbered
+
+
+def _get_arrival_order(file: FileSnapshot) -> tuple[datetime, int]:
+    if file.header is None:
+        return LATEST_TIME, 0
+    return file.header.info.begin or LATEST_TIME, file.header.info.exposure_id if file.header.has_stand_in_id else 0
 
 
 def _require_header(file: FileSnapshot, camera: Camera) -> RawHeader:

@@ -110,6 +110,7 @@ async def judge_exposures(
         thresholds=check_thresholds(settings),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
+        logs_only_errors=True,
     )
     steps: tuple[SummaryStep, ...] = (
         add_focus_sweep,
@@ -153,11 +154,13 @@ class _CameraProcessor:
             callbacks,
         )
         self._pipeline_registry = default_pipeline_registry()
+        self._first_files: dict[int, Path] = {}
         self._processed_exposures: set[int] = set()
         self._started_builds: dict[tuple[str, int], bool] = {}
 
     async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
         """Process the calibration exposures night by night, and then the sky exposures."""
+        self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in exposures}
         for _, group in groupby(exposures, key=lambda exposure: exposure.info.day_obs):
             night = list(group)
             for image_type in CALIBRATION_ORDER:
@@ -249,7 +252,9 @@ class _CameraProcessor:
             self._started_builds |= {group.key: True for group in due_groups}
             for group in due_groups:
                 if reason := find_blocking_reason(results, camera, group):
-                    self._callbacks.on_note(f"The {group.kind} of {camera.name} is not applied: {reason}")
+                    self._callbacks.on_note(
+                        f"{self._name_calib(group.kind, group.exposure_ids[-1], len(group.exposure_ids))} is not applied: {reason}"
+                    )
             batches = [batch for group in due_groups if (batch := planner.plan_build(group)) and batch.raws]
             async with self._submit(batches) as tasks:
                 for batch in batches:
@@ -264,7 +269,18 @@ class _CameraProcessor:
         reasons = [outcome.message for outcome in outcomes.values() if isinstance(outcome, RapidError)]
         states = {outcome.get("calib_state") for outcome in outcomes.values() if isinstance(outcome, dict)}
         if states - {CalibState.CERTIFIED.value}:
-            reasons.append(summary.verdict.reason if summary.verdict else "it failed its verification")
+            reasons.append(
+                f"{summary.verdict.reason} {summary.verdict.advice}".strip()
+                if summary.verdict
+                else "it failed its verification"
+            )
         if reasons:
-            calib = f"{batch.key.pipeline.removeprefix('build_')} from {pluralize(len(batch.inputs), 'exposure')}"
-            self._callbacks.on_note(f"The {calib} of {self._camera.name} is not applied: {reasons[0]}")
+            calib = self._name_calib(
+                batch.key.pipeline.removeprefix("build_"), batch.key.exposure_id, len(batch.inputs)
+            )
+            self._callbacks.on_note(f"{calib} is not applied: {reasons[0]}")
+
+    def _name_calib(self, kind: str, last_exposure_id: int, n_inputs: int) -> str:
+        """Return the name of a calib for a message, with the file of its last exposure."""
+        count = pluralize(n_inputs, "exposure")
+        return f"The master {kind} from {count} (up to {self._first_files[last_exposure_id]})"

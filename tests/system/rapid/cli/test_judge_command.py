@@ -298,3 +298,59 @@ def test_without_a_pixel_scale_the_fwhm_is_given_only_in_pixels(tmp_path):
     fits.delval(path, "FOCALLEN")
     (row,) = judge_as_json(tmp_path, "a.fits").values()
     assert (row["fwhm_arcsec"], row["fwhm_px"]) == (None, pytest.approx(3.4, rel=0.05))
+
+
+def write_undated_night(folder: Path) -> list[Path]:
+    """Write the night without dates, under names that count, and with modification times in the opposite order."""
+    paths = []
+    for number, path in enumerate(write_night(folder), start=1):
+        fits.delval(path, "DATE-OBS")
+        paths.append(path.rename(folder / f"frame{number}.fits"))
+        os.utime(paths[-1], (1.7e9 - 40_000 * number,) * 2)
+    return paths
+
+
+def test_files_without_a_date_are_calibrated_and_judged_in_the_order_of_their_names(night, tmp_path):
+    paths = write_undated_night(tmp_path / "raws")
+    process = run_judge(tmp_path / "raws", ".", "--json")
+    rows = json.loads(process.stdout)
+    assert [row["file"] for row in rows] == [path.name for path in paths]
+    assert [(row["grade"], row["calibs"]) for row in rows] == [
+        (row["grade"], row["calibs"]) for row in night.rows.values()
+    ]
+    assert {(row["begin"], row["verdict"]["since"]) for row in rows} == {(None, None)}
+    note, _totals = process.stderr.decode().splitlines()
+    assert note.startswith("rapid: frame1.fits and 14 other exposures: The start time is missing")
+
+
+@pytest.mark.slow("starts the whole system")
+def test_rapid_up_gives_files_without_a_date_the_same_verdicts(tmp_path):
+    paths = write_undated_night(tmp_path / "files")[-6:]
+    rows = judge_as_json(tmp_path / "files", *(path.name for path in paths))
+    camera, system = rows[paths[0].name]["camera"], Installation(tmp_path)
+    (tmp_path / "cameras").mkdir()
+    (tmp_path / "raws").mkdir()
+    system.environment |= {"RAPID_CAMERA": camera}
+    del system.environment["RAPID_PIPELINE_PATH"]
+    run_rapid("camera", "new", *paths, cwd=tmp_path / "cameras", env=system.environment).check_returncode()
+    with (
+        system.running(popen=ForkedProcess),
+        contextlib.closing(open_results(str(tmp_path / "data/results.sqlite"))) as results,
+    ):
+        for count, path in enumerate(paths, start=1):
+            os.utime(shutil.copy(path, tmp_path / "part"), (1.7e9, 1.7e9))
+            (tmp_path / "part").rename(tmp_path / "raws" / path.name)
+            wait_until(lambda count=count: len({summary.exposure for summary in results.summaries(camera)}) == count)
+            newest = max(results.summaries(camera), key=lambda summary: summary.exposure)
+            assert newest.verdict.model_dump(mode="json") == rows[path.name]["verdict"], path.name
+
+
+def test_a_rejected_master_is_explained_in_one_note_without_a_log_line(tmp_path):
+    rng = np.random.default_rng(2)
+    for n in range(3):
+        write_raw(tmp_path / f"raws/bias{n}.fits", n, rng.normal(0.0, 20.0, SHAPE), IMAGETYP="Bias Frame", EXPTIME=0.0)
+    note, _totals = run_judge(tmp_path / "raws", ".").stderr.decode().splitlines()
+    assert note.startswith(
+        "rapid: The master bias from 3 exposures (up to bias2.fits) is not applied: The read noise is 4."
+    )
+    assert "(test READ_NOISE, limit 2). Check `read_noise` and `gain`" in note

@@ -1,5 +1,7 @@
 """Good biases, darks and flats of any small camera pass, whatever its definition had to guess."""
 
+from pathlib import Path
+
 import numpy as np
 import pytest
 from astropy.io import fits
@@ -62,6 +64,32 @@ def test_good_calibs_are_certified_and_recover_the_sky_level(tmp_path, monkeypat
     }
     truth = (200.0 - 4.0) / (1.0 if header_values else GAIN)
     assert calibrated_sky(tmp_path, raws) == pytest.approx(truth, rel=0.03)
+
+
+@pytest.mark.parametrize(("header_gain", "gradient"), [(2 * GAIN, 0.0), (GAIN / 2, 0.0), (GAIN, 0.03)])
+def test_twilight_flats_are_certified_despite_a_wrong_gain_or_a_changing_gradient(
+    tmp_path, monkeypatch, header_gain, gradient
+):
+    monkeypatch.chdir(tmp_path)
+    raws = {
+        kind: write_raws(tmp_path, kind, light, scan=(0, 0), header_values={"EGAIN": header_gain})
+        for kind, light in {"bias": 0.0, "dark": 4.0, "flat": 9000.0, "light": 200.0}.items()
+    }
+    for number, raw in enumerate(raws["flat"]):
+        pixels, header = fits.getdata(raw.uri, header=True)
+        illumination = 1.0 + gradient * (number - 2) / 2 * np.linspace(-1.0, 1.0, NX)
+        pixels = np.round((pixels - float(OFFSET_ADU)) * illumination + OFFSET_ADU).astype(np.uint16)
+        fits.writeto(raw.uri, pixels, header, overwrite=True)
+        raws["flat"][number] = RawInput(raw.uri, Path(raw.uri).read_bytes())
+    assert calibrated_sky(tmp_path, raws) == pytest.approx(196.0 * header_gain / GAIN, rel=0.03)
+
+
+@pytest.mark.parametrize(("header_gain", "is_guess"), [(GAIN, False), (2 * GAIN, True)])
+def test_a_gain_that_the_flats_contradict_counts_as_a_guess(tmp_path, header_gain, is_guess):
+    flats = write_raws(tmp_path, "flat", 9000.0, scan=(0, SCAN), header_values={"EGAIN": header_gain})
+    path, guesses = write_new_camera([Path(raw.uri) for raw in flats], tmp_path)
+    assert load_camera(str(path)).detectors[0].amps[0].is_guess is is_guess
+    assert any("the flats give 0.3" in guess for guess in guesses) is is_guess
 
 
 @pytest.mark.parametrize(

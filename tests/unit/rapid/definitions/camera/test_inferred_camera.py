@@ -12,12 +12,14 @@ from astropy.time import Time
 from rapid.cli.camera_new import infer_camera
 from rapid.cli.up_camera import find_folder_camera
 from rapid.definitions.camera.store import load_camera, load_guesses
-from rapid.errors import ConfigurationError, NotFoundError
+from rapid.errors import NotFoundError
 from tests.support.raws import make_raw, raw_name
 
 HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 10.0, "DATE-OBS": "2025-06-02T03:08:23", "RA": 240.55}
 HEADER |= {"DEC": 28.17, "SITELAT": 32.78, "SITELONG": -105.82, "XPIXSZ": 9.0, "FOCALLEN": 2000.0}
 WCS_KEYS = {"CTYPE1": "RA---TAN", "CD1_1": -1.4 / 3600, "CD2_2": 1.4 / 3600}
+NO_OPTICS = {"FOCALLEN": None}
+LOIS_KEYS = NO_OPTICS | {"LOISVERS": "5.0", "PIXSCAL": 0.327, "CCDSUM": "3 3"}
 
 
 def write_raw(path, dtype=np.uint16, **keys):
@@ -50,7 +52,15 @@ def test_the_sky_settles_the_site(tmp_path, site):
         pytest.param(WCS_KEYS, 1.4, True, id="one against one"),
         pytest.param({"FOCALLEN": None, "PLTSCALE": 67.2}, 0.6048, False, id="plate scale"),
         pytest.param({"FOCALLEN": None, "FOCRATIO": 8.0, "APTDIA": 250.0}, 0.928, False, id="focal ratio and aperture"),
-        pytest.param({"XPIXSZ": None}, 0.5157, True, id="a focal length without a pixel size"),
+        pytest.param({"XPIXSZ": None}, 1.0, True, id="a focal length without a pixel size"),
+        pytest.param({"SECPIX": 0.5}, 1.0, True, id="a conflict that nothing decides"),
+        pytest.param({"SECPIX": 0.464, "XBINNING": 2}, 0.928, False, id="a key for unbinned pixels"),
+        pytest.param({"XPIXSZ": None, "PIXSIZE": 9.0, "BINX": 3}, 2.785, False, id="the size of an unbinned pixel"),
+        pytest.param(LOIS_KEYS, 0.981, False, id="the unbinned scale of LOIS"),
+        pytest.param({"FOCALLEN": None, "SECPIX": 0.39, "SECPIXX": 1.17}, 1.17, False, id="the binned one of two keys"),
+        pytest.param(NO_OPTICS | {"CTYPE1": "RA---TAN", "CD1_2": 1e-4, "CD2_1": -1e-4}, 0.36, False, id="no diagonal"),
+        pytest.param(NO_OPTICS | {"CUNIT1": "arcsec", "CDELT1": 0.2, "CDELT2": 0.2}, 0.2, False, id="a WCS in arcsec"),
+        pytest.param(NO_OPTICS | {"CTYPE1": "LINEAR", "CDELT1": 0.015, "CDELT2": 0.015}, 1.0, True, id="a WCS in mm"),
         pytest.param({"FOCALLEN": None}, 1.0, True, id="unknown"),
     ],
 )
@@ -132,9 +142,8 @@ def test_a_packaged_camera_needs_no_file(tmp_path):
     assert (inferred.camera.name, inferred.path) == ("LSSTCam", None)
 
 
-def test_raws_without_a_date_raise_a_configuration_error(tmp_path):
+def test_raws_without_a_date_have_a_camera_but_an_empty_folder_has_none(tmp_path):
     with pytest.raises(NotFoundError):
         infer_camera([tmp_path], tmp_path / "cameras")
     write_raw(tmp_path / "night/a.fits", **{"DATE-OBS": None})
-    with pytest.raises(ConfigurationError, match="no header key has both a date"):
-        find_folder_camera(tmp_path / "night", tmp_path / "data")
+    assert load_camera(find_folder_camera(tmp_path / "night", tmp_path / "data")).name == "Small"

@@ -49,7 +49,10 @@ def test_the_new_definition_reads_its_raw(tmp_path, monkeypatch, case):
     assert result["metrics"]["image_median_electron"] == pytest.approx(SKY_E, rel=0.01)
 
 
-def test_a_raw_without_a_time_is_refused_with_advice(tmp_path, monkeypatch):
+def test_a_raw_without_a_time_is_processed_without_one(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     make_image(DATE_OBS=BEGIN[:10]).writeto("raw.fits")
-    assert "`headers: {begin: KEY}`" in CliRunner().invoke(app, ["camera", "new", "raw.fits"]).stdout
+    assert "# begin: KEY" in CliRunner().invoke(app, ["camera", "new", "raw.fits"]).stdout
+    result = json.loads(CliRunner().invoke(app, ["process", "--camera", str(tmp_path / "Odd.yaml"), "raw.fits"]).stdout)
+    assert (result["file"], result["begin"]) == ("raw.fits", None)
+    assert result["metrics"]["image_median_electron"] == pytest.approx(SKY_E, rel=0.01)

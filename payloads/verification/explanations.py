@@ -1,0 +1,124 @@
+"""Explain a failed test or a warning to observers: what was measured, its limit, and what to do."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from payloads.verification.models import Interval, Outcome, TestResult
+
+
+@dataclass(frozen=True)
+class _Explanation:
+    """The texts of a test.
+
+    Attributes
+    ----------
+    finding
+        A sentence without its full stop, in which ``{value}`` stands for the measured value.
+    action
+        What to do if the test fails.
+    format_number
+        Formats the value and its limit.
+    """
+
+    finding: str
+    action: str
+    format_number: Callable[[float], str]
+
+
+def _format_plain(value: float) -> str:
+    return f"{value:.0f}" if abs(value) >= 100 else f"{value:.3g}"
+
+
+def _format_percent(fraction: float) -> str:
+    return f"{_format_plain(float(f'{100 * fraction:.2g}'))} %"
+
+
+def _format_percent_change(fraction: float) -> str:
+    return f"{'+' if fraction > 0 else ''}{_format_percent(fraction)}"
+
+
+def _format_electrons(value: float) -> str:
+    return f"{_format_plain(value)} e⁻"
+
+
+_CHECK_DARKNESS = "Check for stray light and for a stable sensor temperature, then repeat the exposures."
+_CHECK_ELECTRONICS = "Repeat the exposure. If it fails again, inspect the amplifier."
+_CHECK_GAIN = "Check `gain` in the camera's definition."
+
+# fmt: off
+_EXPLANATIONS = {
+    "MEAN": _Explanation("The level differs from that of the master by {value} standard errors", _CHECK_DARKNESS, _format_plain),
+    "NOISE": _Explanation("The noise differs by {value} from the expected noise", _CHECK_ELECTRONICS, _format_percent_change),
+    "flat NOISE": _Explanation(
+        "After flat-fielding, the scatter differs by {value} from the photon noise",
+        "Check `gain` in the camera's definition. If it is right, the illumination has changed: take new flats.",
+        _format_percent_change),
+    "CR_NOISE": _Explanation(
+        "Clipping outliers other than cosmic rays changes the noise by {value}", _CHECK_ELECTRONICS, _format_percent_change),
+    "READ_NOISE": _Explanation(
+        "The read noise is {value} times the nominal value",
+        "Check `read_noise` and `gain` in the camera's definition. If they are right, inspect the amplifier.", _format_plain),
+    "READ_NOISE_CONSISTENT": _Explanation(
+        "The read noise differs by {value} from that of the certified gains", _CHECK_ELECTRONICS, _format_percent_change),
+    "AMP_CORNER": _Explanation("The corner that is read first is offset by {value}", _CHECK_ELECTRONICS, _format_electrons),
+    "BIAS_SHIFTS": _Explanation(
+        "The number of sudden steps of the bias level during the readout is {value}", _CHECK_ELECTRONICS, _format_plain),
+    "LEVEL": _Explanation("The level after the overscan is subtracted is {value}", _CHECK_DARKNESS, _format_electrons),
+    "flat LEVEL": _Explanation(
+        "The flat is faint: its level is {value}", "Repeat the flat with more light or a longer exposure time.",
+        _format_electrons),
+    "DARK_CURRENT": _Explanation("The dark current is {value}", _CHECK_DARKNESS, lambda value: f"{_format_electrons(value)}/s"),
+    "HOT_PIXELS": _Explanation("Hot pixels cover {value} of the area", _CHECK_DARKNESS, _format_percent),
+    "SATURATED": _Explanation(
+        "Saturated pixels cover {value} of the area", "Repeat the flat with a shorter exposure time.", _format_percent),
+    "RATIO": _Explanation(
+        "After flat-fielding, the level differs by {value} from that of the CCD", _CHECK_ELECTRONICS, _format_percent_change),
+    "SCATTER": _Explanation(
+        "The levels of the amplifiers or CCDs scatter by {value}", "Check the illumination, then repeat the flat.",
+        _format_percent),
+    "flat GAIN": _Explanation(
+        "The gain measured in the flats differs by {value} from the gain in use", _CHECK_GAIN, _format_percent_change),
+    "LEVELS": _Explanation("The levels of the combined exposures scatter by {value}", _CHECK_DARKNESS, _format_electrons),
+    "flat LEVELS": _Explanation(
+        "The levels of the combined flats scatter by {value}", "Take flats with similar levels.", _format_percent),
+    "INPUT_SCATTER": _Explanation(
+        "The scatter between the combined exposures differs by {value} from the expected noise",
+        "Repeat the exposures under steady conditions.", _format_percent_change),
+    "PIXELS": _Explanation(
+        "Pixels without valid data in any exposure cover {value} of the area",
+        "Check the exposures for saturation, then repeat them.", _format_percent),
+    "CLIPPED": _Explanation(
+        "Outliers make up {value} of the pixels of the combined exposures",
+        "Leave out the exposure that differs from the others, or repeat all of them.", _format_percent),
+}
+"""Explanations of the tests of biases, darks and flats. A key that starts with a kind applies only to that kind."""
+# fmt: on
+
+_EXPLAINED_KINDS = frozenset({"bias", "dark", "flat"})
+
+
+def explain_test(result: TestResult, kind: str) -> tuple[str, str]:
+    """Return what a test has found, with its value and limit, and the action to take if it has failed.
+
+    The finding has no final full stop. It names the test, so that its entry in the thresholds can be found.
+    """
+    explanation = _EXPLANATIONS.get(f"{kind} {result.test}") or _EXPLANATIONS.get(result.test)
+    if explanation is None or kind not in _EXPLAINED_KINDS:
+        explanation = _Explanation(
+            "The measured value is {value}",
+            "Repeat the exposures. If the test fails again, inspect the camera.",
+            lambda value: f"{_format_plain(value)} {result.unit}".rstrip(),
+        )
+    if result.value is None:
+        return f"The test {result.test} has no value: {result.note or 'it was not measured'}", ""
+    has_failed = result.outcome is Outcome.FAIL
+    limit = _find_crossed_limit(result.value, (result.error if has_failed else result.warn) or result.warn)
+    limit_text = "" if limit is None else f", limit {explanation.format_number(limit)}"
+    finding = explanation.finding.format(value=explanation.format_number(result.value))
+    return f"{finding} (test {result.test}{limit_text})", explanation.action if has_failed else ""
+
+
+def _find_crossed_limit(value: float, interval: Interval | None) -> float | None:
+    if interval is None:
+        return None
+    return interval.low if interval.low is not None and value < interval.low else interval.high

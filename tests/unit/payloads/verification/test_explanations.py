@@ -1,0 +1,65 @@
+"""The verdict on a calibration gives the test, its value, its limit and the action."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from payloads.verdict.calibrations import judge_verification
+from payloads.verification.explanations import explain_test
+from payloads.verification.exposure_report import report_exposure
+from payloads.verification.measures import known_tests
+from payloads.verification.models import Interval, Limits, Measurement, Outcome, Scope, Subject, Verification
+from payloads.verification.thresholds import load_thresholds
+from rapid.definitions.camera.store import load_camera
+
+LIMITS = Limits(warn=Interval(low=-0.05, high=0.05), error=Interval(low=-0.2, high=0.1))
+
+
+def make_verification(test: str, outcome: Outcome, *values: float | None) -> Verification:
+    amps = {f"C0{n}": {test: Measurement(value=value, outcome=outcome)} for n, value in enumerate(values)}
+    return Verification(
+        camera="LSSTCam", kind="bias", subject=Subject.EXPOSURE, exposure=2026112000001, detector=94,
+        detector_name="R22_S11", outcome=outcome, amps=amps, limits={test: LIMITS},
+    )  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("outcome", "values", "reason", "advice"),
+    [
+        (
+            Outcome.FAIL,
+            (0.15, 0.36),
+            "The noise differs by +36 % from the expected noise (test NOISE, limit +10 %) in R22_S11 C01, and similarly in 1 more.",
+            "Repeat the exposure. If it fails again, inspect the amplifier.",
+        ),
+        (
+            Outcome.WARN,
+            (-0.12,),
+            "The noise differs by -12 % from the expected noise (test NOISE, limit -5 %) in R22_S11 C00.",
+            "",
+        ),
+        (
+            Outcome.NOT_MEASURED,
+            (None,),
+            "The verification is incomplete. The test NOISE has no value: it was not measured in R22_S11 C00.",
+            "",
+        ),
+    ],
+)
+def test_the_verdict_gives_the_worst_value_and_its_limit(outcome, values, reason, advice):
+    stored = make_verification("NOISE", outcome, *values).to_stored()
+    result = SimpleNamespace(detector_name="R22_S11", metrics={}, verification=stored)
+    report = report_exposure(
+        [result], camera=load_camera("LSSTCam"), thresholds=load_thresholds(), unverified_detectors={}
+    )
+    verdict = judge_verification(report.metrics, image_type="bias")
+    assert (verdict.reason, verdict.advice) == (reason, advice)
+
+
+@pytest.mark.parametrize("kind", ["bias", "dark", "flat"])
+def test_every_test_of_a_calibration_exposure_has_its_own_explanation(kind):
+    for test in set().union(*(known_tests(kind, scope) for scope in Scope)):
+        (result,) = make_verification(test, Outcome.FAIL, 0.5).results()
+        finding, action = explain_test(result, kind)
+        assert not finding.startswith("The measured value"), test
+        assert action.endswith(".")
