@@ -107,11 +107,21 @@ def _find_shifts(levels: NDArray[np.float32], window: int) -> list[list[BiasShif
     max_step = np.abs(means[:, width:] - means[:, :-width]).max(axis=1)
     threshold = np.maximum(MIN_STEP_SIGMA * error, MIN_STEP_ADU)
     return [
-        _pick_steps(means[amp], width, float(error[amp]), float(threshold[amp]))
+        _drop_settling(_pick_steps(means[amp], width, float(error[amp]), float(threshold[amp])), values[amp], width)
         if max_step[amp] > threshold[amp]
         else []
         for amp in range(n_amps)
     ]
+
+
+def _drop_settling(shifts: list[BiasShift], levels: NDArray[np.float64], width: int) -> list[BiasShift]:
+    """Drop a shift that comes from the first few rows alone, in which the electronics of many cameras still settle."""
+
+    def is_settling(shift: BiasShift) -> bool:
+        settled_step = levels[width : 2 * width].mean() - levels[width // 2 : width].mean()
+        return shift.row == width and bool(settled_step / shift.size_adu < MIN_REMAINING_FRACTION)
+
+    return [shift for shift in shifts if not is_settling(shift)]
 
 
 def _pick_steps(means: NDArray[np.float64], width: int, error: float, min_height: float) -> list[BiasShift]:

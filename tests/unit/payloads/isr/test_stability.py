@@ -119,3 +119,11 @@ def test_the_payload_reports_shifts_and_correlations():
     assert frame.metrics["n_bias_shifts"] >= 1
     Isr(IsrConfig(serial_overscan=False)).run(frame)
     assert frame.amps[names[4]]["n_bias_shifts"] is None
+
+
+@pytest.mark.parametrize("size", [-1300.0, 40.0])
+def test_settling_in_the_first_rows_is_no_shift_and_hides_no_later_one(size):
+    levels = make_noisy_levels(3) + (size * np.exp(-np.arange(2048) / 2.7)).astype(np.float32)
+    levels[700:] += 4
+    ((shift,),) = find_bias_shifts(levels[None])
+    assert abs(shift.row - 700) <= 1
