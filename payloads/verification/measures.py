@@ -34,12 +34,16 @@ OFFSET_DRIFT_E = 3.0
 """Typical drift of the offset within a night for a camera without overscan [electron]."""
 
 ELECTRONICS_TESTS = {
-    "bias": frozenset({"READ_NOISE"}),
-    "dark": frozenset({"READ_NOISE"}),
+    "bias": frozenset({"READ_NOISE", "NOISE", "CR_NOISE", "INPUT_SCATTER"}),
+    "dark": frozenset({"READ_NOISE", "NOISE", "INPUT_SCATTER"}),
     "flat": frozenset({"READ_NOISE", "NOISE", "GAIN"}),
     "ptc": frozenset({"GAIN", "NOISE"}),
 }
-"""Tests against the gain and read noise in the camera's definition. If these are guesses, the tests only warn."""
+"""Tests against the gain and read noise in the camera's definition. If these are guesses, the tests only warn.
+
+Nobody has then confirmed how noisy the camera is. The overscan does not tell, because it lacks the spurious charge and the
+bad columns of the image area.
+"""
 
 
 @dataclass(frozen=True)

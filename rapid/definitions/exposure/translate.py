@@ -165,9 +165,11 @@ class Translator:
     def image_type(self, values: HeaderValues) -> ImageType:
         """Return the image type of the exposure."""
         image_type = parse_image_type(*(values.text(key) for key in self.image_type_keys))
-        if image_type is ImageType.UNKNOWN and values.number("EXPTIME") == 0.0 and not values.has("N_STAMPS"):
-            return ImageType.BIAS
-        return image_type
+        if values.number("EXPTIME") != 0.0 or values.has("N_STAMPS"):
+            return image_type
+        # Some programs call every exposure with a closed shutter a dark.
+        is_instant_dark = image_type is ImageType.DARK and not values.number("DARKTIME")
+        return ImageType.BIAS if is_instant_dark or image_type is ImageType.UNKNOWN else image_type
 
     def _is_bias_doubtful(self, values: HeaderValues, begin: datetime | None) -> bool:
         """Return whether only an exposure time of 0 suggests a bias, and the header suggests that this is a placeholder.

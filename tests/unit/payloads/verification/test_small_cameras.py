@@ -169,3 +169,21 @@ def calibrated_sky(tmp_path, raws: dict[str, list[RawInput]]) -> float:
         assert verifier.verify_exposure(exposure, load_pipeline(kind)).outcome.is_success
     sky = runner.run(raws["light"][0], pipeline=load_pipeline("quicklook"), camera=camera, calibs=calibs).result.metrics
     return sky["sky_level_e"]
+
+
+def test_spurious_charge_and_an_erratic_column_do_not_block_the_calibs_of_an_inferred_camera(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    raws = {
+        kind: write_raws(tmp_path, kind, light, scan=(0, SCAN), header_values={})
+        for kind, light in {"bias": 0.0, "dark": 4.0, "flat": 9000.0, "light": 200.0}.items()
+    }
+    rng = np.random.default_rng(6)
+    for series in raws.values():
+        for number, raw in enumerate(series):
+            pixels, header = fits.getdata(raw.uri, header=True)
+            pixels = pixels.astype(np.float64)
+            pixels[:NY, :NX] += rng.normal(0, 0.8 * NOISE_E / GAIN, (NY, NX))
+            pixels[:NY, 70] += rng.uniform(0, 3000, NY)
+            fits.writeto(raw.uri, np.round(pixels).astype(np.uint16), header, overwrite=True)
+            series[number] = RawInput(raw.uri, Path(raw.uri).read_bytes())
+    assert calibrated_sky(tmp_path, raws) == pytest.approx(196.0 / GAIN, rel=0.05)

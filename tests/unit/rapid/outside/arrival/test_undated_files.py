@@ -119,6 +119,8 @@ def test_a_reader_without_a_file_refuses_with_an_action(tmp_path):
         pytest.param({}, "bias", 0.0, id="no other evidence"),
         pytest.param({"OBJECT": "Bias 3", "EXPOSURE": 0.001}, "bias", 0.0, id="called a bias"),
         pytest.param({"OBJECT": "M 51", "IMAGETYP": "zero"}, "bias", 0.0, id="a bias with the last target's name"),
+        pytest.param({"IMAGETYP": "dark"}, "bias", 0.0, id="a dark without a dark time"),
+        pytest.param({"IMAGETYP": "dark", "DARKTIME": 30.0}, "dark", 0.0, id="a dark with a dark time"),
         pytest.param({"OBJECT": "M 51"}, "unknown", None, id="a target"),
         pytest.param({"ITIME": 30.0}, "unknown", 30.0, id="another key"),
         pytest.param({"IMAGETYP": "object"}, "science", None, id="an image type"),
