@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import numpy as np
+from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads import quantiles
@@ -20,9 +21,11 @@ from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
-from payloads.quality.streaks import find_streaks
+from payloads.quality.spikes import is_narrow
+from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.strips import full_frame_reason
-from payloads.quality.telescope_motion import measure_telescope_motion
+from payloads.quality.telescope_motion import measure_smear, measure_telescope_motion
+from payloads.quality.trails import find_trails_among_streaks
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 
 PSF_METRICS = (
@@ -92,7 +95,8 @@ class ImageQuality:
 
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
     ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
-    the metrics of defocus rings, trails, double images and streaks, ``extended_fraction``, and the table ``stars``.
+    the metrics of defocus rings, trails, double images, displaced light and streaks, ``n_wide_sources``,
+    ``extended_fraction``, and the table ``stars``.
 
     Notes
     -----
@@ -189,7 +193,7 @@ class ImageQuality:
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )
-        sky, morphology = quality.sky, quality.morphology
+        sky = quality.sky
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
         metrics |= _sky_metrics(sky.level, sky.noise, sky.gradient, gain)
@@ -222,13 +226,8 @@ class ImageQuality:
             total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(aperture_loss_mag / MAG_PER_LN)
             hfr_px = measure_half_flux_radius(image, quality.stars.select(is_psf), total_flux)
             metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale_arcsec}
-        metrics |= morphology.to_metrics(scale_arcsec) | measure_telescope_motion(
-            quality.sources, scale_arcsec=scale_arcsec, morphology=morphology
-        )
-        overview = make_overview(sky, frame.mask)
-        streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
-        metrics |= {"n_streaks": streaks.n, "extended_fraction": measure_extended_fraction(overview, sky)}
-        frame.metrics.update(metrics)
+        appearance, streaks = _measure_appearance(quality, frame.mask, scale_arcsec)
+        frame.metrics.update(metrics | appearance)
         frame.tables["stars"] = stars
         total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - aperture_loss_mag
         zero_point = self._calibrator.zero_point
@@ -249,6 +248,25 @@ class ImageQuality:
             n_detectors=len(frame.camera.detectors),
         )
         return sky
+
+
+def _measure_appearance(
+    quality: QualityResult, mask: NDArray[np.int32] | None, scale_arcsec: float
+) -> tuple[dict[str, Metric], Streaks]:
+    """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
+    sky, sources, morphology = quality.sky, quality.sources, quality.morphology
+    overview = make_overview(sky, mask)
+    streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
+    if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
+        morphology, streaks = replace(morphology, trails=long_trails), Streaks()
+    metrics = morphology.to_metrics(scale_arcsec) | measure_smear(quality, mask, scale_arcsec=scale_arcsec)
+    metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology)
+    metrics |= {
+        "n_wide_sources": int(np.count_nonzero(~is_narrow(sources, sky))) + (morphology.planet is not None),
+        "n_streaks": streaks.n,
+        "extended_fraction": measure_extended_fraction(overview, sky),
+    }
+    return metrics, streaks
 
 
 def _sky_metrics(level: float | None, noise: float | None, gradient: float | None, gain: float) -> dict[str, Metric]:

@@ -71,11 +71,16 @@ def mark_spikes(
             )
 
 
+def is_narrow(sources: Sources, sky: SkyBackground) -> NDArray[np.bool_]:
+    """Return which detections are no wider than a hot pixel or a cosmic ray. Faint and undersampled stars are among them."""
+    return np.asarray(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.bin_factor * sources.major_px)
+
+
 def remove_spikes(
     sources: Sources, image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground
 ) -> Sources:
     """Return the sources that are neither hot pixels nor cosmic rays, nor bright rows or columns at the edge."""
-    narrow_indices = np.flatnonzero(sources.sigma_px**2 < MAX_WIDTH_BLOCKS * sky.bin_factor * sources.major_px)
+    narrow_indices = np.flatnonzero(is_narrow(sources, sky))
     x, y, is_spike = sources.x[narrow_indices], sources.y[narrow_indices], np.zeros(len(narrow_indices), dtype=bool)
     mask_bits, search_radius_px = NO_MASK if mask is None else mask, max(2, sky.bin_factor // 2)
     mark_spikes(image, mask_bits, x, y, sky_level_at(sky, x, y), search_radius_px, float(sky.noise or 0.0), is_spike)

@@ -8,7 +8,8 @@ of a line is its brightness above its surroundings.
 """
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -51,12 +52,37 @@ SPIKE_STAR_RATIO, SPIKE_FADING = 30.0, 1.4
 third is `SPIKE_FADING` times brighter than its far third."""
 
 
+class Line(NamedTuple):
+    """A straight line from ``start`` to ``start + span``, whose light ends at ``half_width`` on each side."""
+
+    start: complex
+    span: complex
+    half_width: float
+
+    def is_near(self, point: complex) -> bool:
+        """Return whether a point lies on the line or on its continuation."""
+        return abs(((point - self.start) * abs(self.span) / self.span).imag) < 2 * self.half_width
+
+
 @dataclass(frozen=True)
 class Streaks:
-    """The number of streaks, and a binned map of the pixels that they cover (a single cell if there is none)."""
+    """The streaks of an image.
 
-    n: int
-    pixel_mask: NDArray[np.bool_]
+    Attributes
+    ----------
+    pixel_mask
+        A binned map of the pixels that they cover; a single cell if there is no streak.
+    lines
+        The streaks, longest first, in pixels of the detector.
+    """
+
+    pixel_mask: NDArray[np.bool_] = field(default_factory=lambda: np.zeros((1, 1), dtype=bool))
+    lines: tuple[Line, ...] = ()
+
+    @property
+    def n(self) -> int:
+        """The number of streaks."""
+        return len(self.lines)
 
 
 def _sample(plane: NDArray[np.float32], points: NDArray[np.complexfloating]) -> NDArray[np.float32]:
@@ -160,9 +186,8 @@ def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None 
     trail_angle_rad
         Direction of the stars' trails, if they are trailed. Lines in that direction are not streaks.
     """
-    no_streaks = Streaks(0, np.zeros((1, 1), dtype=bool))
     if overview is None:
-        return no_streaks
+        return Streaks()
     threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
     narrow_features = overview.pixels - overview.diffuse
     # Subtract the column medians in each half of the detector. This removes bad columns and amplifier edges, which
@@ -177,7 +202,7 @@ def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None 
         if abs((end - start).real) > MAX_AXIS_SLOPE * abs((end - start).imag)
         and (trail_angle_rad is None or abs(math.sin(float(np.angle(end - start)) - trail_angle_rad)) > 0.1)
     ]
-    streaks: list[tuple[complex, complex, int]] = []
+    streaks: list[Line] = []
     streak_mask = np.zeros(is_bright.shape, dtype=np.uint8)
     for start, end in lines[:MAX_LINES]:
         ridge = _measure_ridge(overview, start, end)
@@ -186,9 +211,8 @@ def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None 
         cv2.line(
             streak_mask, (round(start.real), round(start.imag)), (round(end.real), round(end.imag)), (1,), 2 * ridge[0]
         )
-        if not any(
-            max(abs(((point - origin) / direction).imag) for point in (start, end)) < 2 * half_width
-            for origin, direction, half_width in streaks
-        ):
-            streaks.append((start, (end - start) / abs(end - start), ridge[0]))
-    return Streaks(len(streaks), is_bright & (streak_mask > 0)) if streaks else no_streaks
+        if not any(streak.is_near(start) and streak.is_near(end) for streak in streaks):
+            streaks.append(Line(start, end - start, ridge[0]))
+    px = overview.cell_px
+    scaled = tuple(Line(px * start, px * span, px * half_width) for start, span, half_width in streaks)
+    return Streaks(is_bright & (streak_mask > 0), scaled) if streaks else Streaks()

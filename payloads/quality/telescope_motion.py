@@ -1,4 +1,4 @@
-"""Detect a telescope that moved far during the exposure, so that every star is a long trail or a double image.
+"""Detect a telescope that moved far during the exposure, so that every star is a long trail, doubled or smeared.
 
 Such sources have no measurable PSF shape, so the usual metrics do not show the cause.
 """
@@ -6,10 +6,14 @@ Such sources have no measurable PSF shape, so the usual metrics do not show the 
 import math
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.measured import Metric
+from payloads.quality.displaced_light import measure_displaced_light
+from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import Sources
+from payloads.quality.stars import close_pairs
 from payloads.quantiles import median, medians
 
 N_BRIGHTEST_SOURCES = 100
@@ -17,7 +21,7 @@ N_BRIGHTEST_SOURCES = 100
 MIN_SOURCES = 8
 """Minimum number of sources for any result."""
 MIN_SEPARATION_ARCSEC, MAX_SEPARATION_ARCSEC = 1.2, 30.0
-"""Range of separations searched for double images. Closer images look like one elongated star."""
+"""Range of separations searched among all bright sources. Closer images look like one elongated star."""
 MIN_SEPARATION_RATIO = 1.3
 """Minimum separation relative to the length of the sources."""
 VOTE_CELL_ARCSEC = 0.6
@@ -26,6 +30,61 @@ MIN_VOTE_CELL_PX = 0.5
 """Minimum size of those cells. With larger pixels, the cells and the searched distance grow in proportion."""
 CHANCE_SIGMA, CHANCE_VOTES = 5.0, 2.0
 """Threshold for the histogram's peak: the local mean plus this many standard deviations and this many votes."""
+N_DISTANT_SOURCES, MIN_DISTANT_PAIRS = 16, 5
+"""Number of brightest sources whose companions are sought in the whole image, and the minimum number that must have one."""
+MIN_LINES, LINE_WIDTH_RATIO = 4, 4.0
+"""Minimum number of parallel lines on which double images lie, and the width of a line relative to the position errors."""
+MIN_COMPANION_FLUX = 0.15
+"""Minimum relative flux of a distant companion. Crosstalk and reflections give fainter images at a constant offset."""
+
+
+def measure_smear(quality: QualityResult, mask: NDArray[np.int32] | None, *, scale_arcsec: float) -> dict[str, Metric]:
+    """Return the fraction of the starlight in tails and further images, and its distance from the stars.
+
+    Both are None if the stars are rings, or too few.
+    """
+    sources, morphology, light = quality.sources, quality.morphology, None
+    if len(sources) and not morphology.is_defocused:
+        width_px = morphology.minor_px or median((sources.sigma_px**2 / sources.major_px)[:MIN_SOURCES])
+        light = measure_displaced_light(quality.sky, sources, mask, fwhm_px=SIGMA_TO_FWHM * width_px)
+    return {
+        "displaced_flux_fraction": None if light is None else light.fraction,
+        "displaced_flux_distance_arcsec": light.distance_px * scale_arcsec if light and light.fraction else None,
+    }
+
+
+def _lie_on_few_lines(first: NDArray[np.complex128], second: NDArray[np.complex128], *, tolerance: float) -> bool:
+    """Return whether pairs of positions with one offset lie on a few lines in the direction of that offset.
+
+    The flashes of an aircraft and the fragments of a streak or a bad column are evenly spaced, but are no double images.
+    """
+    direction = np.exp(0.5j * np.angle(np.sum((second - first) ** 2)))
+    across = np.sort((first / direction).imag)
+    # Stars are spread over the image, so they leave gaps, or else cover a wide band.
+    n_lines = np.minimum(np.diff(across) / (LINE_WIDTH_RATIO * tolerance), 1.0).sum() + 1
+    return bool(n_lines < MIN_LINES)
+
+
+def _find_distant_doubles(
+    sources: Sources, *, min_distance_px: float, tolerance_px: float
+) -> tuple[float, float] | None:
+    """Return the fraction of the brightest sources that have a second image at one large offset, and its length [px]."""
+    n = min(len(sources), N_DISTANT_SOURCES)
+    positions, flux = sources.x[: 3 * n] + 1j * sources.y[: 3 * n], sources.flux[: 3 * n]
+    is_pair = (np.abs(positions[:n, None] - positions) > min_distance_px) & (flux > MIN_COMPANION_FLUX * flux[:n, None])
+    first, second = np.nonzero(np.triu(is_pair))
+    if len(first) < MIN_DISTANT_PAIRS:
+        return None
+    # Each offset is counted with both signs, because either of two equally bright images may be listed first.
+    offsets = np.concatenate((positions[second] - positions[first], positions[first] - positions[second]))
+    votes = np.bincount(close_pairs(offsets.real, offsets.imag, tolerance_px).ravel(), minlength=len(offsets))
+    if votes.max() + 1 < MIN_DISTANT_PAIRS:
+        return None
+    offset = offsets[np.argmax(votes)]
+    members = np.flatnonzero(np.abs(offsets - offset) <= tolerance_px) % len(first)
+    if _lie_on_few_lines(positions[first[members]], positions[second[members]], tolerance=tolerance_px):
+        return None
+    return int(np.count_nonzero(np.union1d(first[members], second[members]) < n)) / n, float(abs(offset))
 
 
 def measure_telescope_motion(
@@ -90,9 +149,19 @@ def measure_telescope_motion(
     # In a cluster, close pairs are more frequent than distant ones, so the peak is compared with the nearby cells.
     local_mean_votes = float(votes[tuple(slice(max(int(index) - 8, 0), int(index) + 9) for index in peak)].mean())
     is_insignificant = votes[peak] <= local_mean_votes + CHANCE_SIGMA * math.sqrt(local_mean_votes) + CHANCE_VOTES
-    metrics["double_part"] = 0.0 if is_insignificant else min(2.0 * (float(votes[peak]) - mean_votes) / n, 1.0)
-    # The histogram gives the offset only to within a cell. The median of the pairs in the peak is more precise.
-    peak_offsets = offsets[((cells >= peak) & (cells <= np.add(peak, 1))).all(axis=1)]
-    if len(peak_offsets) and not is_insignificant:
-        metrics["double_distance_arcsec"] = float(np.hypot(*medians(peak_offsets.T)))
+    is_in_peak = ((cells >= peak) & (cells <= np.add(peak, 1))).all(axis=1)
+    members, positions = np.flatnonzero(is_in_peak) % max(len(first), 1), x + 1j * y
+    metrics["double_part"] = 0.0
+    if not is_insignificant and not _lie_on_few_lines(
+        positions[first[members]], positions[second[members]], tolerance=cell_arcsec
+    ):
+        metrics["double_part"] = min(2.0 * (float(votes[peak]) - mean_votes) / n, 1.0)
+        # The histogram gives the offset only to within a cell. The median of the pairs in the peak is more precise.
+        metrics["double_distance_arcsec"] = float(np.hypot(*medians(offsets[is_in_peak].T)))
+    elif distant := _find_distant_doubles(
+        sources,
+        min_distance_px=max(max_separation_arcsec, min_separation) / scale_arcsec,
+        tolerance_px=max(cell_arcsec / scale_arcsec, 1.0),
+    ):
+        metrics["double_part"], metrics["double_distance_arcsec"] = distant[0], distant[1] * scale_arcsec
     return metrics

@@ -1,12 +1,14 @@
 """Recognise stars that have moved during the exposure: their trails share one direction and one length."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
 from payloads.quality.footprints import TRUNCATION_FACTOR, Footprint
+from payloads.quality.stars import Stars
+from payloads.quality.streaks import Line
 from payloads.quantiles import median
 
 MIN_AXIS_RATIO = 2.5
@@ -39,7 +41,7 @@ class Trails:
     length_px
         Distance that the stars moved. It is a lower limit if all trails leave the image.
     width_px
-        Standard deviation across a trail.
+        Standard deviation across a trail; None if the trails are too long to be traced.
     angle_rad
         Direction from +x towards +y, from 0 to pi.
     n_points
@@ -83,6 +85,30 @@ def count_untrailed_sources(footprints: Iterable[Footprint], trails: Trails) -> 
         and not footprint.is_truncated
         for footprint in footprints
     )
+
+
+def find_trails_among_streaks(lines: Sequence[Line], stars: Stars) -> Trails | None:
+    """Return the trails of stars that are too long to be traced; None unless parallel streaks outnumber the stars.
+
+    Parameters
+    ----------
+    lines
+        The streaks, longest first.
+    stars
+        The measured sources. A PSF star on a streak is a bright spot of it, and is not counted.
+    """
+    if len(lines) < 2:
+        return None
+    positions = (stars.x + 1j * stars.y)[stars.is_psf]
+    n_stars = sum(not any(line.is_near(position) for line in lines) for position in positions)
+    phasors = np.exp(2j * np.angle([line.span for line in lines]))
+    is_parallel = np.abs(np.angle(phasors[:, None] / phasors)) < 2.0 * MAX_ANGLE_DIFFERENCE_RAD
+    group = np.flatnonzero(is_parallel[np.argmax(is_parallel.sum(axis=1))])
+    # An aircraft has two lights, so two lines are trails only if there is no star at all.
+    if n_stars >= MIN_TRAILS or len(group) < (MIN_TRAILS if n_stars else 2):
+        return None
+    angle_rad = 0.5 * float(np.angle(phasors[group].sum())) % math.pi
+    return Trails(len(group), len(group) / (len(group) + n_stars), abs(lines[group[0]].span), angle_rad=angle_rad)
 
 
 def find_trails(footprints: list[Footprint]) -> Trails:

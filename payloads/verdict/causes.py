@@ -112,7 +112,7 @@ class CauseKind(StrEnum):
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
         {"flat": Message("This looks like a flat: it is evenly lit to {level} and has no stars",
                          "If it is one, correct the image type in the header.", Judgement.CANNOT_TELL)},
-        suppressed_by=("overexposed",), is_always_reported=True, voids_measurements=True)
+        suppressed_by=("overexposed", "tracking", "double_stars"), is_always_reported=True, voids_measurements=True)
     COVER_CLOSED = "cover_closed", CauseSpec(
         "No light from the sky", "Neither stars nor sky background reach the camera.",
         {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",
@@ -133,8 +133,10 @@ class CauseKind(StrEnum):
          "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved",
                             "Return the focuser to its last position, or run a focus sweep."),
          "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
+         "flat": Message("Probably out of focus: stars have flat tops and a FWHM of {fwhm}",
+                         "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
-        explains=(FWHM, ELLIPTICITY), suppressed_by=("deliberate_defocus", "double_stars"), is_actionable=True)
+        explains=(FWHM, ELLIPTICITY), suppressed_by=("deliberate_defocus", "double_stars", "tracking.smeared"), is_actionable=True)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
         "Steady defocus", "All exposures of this target are equally defocused, as is usual for precise photometry.",
         {"steady": Message("Steady defocus, taken to be deliberate: stars are {diameter} across, as before")},
@@ -152,10 +154,12 @@ class CauseKind(StrEnum):
         {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True)
     TRACKING = "tracking", CauseSpec(
-        "Tracking error", "The telescope drifted or did not track. All stars are elongated in one direction.",
+        "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
         {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
          "trails": Message("Tracking failure: stars are trails of {length}",
-                           "Check that the mount is tracking before the next long exposure.", BAD)},
+                           "Check that the mount is tracking before the next long exposure.", BAD),
+         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or further images, up to {distance} away",
+                            "Repeat the exposure. If it happens again, check the mount and the guider.", BAD)},
         explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target",), is_actionable=True)
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
@@ -195,7 +199,8 @@ class CauseKind(StrEnum):
                            "If the next exposure is the same, check the rotator and the focus.",
                            explains=(ELLIPTICITY, USABLE))},
         explains=(FWHM,),
-        suppressed_by=("focus", "tilt", "aberrations", "focus_drift", "deliberate_defocus", "double_stars", "moving_target"))
+        suppressed_by=("focus", "tilt", "aberrations", "focus_drift", "deliberate_defocus", "double_stars", "moving_target",
+                       "tracking.smeared", "tracking.trails"))
 
     # The flux of stars.
 
@@ -203,6 +208,8 @@ class CauseKind(StrEnum):
         "No stars", "The sky background is present, but the stars that this exposure should show are not.",
         {"empty": Message("No stars: thick cloud, or far out of focus",
                           "Look at the image: large rings mean defocus, and an even background means cloud.", BAD),
+         "blank": Message("No stars or other sources in {time}: thick cloud, a closed cover, or far out of focus",
+                          "Find out whether the sky is clear and what is closed, before anything is opened.", BAD),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
                               "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
         suppressed_by=("cover_closed", "focus", "deliberate_defocus", "tracking", "moving_target", "double_stars",

@@ -235,7 +235,9 @@ def _explain_missing_psf(comparison: BaselineComparison) -> str:
         )
     if max(sources.ring_fraction, sources.trail_fraction) >= MIN_RING_OR_TRAIL_FRACTION:
         return "the sources are not point-like"
-    return "too few stars are bright enough" if sources.n_sources else "no stars were detected"
+    return (
+        "too few sources are bright, unsaturated and isolated stars" if sources.n_sources else "no stars were detected"
+    )
 
 
 def _explain_missing_flux(comparison: BaselineComparison) -> str:

@@ -102,6 +102,9 @@ class Sources(StoredRecord):
     trail_length_arcsec: float | None = None
     double_fraction: float = Field(default=0.0, description="Fraction of the bright sources that appear twice.")
     double_distance_arcsec: float | None = None
+    displaced_fraction: float = Field(default=0.0, description="Fraction of the starlight in tails or further images.")
+    displaced_distance_arcsec: float | None = None
+    is_blank: bool = Field(default=False, description="Whether the image shows no source and no diffuse target at all.")
     is_recognised: bool | None = Field(
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
     )
@@ -293,5 +296,5 @@ class Features(StoredRecord):
         return max(
             sum(self.regions[kind].loss.value for kind in kinds if kind in self.regions),
             faded.loss.value if faded else 0.0,
-            self.sources.double_fraction if self.sources else 0.0,
+            max(self.sources.double_fraction, self.sources.displaced_fraction) if self.sources else 0.0,
         )

@@ -42,6 +42,10 @@ FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
 """Minimum level of a flat, absolute and relative to the scatter of its pixels."""
 MAX_NIGHT_SKY_RATIO = 2.0
 """Level of a starless exposure, relative to the last one with stars, below which it shows the sky and is no flat."""
+MAX_FLAT_DETECTIONS = 30
+"""Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
+MIN_BLANK_EXPOSURE_S, MIN_BLANK_FIELD_ARCSEC = 10.0, 180.0
+"""Exposure time and side of the field from which an exposure of the sky shows a source, whatever the telescope."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
 """Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
 
@@ -332,7 +336,8 @@ def find_flat(comparison: BaselineComparison) -> Finding | None:
         return None
     if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _has_too_few_results(comparison):
         return None
-    if _is_level_of_night_sky(comparison, sky.level_e):
+    has_many_sources = sources.n_sources > MAX_FLAT_DETECTIONS * comparison.features.electronics.n_results
+    if has_many_sources or _is_level_of_night_sky(comparison, sky.level_e):
         return None
     return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_make_star_count_evidence(comparison))
 
@@ -355,13 +360,10 @@ def find_closed_cover(comparison: BaselineComparison) -> Finding | None:
 def find_no_stars(comparison: BaselineComparison) -> Finding | None:
     """Find an exposure without stars although it must show some."""
     sources = comparison.features.sources
-    if (
-        sources is None
-        or not _is_starless(comparison.features)
-        or not _expects_stars(comparison)
-        or _has_too_few_results(comparison)
-    ):
+    if sources is None or not _is_starless(comparison.features) or _has_too_few_results(comparison):
         return None
+    if not _expects_stars(comparison):
+        return _find_blank_exposure(comparison) if sources.is_blank else None
     earlier_source_counts = [
         record.sources.n_sources
         for record in comparison.recent_identical_exposures
@@ -369,6 +371,16 @@ def find_no_stars(comparison: BaselineComparison) -> Finding | None:
     ]
     has_sources = bool(earlier_source_counts) and sources.n_sources >= 0.8 * statistics.median(earlier_source_counts)
     return Finding(variant="shapeless" if has_sources else "empty", evidence=_make_star_count_evidence(comparison))
+
+
+def _find_blank_exposure(comparison: BaselineComparison) -> Finding | None:
+    """Find that a blank exposure of an unknown field is too long to be blank. One without an image type may be a dark."""
+    setup, time_s = comparison.setup, comparison.setup.exposure_time_s or 0.0
+    if time_s < MIN_BLANK_EXPOSURE_S or setup.field_arcsec < MIN_BLANK_FIELD_ARCSEC:
+        return None
+    if setup.is_defocused or setup.image_type == "unknown" or find_flat(comparison) is not None:
+        return None
+    return Finding(variant="blank", values={"time": f"{time_s:.0f} s"}, evidence=_make_star_count_evidence(comparison))
 
 
 @register_signature_test(CauseKind.WRONG_FIELD)

@@ -48,6 +48,8 @@ SERIES_ERROR_FRACTION = 0.3
 """Fraction of the kurtosis error that remains between exposures of one field, because they measure the same stars."""
 KURTOSIS_SEEING_ERROR = 0.12
 """Change of the kurtosis that the seeing can cause, per unit change of the log FWHM. Its sign depends on the telescope."""
+MAX_FLAT_KURTOSIS, MIN_FLAT_FWHM_PX = 1.93, 6.0
+"""Kurtosis below which stars of at least this FWHM are out of focus, whatever the telescope. Seeing gives more than 2."""
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
@@ -56,7 +58,7 @@ def find_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
-    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus)
+    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus, _find_flat_tops)
     return next(filter(None, (test(comparison) for test in tests)), None)
 
 
@@ -160,6 +162,19 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
     return replace(
         finding, variant="slight", loss=finding.loss if finding.is_significant else loss, is_significant=True
     )
+
+
+def _find_flat_tops(comparison: BaselineComparison) -> Finding | None:
+    """Find round stars that are flatter than seeing can make them, unless their FWHM is usual or a limit decides on it."""
+    psf = comparison.features.psf
+    if psf is None or (kurtosis := _read_round_kurtosis(psf)) is None or psf.fwhm_px < MIN_FLAT_FWHM_PX:
+        return None
+    if kurtosis.value + kurtosis.error > MAX_FLAT_KURTOSIS or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
+        return None
+    if _has_usual_size(comparison):
+        return None
+    evidence = make_evidence("Kurtosis of the PSF", kurtosis.value, kurtosis.error)
+    return Finding(variant="flat", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(evidence,))
 
 
 def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation | None:

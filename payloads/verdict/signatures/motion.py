@@ -8,7 +8,7 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
 from payloads.verdict.features.models import MotionSource
 from payloads.verdict.features.psf import N_SOURCES_FOR_DOUBLES
-from payloads.verdict.formatting import axis_ratio, format_arcsec
+from payloads.verdict.formatting import axis_ratio, format_arcsec, format_percent
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
@@ -17,6 +17,10 @@ from payloads.verdict.signatures.finding import Finding, make_evidence, register
 
 MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
+MIN_DISPLACED_FRACTION, MIN_DISPLACED_FRACTION_WITHOUT_PSF = 0.2, 0.1
+"""Minimum fraction of the starlight in tails or further images, and the minimum if that leaves no star to measure."""
+MIN_DISPLACED_FWHM = 2.5
+"""Distance of displaced light, in units of a measured FWHM, below which the ellipticity describes it."""
 
 
 def _find_trails(comparison: BaselineComparison) -> Finding | None:
@@ -29,6 +33,25 @@ def _find_trails(comparison: BaselineComparison) -> Finding | None:
         evidence=(
             make_evidence("Length of the trails", sources.trail_length_arcsec, unit="″", digits=1),
             make_evidence("Bright sources that are trails", 100 * sources.trail_fraction, unit="%", digits=0),
+        ),
+    )
+
+
+def _find_smear(comparison: BaselineComparison) -> Finding | None:
+    """Find tails or further images that all stars have in common, and that no other measurement describes."""
+    sources, psf = comparison.features.sources, comparison.features.psf
+    if sources is None or (distance := sources.displaced_distance_arcsec) is None or find_double_stars(comparison):
+        return None
+    fraction, fwhm = sources.displaced_fraction, psf.fwhm_arcsec.value if psf and psf.is_certain else 0.0
+    min_fraction = MIN_DISPLACED_FRACTION if fwhm else MIN_DISPLACED_FRACTION_WITHOUT_PSF
+    if fraction < min_fraction or distance < MIN_DISPLACED_FWHM * fwhm:
+        return None
+    return Finding(
+        variant="smeared",
+        values={"percent": format_percent(fraction), "distance": format_arcsec(distance)},
+        evidence=(
+            make_evidence("Starlight in tails or further images", 100 * fraction, unit="%", digits=0),
+            make_evidence("Its distance from the stars", distance, unit="″", digits=1),
         ),
     )
 
@@ -59,6 +82,8 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
         return None
     if (trails := _find_trails(comparison)) is not None:
         return trails
+    if (smear := _find_smear(comparison)) is not None:
+        return Finding(values={"length": smear.values["distance"]}, evidence=smear.evidence)
     motion = _find_motion(comparison, comparison.budget.motion_source) if comparison.budget else None
     if motion is None or not motion.is_significant or motion.size is None:
         return None
@@ -69,8 +94,8 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
 
 @register_signature_test(CauseKind.TRACKING)
 def find_tracking_error(comparison: BaselineComparison) -> Finding | None:
-    """Find long trails, or an elongation that telemetry shows to be a drift."""
-    return _find_trails(comparison) or _find_motion(comparison, MotionSource.DRIFT)
+    """Find long trails, smeared stars, or an elongation that telemetry shows to be a drift."""
+    return _find_trails(comparison) or _find_smear(comparison) or _find_motion(comparison, MotionSource.DRIFT)
 
 
 @register_signature_test(CauseKind.WIND_SHAKE)

@@ -1,0 +1,116 @@
+"""Stars that a motion of the telescope has smeared along any path, and the images that must not be taken for them."""
+
+import cv2
+import numpy as np
+import pytest
+
+from tests.unit.payloads.quality.test_morphology import (
+    IMAGE_SIDE_PX,
+    SCALE,
+    X,
+    Y,
+    add_stamp,
+    blurred,
+    donut,
+    make_star_field,
+    measure,
+    moffat,
+)
+
+FWHM_PX = 3.5
+TIME = np.linspace(0.0, 1.0, 1000)
+DIAGONAL = np.exp(0.6j)
+PEAKS = np.geomspace(600, 8000, 16)
+
+
+def smear(path_px):
+    """Return the image of a star that has moved along a path, given as x + 1j * y at equal intervals."""
+    half = int(np.abs(path_px).max() + 4 * FWHM_PX)
+    edges = np.arange(-half - 0.5, half + 1)
+    return blurred(np.histogram2d(path_px.imag, path_px.real, bins=(edges, edges))[0], FWHM_PX)
+
+
+def scatter_stars(stamp, peaks, *, seed=4):
+    rng, light = np.random.default_rng(seed), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    for peak in peaks:
+        add_stamp(light, stamp * peak / stamp.max(), *rng.uniform(10, IMAGE_SIDE_PX - 10, 2))
+    return light
+
+
+def make_line(x, y, angle_deg, height):
+    across = ((X - x + 1j * (Y - y)) * np.exp(-1j * np.radians(angle_deg))).imag
+    return height * np.exp(-0.5 * (2.355 * across / FWHM_PX) ** 2)
+
+
+@pytest.mark.parametrize(
+    ("path_px", "fraction", "distance_px"),
+    [
+        pytest.param(np.clip(2 * TIME - 1, 0, 1) * 40 * DIAGONAL, 0.42, 36, id="a slew in the second half"),
+        pytest.param(np.clip(2 * TIME - 1, 0, 1) * 40j, 0.42, 36, id="the same along the columns"),
+        pytest.param((TIME > 0.6) * 25 * DIAGONAL, 0.4, 25, id="a jump"),
+        pytest.param((TIME > 0.5) * 20 + (TIME > 0.75) * 25j, 0.5, 32, id="two jumps"),
+    ],
+)
+def test_the_light_beside_the_stars_is_measured_whatever_the_path(path_px, fraction, distance_px):
+    """The first pixels of a tail are within the star's core, and do not count."""
+    metrics = measure(make_star_field(smear(path_px), PEAKS))
+    assert metrics["displaced_flux_fraction"] == pytest.approx(fraction, abs=0.1)
+    assert metrics["displaced_flux_distance_arcsec"] == pytest.approx(distance_px * SCALE, rel=0.2)
+
+
+def test_images_that_almost_touch_are_displaced_light_although_they_leave_no_isolated_star():
+    metrics = measure(make_star_field(smear((TIME > 0.55) * 2.2 * FWHM_PX * DIAGONAL), PEAKS))
+    assert metrics["displaced_flux_fraction"] > 0.2
+
+
+@pytest.mark.parametrize(
+    "make_light",
+    [
+        pytest.param(lambda: make_star_field(moffat(FWHM_PX, beta=1.8, half=50), PEAKS), id="halos"),
+        pytest.param(lambda: make_star_field(moffat(FWHM_PX, axis_ratio=1.4, angle=0.5), PEAKS), id="mild elongation"),
+        pytest.param(lambda: make_star_field(donut(30, lopsided=0.7), PEAKS / 4), id="lopsided donuts"),
+        pytest.param(lambda: scatter_stars(moffat(FWHM_PX), np.full(1500, 2000.0)), id="a crowd of equal stars"),
+        pytest.param(
+            lambda: scatter_stars(moffat(FWHM_PX), [500, 400]) + make_line(0, 100, 30, 3000) * (1.2 + np.cos(X / 9)),
+            id="a flashing streak beside two stars",
+        ),
+    ],
+)
+def test_a_steady_telescope_gives_no_displaced_light_and_no_doubles(make_light):
+    metrics = measure(make_light())
+    assert (metrics["displaced_flux_fraction"] or 0.0) < 0.1
+    assert not metrics["double_part"]
+
+
+@pytest.mark.parametrize(("relative_flux", "is_double"), [(0.8, True), (0.05, False)], ids=["a jump", "a reflection"])
+def test_second_images_are_found_at_any_distance(relative_flux, is_double):
+    light = scatter_stars(moffat(FWHM_PX), np.geomspace(2000, 20_000, 40))
+    metrics = measure(light + relative_flux * np.roll(light, (40, 170), axis=(0, 1)))
+    assert (metrics["double_part"] > 0.5) is is_double
+    assert metrics["double_distance_arcsec"] == (
+        pytest.approx(np.hypot(40, 170) * SCALE, rel=0.01) if is_double else None
+    )
+
+
+@pytest.mark.parametrize("angle_deg", [0.5, 35.0])
+def test_parallel_lines_without_stars_are_trails(angle_deg):
+    metrics = measure(sum(make_line(300, y, angle_deg, 900) for y in (170, 290, 440)))
+    assert (metrics["n_trails"], metrics["trail_fraction"], metrics["n_streaks"]) == (3, 1.0, 0)
+    assert metrics["trail_angle_deg"] == pytest.approx(angle_deg, abs=1)
+
+
+@pytest.mark.parametrize(("n_lines", "n_stars"), [(2, 1), (3, 6)])
+def test_parallel_lines_beside_stars_are_streaks(n_lines, n_stars):
+    light = sum(make_line(300, 280 + 40 * index, 10.0, 900) for index in range(n_lines))
+    for index in range(n_stars):
+        add_stamp(light, 60_000 * moffat(FWHM_PX), 80 + 85 * index, 90)
+    metrics = measure(light)
+    assert (metrics["n_trails"], metrics["n_streaks"]) == (0, n_lines)
+
+
+def test_a_planet_is_a_wide_source_and_a_cosmic_ray_is_none():
+    limb = np.sqrt(np.clip(1 - (np.hypot(X - 300, Y - 300) / 30) ** 2, 0, 1))
+    assert measure(cv2.GaussianBlur(5000 * limb, (0, 0), 1.0))["n_wide_sources"] == 1
+    cosmic_ray = np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    cosmic_ray[300:302, 300:304] = 900
+    assert measure(cosmic_ray)["n_wide_sources"] == 0

@@ -1,0 +1,99 @@
+"""Faults that need no baseline are reported in a telescope's first exposure, and ordinary properties are not."""
+
+import pytest
+
+from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.psf import measure_psf, measure_sources
+from tests.support.features import judge_last, make_features
+
+BLANK = {"n_sources": 1, "n_stars": 0, "is_blank": True}
+
+
+def summarise(*records):
+    verdict = judge_last(records)
+    return verdict.judgement.value, [f"{cause.kind}.{cause.variant}" for cause in verdict.causes_to_correct]
+
+
+def make_starless(sources=BLANK, **groups):
+    return make_features(0, fwhm=None, dimming=None, sources=sources, **groups)
+
+
+def test_a_long_blank_exposure_is_bad():
+    assert summarise(make_starless()) == ("bad", ["no_stars.blank"])
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [{"exposure_time_s": 2.0}, {"field_arcsec": 60.0}, {"image_type": "unknown"}, {"image_type": "focus"}],
+    ids=["short", "small field", "perhaps a dark", "defocused on purpose"],
+)
+def test_an_exposure_that_may_be_blank_is_not_called_bad(setup):
+    grade, causes = summarise(make_starless(setup=setup))
+    assert (grade != "bad", causes) == (True, [])
+
+
+def test_a_bright_image_looks_like_a_flat_only_if_it_has_few_sources():
+    assert summarise(make_starless(sky=20_000.0)) == ("cannot_tell", ["looks_like_flat.flat"])
+    assert summarise(make_starless({"n_sources": 200, "n_stars": 0}, sky=20_000.0)) == ("cannot_tell", [])
+
+
+@pytest.mark.parametrize(
+    ("metrics", "is_blank"),
+    [
+        ({}, True),
+        ({"n_wide_sources": 1}, False),
+        ({"n_sources": 30}, False),
+        ({"extended_fraction": 0.3}, False),
+        ({"n_wide_sources": None}, False),
+    ],
+    ids=["cosmic rays", "a saturated star", "faint stars", "a nebula", "a result of an earlier release"],
+)
+def test_an_image_with_any_target_is_not_blank(metrics, is_blank):
+    row = DetectorRow(0, {"n_psf_stars": 0, "n_sources": 2, "n_wide_sources": 0, "extended_fraction": 0.0} | metrics)
+    assert measure_sources([row], make_features(0).setup).is_blank is is_blank
+
+
+@pytest.mark.parametrize(("n_wide_sources", "has_psf"), [(4, True), (400, False)])
+def test_one_star_among_hundreds_of_other_sources_gives_no_psf(n_wide_sources, has_psf):
+    row = DetectorRow(0, {"n_psf_stars": 1, "n_wide_sources": n_wide_sources})
+    assert (measure_psf({"psf_fwhm_arcsec_median": 2.0}, [row], make_features(0).setup) is not None) is has_psf
+
+
+@pytest.mark.parametrize(
+    ("fraction", "distance_arcsec", "fwhm", "expected"),
+    [
+        (0.5, 30.0, 2.5, ("bad", ["tracking.smeared"])),
+        (0.15, 30.0, 2.5, ("good", [])),
+        (0.15, 6.0, None, ("bad", ["tracking.smeared"])),
+        (0.25, 5.0, 2.5, ("good", [])),
+    ],
+    ids=["tails", "faint tails", "no star is left", "the ellipticity describes it"],
+)
+def test_displaced_light_is_a_motion_of_the_telescope(fraction, distance_arcsec, fwhm, expected):
+    sources = {"displaced_fraction": fraction, "displaced_distance_arcsec": distance_arcsec}
+    assert summarise(make_features(0, fwhm=fwhm, sources=sources)) == expected
+
+
+def test_smeared_stars_have_the_more_specific_cause_if_there_is_one():
+    smeared = {"displaced_fraction": 0.45, "displaced_distance_arcsec": 20.0}
+    doubled = smeared | {"double_fraction": 0.9, "double_distance_arcsec": 20.0}
+    assert summarise(make_features(0, sources=doubled)) == ("bad", ["double_stars.jump"])
+    following = make_features(0, sources=smeared, setup={"is_moving_target": True})
+    assert summarise(following) == ("good", ["moving_target.trails"])
+
+
+@pytest.mark.parametrize(
+    ("shape", "expected"),
+    [
+        ({"fwhm": 5.0, "kurtosis": 1.85}, ("usable", ["focus.flat"])),
+        ({"fwhm": 5.0, "kurtosis": 2.0}, ("good", [])),
+        ({"fwhm": 2.0, "kurtosis": 1.85}, ("good", [])),
+    ],
+    ids=["flat tops", "a Gaussian", "a few pixels wide"],
+)
+def test_flat_tops_suggest_defocus(shape, expected):
+    assert summarise(make_features(0, **shape)) == expected
+
+
+def test_flat_tops_that_are_usual_for_the_telescope_are_not_reported():
+    assert summarise(*(make_features(index, fwhm=5.0, kurtosis=1.85) for index in range(6))) == ("good", [])
