@@ -27,6 +27,8 @@ MAX_LOG = 50.0
 """Upper limit of logarithms, so that exponentials stay finite."""
 FIT_RADIUS_SIGMA = 3.0
 """Radius of the fit in adaptive sigmas: about 1.3 FWHM, which includes core and shoulders but not the wings."""
+MIN_WING_BETA = 2.0
+"""Minimum index with which the wings are extrapolated. A sharp core on a halo fits an index near 1, whose total diverges."""
 
 
 @dataclass(frozen=True)
@@ -37,17 +39,16 @@ class StackedProfile:
     beta: float
 
     def enclosed_fraction(self, radius_px: float) -> float:
-        """Return the fraction of a star's light within a radius; 1 for a profile without a finite total.
+        """Return the fraction of a star's light within a radius.
 
         Examples
         --------
         >>> round(StackedProfile(4.0, 3.5).enclosed_fraction(8.0), 4)
         0.9768
         """
-        if self.beta <= 1.05:
-            return 1.0
-        alpha_squared = (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / self.beta)
-        return 1.0 - math.pow(1.0 + radius_px**2 / alpha_squared, 1.0 - self.beta)
+        beta = max(self.beta, MIN_WING_BETA)
+        alpha_squared = (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / beta)
+        return 1.0 - math.pow(1.0 + radius_px**2 / alpha_squared, 1.0 - beta)
 
 
 def _fit_moffat(radius_squared: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray[np.float64] | None:

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy.optimize import least_squares
 
-from payloads.quality.profile import _fit_moffat
+from payloads.quality.profile import StackedProfile, _fit_moffat
 
 
 def moffat(p, r2):
@@ -30,3 +30,9 @@ def test_the_fwhm_agrees_with_a_general_solver(beta, noise):
     assert half_radius(fitted) == pytest.approx(half_radius(expected), rel=1e-4)
     if noise == 0.0:
         assert half_radius(fitted) == pytest.approx(math.sqrt(2.0 * beta * math.expm1(math.log(2.0) / beta)), rel=1e-4)
+
+
+def test_the_aperture_correction_stays_small_and_continuous_for_a_sharp_core_on_a_halo():
+    fractions = np.array([StackedProfile(2.0, beta).enclosed_fraction(5.0) for beta in np.arange(0.8, 6.0, 0.02)])
+    assert fractions.min() > 0.9
+    assert np.abs(np.diff(fractions)).max() < 0.01

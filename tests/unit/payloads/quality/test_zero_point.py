@@ -246,4 +246,3 @@ def test_the_light_in_an_aperture_is_that_of_the_drawn_profile(beta):
     ring = np.array([profile.xValue(x, 0.0) for x in r]) * 2 * np.pi * r * 0.01
     for radius in (3.0, 8.0, 15.0):
         assert StackedProfile(4.0, beta).enclosed_fraction(radius) == pytest.approx(ring[r < radius].sum(), abs=1e-4)
-    assert StackedProfile(4.0, 1.0).enclosed_fraction(3.0) == 1.0
