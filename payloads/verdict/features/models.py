@@ -104,7 +104,7 @@ class Sources(StoredRecord):
     double_distance_arcsec: float | None = None
     displaced_fraction: float = Field(default=0.0, description="Fraction of the starlight in tails or further images.")
     displaced_distance_arcsec: float | None = None
-    is_blank: bool = Field(default=False, description="Whether the image shows no source and no diffuse target at all.")
+    is_blank: bool = Field(default=False, description="Whether a long exposure shows no source and no target at all.")
     is_recognised: bool | None = Field(
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
     )

@@ -1,7 +1,7 @@
 """Compare the stars of an exposure with those of an earlier one of the same field, where there is no reference catalogue.
 
 The earlier exposure takes the place of the catalogue, so that the same code finds extinction, missing stars and wrong
-fields. The telescope may have drifted, dithered or flipped at the meridian in between.
+fields. The telescope may have drifted, dithered or flipped at the meridian in between, and the field may have rotated.
 """
 
 import math
@@ -19,6 +19,7 @@ from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, Array
 from payloads.quantiles import median
 from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure
 from payloads.verdict.features.models import Estimate
+from payloads.verdict.features.rotated_field import align_rotated
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -114,7 +115,7 @@ class StarComparison:
         self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera)
         self._exposure_time_s = StoredMetadata(info).exposure_time_s
         self._match_unit_arcsec = max(1.0, camera.pixel_scale_arcsec)
-        match = self._match_by_voting() or self._match_by_shift() or self._match_brightest()
+        match = self._match_by_voting() or self._match_without_headers() or self._match_brightest()
         if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
             # The camera may not have rotated: plate-solved and unsolved headers give different angles. Try the same angle.
             self.reference_stars = _Stars.from_rows(
@@ -212,29 +213,51 @@ class StarComparison:
                     )
         return None
 
+    def _match_without_headers(self) -> _Match | None:
+        """Match by a translation or by a rotation, whichever pairs more stars."""
+        matches = filter(None, (self._match_by_shift(), self._match_by_rotation()))
+        return max(matches, key=lambda match: len(match[1]), default=None)
+
+    @property
+    def _tolerance_arcsec(self) -> float:
+        fwhm = self.reference.features.psf.fwhm_arcsec.value if self.reference.features.psf else 0.0
+        return max(2.0 * self.camera.pixel_scale_arcsec, 0.5 * fwhm)
+
+    def _pair_stars(self, positions: Array) -> _Match:
+        """Pair the stars of this exposure with those of the reference, given the present positions of the latter."""
+        current_indices, reference_indices = self.current_stars.measured, self.reference_stars.measured
+        distance2 = area_grid.squared_distances(positions[reference_indices], self.current_stars.plane[current_indices])
+        is_paired = distance2.min(axis=1) <= self._tolerance_arcsec**2
+        return positions, reference_indices[is_paired], current_indices[distance2.argmin(axis=1)][is_paired]
+
+    def _match_by_rotation(self) -> _Match | None:
+        current, reference = (
+            stars.plane @ np.array([1.0, 1.0j]) for stars in (self.current_stars, self.reference_stars)
+        )
+        aligned = align_rotated(
+            current[self.current_stars.measured],
+            reference[self.reference_stars.measured],
+            reference,
+            tolerance=self._tolerance_arcsec,
+        )
+        return None if aligned is None else self._pair_stars(np.column_stack((aligned.real, aligned.imag)))
+
     def _match_by_shift(self) -> _Match | None:
         """Match by a pure translation of any size. This works with two stars, and with coordinates that are far off."""
         current_indices, reference_indices = self.current_stars.measured, self.reference_stars.measured
         n_voters = min(len(current_indices), len(reference_indices), N_SHIFT_STARS)
         if n_voters < 2:
             return None
-        fwhm = self.reference.features.psf.fwhm_arcsec.value if self.reference.features.psf else 0.0
-        tolerance2 = max(2.0 * self.camera.pixel_scale_arcsec, 0.5 * fwhm) ** 2
         for flip in (1.0, -1.0):
             positions = flip * self.reference_stars.plane
             shifts = (
                 self.current_stars.plane[current_indices[:N_SHIFT_STARS], None]
                 - positions[reference_indices[:N_SHIFT_STARS]]
             ).reshape(-1, 2)
-            agrees = area_grid.squared_distances(shifts, shifts) <= tolerance2
+            agrees = area_grid.squared_distances(shifts, shifts) <= self._tolerance_arcsec**2
             voters = agrees[agrees.sum(axis=1).argmax()]
             if voters.sum() >= max(min(MIN_STARS_PER_AREA, n_voters), MIN_SHIFT_FRACTION * n_voters):
-                positions = positions + shifts[voters].mean(axis=0)
-                distance2 = area_grid.squared_distances(
-                    positions[reference_indices], self.current_stars.plane[current_indices]
-                )
-                is_paired = distance2.min(axis=1) <= tolerance2
-                return positions, reference_indices[is_paired], current_indices[distance2.argmin(axis=1)][is_paired]
+                return self._pair_stars(positions + shifts[voters].mean(axis=0))
         return None
 
     def _match_brightest(self) -> _Match | None:

@@ -44,8 +44,6 @@ MAX_NIGHT_SKY_RATIO = 2.0
 """Level of a starless exposure, relative to the last one with stars, below which it shows the sky and is no flat."""
 MAX_FLAT_DETECTIONS = 30
 """Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
-MIN_BLANK_EXPOSURE_S, MIN_BLANK_FIELD_ARCSEC = 10.0, 180.0
-"""Exposure time and side of the field from which an exposure of the sky shows a source, whatever the telescope."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
 """Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
 
@@ -374,10 +372,8 @@ def find_no_stars(comparison: BaselineComparison) -> Finding | None:
 
 
 def _find_blank_exposure(comparison: BaselineComparison) -> Finding | None:
-    """Find that a blank exposure of an unknown field is too long to be blank. One without an image type may be a dark."""
+    """Report a blank exposure of an unknown field, unless it may be a dark or a flat, or is out of focus on purpose."""
     setup, time_s = comparison.setup, comparison.setup.exposure_time_s or 0.0
-    if time_s < MIN_BLANK_EXPOSURE_S or setup.field_arcsec < MIN_BLANK_FIELD_ARCSEC:
-        return None
     if setup.is_defocused or setup.image_type == "unknown" or find_flat(comparison) is not None:
         return None
     return Finding(variant="blank", values={"time": f"{time_s:.0f} s"}, evidence=_make_star_count_evidence(comparison))

@@ -59,7 +59,8 @@ def _fit_trend(hours: np.ndarray, values: np.ndarray) -> tuple[float, float]:
     slope = float(np.median((values[second] - values[first])[span > 0] / span[span > 0]))
     residuals = values - slope * hours
     fitted_end = float(np.median(residuals))
-    fitted_start = fitted_end + slope * float(hours[0])
+    # The line may be steep because of a refocusing, and then passes far below all values at the start of the series.
+    fitted_start = max(fitted_end + slope * float(hours[0]), float(values.min()))
     return min(fitted_end, float(values[-1])) - fitted_start, MAD_TO_SIGMA * float(
         np.median(np.abs(residuals - fitted_end))
     )

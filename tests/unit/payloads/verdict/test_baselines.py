@@ -177,6 +177,12 @@ def test_a_slow_widening_is_reported_as_a_drift():
     assert not any(verdict.reason for verdict in verdicts[:30])
 
 
+def test_a_slight_widening_after_a_refocusing_is_not_extrapolated_to_the_start_of_the_night():
+    records = [make_features(index, fwhm=5.0) for index in range(2)]
+    records += [make_features(60 + index, fwhm=2.0 * 1.012**index) for index in range(14)]
+    assert "focus_drift" not in reported(judge_last(records))
+
+
 def test_a_throughput_below_the_prediction_is_no_cloud_but_cloud_on_top_of_it_is():
     records = make_steady_series(20, system=0, dimming=0.11)
     assert not any(verdict.reason for verdict in judge_records(records))

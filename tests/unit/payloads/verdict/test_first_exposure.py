@@ -23,9 +23,7 @@ def test_a_long_blank_exposure_is_bad():
 
 
 @pytest.mark.parametrize(
-    "setup",
-    [{"exposure_time_s": 2.0}, {"field_arcsec": 60.0}, {"image_type": "unknown"}, {"image_type": "focus"}],
-    ids=["short", "small field", "perhaps a dark", "defocused on purpose"],
+    "setup", [{"image_type": "unknown"}, {"image_type": "focus"}], ids=["perhaps a dark", "defocused"]
 )
 def test_an_exposure_that_may_be_blank_is_not_called_bad(setup):
     grade, causes = summarise(make_starless(setup=setup))
@@ -51,6 +49,20 @@ def test_a_bright_image_looks_like_a_flat_only_if_it_has_few_sources():
 def test_an_image_with_any_target_is_not_blank(metrics, is_blank):
     row = DetectorRow(0, {"n_psf_stars": 0, "n_sources": 2, "n_wide_sources": 0, "extended_fraction": 0.0} | metrics)
     assert measure_sources([row], make_features(0).setup).is_blank is is_blank
+
+
+@pytest.mark.parametrize(
+    ("fwhm_px", "setup", "is_blank"),
+    [(1.5, {}, True), (3.0, {}, False), (1.5, {"exposure_time_s": 2.0}, False), (1.5, {"field_arcsec": 60.0}, False)],
+    ids=["hot pixels", "faint stars", "a short exposure", "a small field"],
+)
+def test_three_narrow_sources_alone_in_a_long_exposure_are_no_stars(fwhm_px, setup, is_blank):
+    setup = make_features(0, setup=setup).setup
+    fwhm = fwhm_px * setup.pixel_arcsec
+    counts = {"n_psf_stars": 3, "n_sources": 3, "n_wide_sources": 0}
+    rows = [DetectorRow(0, counts | {"extended_fraction": 0.0, "psf_fwhm_arcsec": fwhm})]
+    sources, psf = measure_sources(rows, setup), measure_psf({"psf_fwhm_arcsec_median": fwhm}, rows, setup)
+    assert (sources.is_blank, sources.n_stars == 0, psf is None) == (is_blank,) * 3
 
 
 @pytest.mark.parametrize(("n_wide_sources", "has_psf"), [(4, True), (400, False)])

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 
 from payloads.quality.area_grid import find_area
+from payloads.verdict.features.rotated_field import align_rotated
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
@@ -29,13 +30,17 @@ INFO = {
 
 
 def make_summary_and_result(
-    seq_num, *, field=1, loss_mag=0.0, hidden=(), n_seen=N_STARS, shift_px=0.0, is_flipped=False, **info
+    seq_num, *, field=1, loss_mag=0.0, hidden=(), n_seen=N_STARS, shift_px=0.0, is_flipped=False, turn_deg=0.0, **info
 ):
     """Return summary and result of one CCD; ``hidden`` are areas without stars."""
     rng, detector = np.random.default_rng(field), CAMERA.detectors[0]
     x, y = rng.uniform(0, detector.width, N_STARS) + shift_px, rng.uniform(0, detector.height, N_STARS)
     if is_flipped:
         x, y = detector.width - 1 - x, detector.height - 1 - y
+    if turn_deg:
+        centre = complex(detector.width, detector.height) / 2
+        turned = centre + (x + 1j * y - centre) * np.exp(1j * np.radians(turn_deg))
+        x, y = turned.real, turned.imag
     area = find_area(x, y, (detector.height, detector.width))
     mag = np.sort(rng.uniform(-13.0, -8.0, N_STARS)) + loss_mag
     seen = [n for n in range(n_seen) if area[n] not in (-1, *hidden)]
@@ -267,3 +272,15 @@ def test_after_a_large_shift_fainter_stars_at_the_edge_are_vignetting_unless_a_f
             result.areas[name] = (np.array(result.areas[name]) + 0.4 * is_at_edge).tolist()
         result.provenance = result.provenance.model_copy(update={"calibs": calibs})
     assert bool(judge_series(results, *exposures).reason) is is_reported
+
+
+@pytest.mark.parametrize("turn_deg", [4.0, 37.0, -120.0])
+@pytest.mark.parametrize(("loss_mag", "cause"), [(0.0, None), (1.0, "clouds")])
+def test_a_field_that_has_rotated_without_a_trace_in_the_header_is_recognised(results, turn_deg, loss_mag, cause):
+    verdict = judge_after_clear_exposure(results, turn_deg=turn_deg, shift_px=150.0, loss_mag=loss_mag)
+    assert (verdict.main_cause, verdict.unchecked) == (cause, ())
+
+
+def test_unrelated_fields_match_at_no_angle():
+    fields = np.random.default_rng(8).uniform(0, 300, (100, 2, 18, 2)) @ np.array([1, 1j])
+    assert all(align_rotated(stars, reference, reference, tolerance=2.0) is None for stars, reference in fields)
