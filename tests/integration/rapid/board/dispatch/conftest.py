@@ -1,6 +1,7 @@
 """Fixtures for job queues on a real Valkey, whose invariants are checked at teardown."""
 
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 import pytest
 import redis
@@ -10,6 +11,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.invariants import check_board
 from tests.support.valkey import flush, serve_valkey
+from tests.support.waiting import wait_until
 
 DAY = 20261120 * 100_000
 
@@ -62,3 +64,15 @@ def make_spec(seq_num: int, detectors: object = (0, 1, 2), *, arrived: object = 
 
 def worker(name: str = "w0", **fields: object) -> WorkerSpec:
     return WorkerSpec(worker_id=name, **fields)
+
+
+@contextmanager
+def expect_wake_up(valkey: EmbeddedValkey, n_clients: int = 1) -> Iterator[None]:
+    """Wait until clients block, and check that the server has released them by the end of the ``with`` block.
+
+    A blocked call is renewed every few seconds, so its result alone would also arrive without a wake-up.
+    """
+    with redis.Redis.from_url(valkey.url) as client:
+        wait_until(lambda: client.info("clients")["blocked_clients"] == n_clients)
+        yield
+        assert client.info("clients")["blocked_clients"] == 0

@@ -10,7 +10,7 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.errors import LeaseLostError
 from rapid.stores.results.models import DetectorState, GatherReason
-from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
+from tests.integration.rapid.board.dispatch.conftest import expect_wake_up, make_key, make_spec, worker
 from tests.integration.rapid.board.dispatch.test_board_jobs import run_all
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 
@@ -320,12 +320,13 @@ def test_after_a_flush_a_summary_that_shows_all_is_not_redone(board: JobQueue) -
     assert (gather(board).version) == 1
 
 
-def test_a_waiting_gatherer_is_woken_by_the_last_completion(make_board: Callable[..., JobQueue]) -> None:
+def test_a_waiting_gatherer_is_woken_by_the_last_completion(valkey, make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0]))
     with ThreadPoolExecutor() as pool:
         due = pool.submit(waiting.next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
-        run_all(board)
+        with expect_wake_up(valkey):
+            run_all(board)
         assert due.result(timeout=TIMEOUT_S).reason is GatherReason.COMPLETE
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Order, Priority, WorkerMode
-from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
+from tests.integration.rapid.board.dispatch.conftest import expect_wake_up, make_key, make_spec, worker
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 GRACE_MS = 1_500
@@ -175,7 +175,7 @@ def test_mode_waiting_takes_current_jobs_only_and_can_be_switched_at_run_time(bo
     assert board.claim(worker("w1")).batch == make_key(1)
 
 
-def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., JobQueue]) -> None:
+def test_a_switch_of_mode_wakes_waiting_workers(valkey, make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.set_mode(WorkerMode.WAITING)
     board.post(make_spec(1, [0, 5]))
@@ -183,8 +183,8 @@ def test_a_switch_of_mode_wakes_waiting_workers(make_board: Callable[..., JobQue
     with ThreadPoolExecutor() as pool:
         anyone = pool.submit(waiting.claim, worker("w0"), timeout_s=BEYOND_TIMEOUT_S)
         pinned = pool.submit(make_board().claim, worker("w1", pinned=frozenset({5})), timeout_s=BEYOND_TIMEOUT_S)
-        wait_until_parked(board, 2)
-        board.set_mode(WorkerMode("MURDEROUS"))
+        with expect_wake_up(valkey, 2):
+            board.set_mode(WorkerMode("MURDEROUS"))
         assert anyone.result(timeout=TIMEOUT_S).detector == 0
         assert pinned.result(timeout=TIMEOUT_S).detector == 5
 
