@@ -46,7 +46,7 @@ def compute_efficiency(camera: Camera, day_obs: int, sky: Iterable[NightExposure
         first=spans[0][0] if spans else None,
         last=last_end,
         n_sky=len(sky),
-        open_hours=open_shutter_s / 3600.0,
+        open_hours=sum(map(get_exposure_time, sky)) / 3600.0,
         open_fraction=open_shutter_in_night_s / night_s if night_s else None,
         open_fraction_between=min(open_shutter_s / first_to_last_s, 1.0) if first_to_last_s else None,
         typical_gap_s=statistics.median(gap for gap, _, _ in gaps) if gaps else None,

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import numpy as np
-from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads import quantiles
@@ -15,13 +14,13 @@ from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
+from payloads.quality.false_stars import drop_false_stars, is_blank
 from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
-from payloads.quality.spikes import is_narrow
 from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.strips import full_frame_reason
 from payloads.quality.telescope_motion import measure_smear, measure_telescope_motion
@@ -95,7 +94,7 @@ class ImageQuality:
 
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
     ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
-    the metrics of defocus rings, trails, double images, displaced light and streaks, ``n_wide_sources``,
+    the metrics of defocus rings, trails, double images, displaced light and streaks, ``is_blank``,
     ``extended_fraction``, and the table ``stars``.
 
     Notes
@@ -193,6 +192,8 @@ class ImageQuality:
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )
+        appearance, streaks = _measure_appearance(quality, frame, scale_arcsec)
+        quality = drop_false_stars(quality, is_image_blank=bool(appearance["is_blank"]))
         sky = quality.sky
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
@@ -226,7 +227,6 @@ class ImageQuality:
             total_flux = quality.fluxes.flux[is_psf] / gain * math.exp(aperture_loss_mag / MAG_PER_LN)
             hfr_px = measure_half_flux_radius(image, quality.stars.select(is_psf), total_flux)
             metrics |= {"psf_hfr_px": hfr_px, "psf_hfr_arcsec": None if hfr_px is None else hfr_px * scale_arcsec}
-        appearance, streaks = _measure_appearance(quality, frame.mask, scale_arcsec)
         frame.metrics.update(metrics | appearance)
         frame.tables["stars"] = stars
         total_mag = np.array(stars["instrument_mag"], dtype=np.float64) - aperture_loss_mag
@@ -250,22 +250,23 @@ class ImageQuality:
         return sky
 
 
-def _measure_appearance(
-    quality: QualityResult, mask: NDArray[np.int32] | None, scale_arcsec: float
-) -> tuple[dict[str, Metric], Streaks]:
+def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: float) -> tuple[dict[str, Metric], Streaks]:
     """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
-    sky, sources, morphology = quality.sky, quality.sources, quality.morphology
+    sky, sources, morphology, mask = quality.sky, quality.sources, quality.morphology, frame.mask
     overview = make_overview(sky, mask)
     streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
     if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
     metrics = morphology.to_metrics(scale_arcsec) | measure_smear(quality, mask, scale_arcsec=scale_arcsec)
     metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology)
-    metrics |= {
-        "n_wide_sources": int(np.count_nonzero(~is_narrow(sources, sky))) + (morphology.planet is not None),
-        "n_streaks": streaks.n,
-        "extended_fraction": measure_extended_fraction(overview, sky),
-    }
+    extended_fraction = measure_extended_fraction(overview, sky)
+    metrics |= {"n_streaks": streaks.n, "extended_fraction": extended_fraction}
+    metrics["is_blank"] = is_blank(
+        quality,
+        extended_fraction=extended_fraction,
+        exposure_time_s=frame.info.exposure_time_s,
+        side_arcsec=min(sky.subtracted_image.shape) * sky.bin_factor * scale_arcsec,
+    )
     return metrics, streaks
 
 

@@ -289,8 +289,10 @@ def learn_long_term_baseline(
             n_effective = len(weighted_values) if configuration is not None else 1
             is_from_other_filters = configuration is None and len(weighted_values) >= MIN_BASELINE_EXPOSURES
             prior_scatter = spec.filter_scatter if is_from_other_filters and spec.filter_scatter else spec.prior_scatter
+            # A fault only ever widens stars, so the sharper of two exposures is the better estimate of the usual FWHM.
+            median = statistics.median_low if quantity is BaselineQuantity.LOG_FWHM else statistics.median
             return _blend_with_prior(
-                spec, statistics.median(weighted_values), scatter, len(weighted_values), n_effective, prior_scatter
+                spec, median(weighted_values), scatter, len(weighted_values), n_effective, prior_scatter
             )
     return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
 

@@ -17,7 +17,7 @@ def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
         )
     sky_exposures = (exposure for exposure in exposures if exposure.info.image_type.is_sky)
     if untimed := [exposure for exposure in sky_exposures if not exposure.info.exposure_time_s]:
-        yield f"{_name_files(untimed)}: The exposure time is missing or 0, so darks are not subtracted."
+        yield f"{_name_files(untimed)}: The exposure time is missing or 0, so darks are not subtracted and cloud is not checked."
     exposures_by_scale_note: dict[str, list[FileExposure]] = {}
     for camera_files in cameras:
         if camera_files.scale_note:

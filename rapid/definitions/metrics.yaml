@@ -296,7 +296,7 @@ metrics:
   trail_length_arcsec: {title: Trail length, decimals: 1, description: "Distance that the stars moved during the exposure."}
   trail_angle_deg: {title: Trail direction, decimals: 0, description: "Direction of the trails on the detector, from +x towards +y."}
   n_point_sources: {title: Untrailed sources, description: "Number of bright untrailed sources among trails, such as a tracked moving target."}
-  n_wide_sources: {title: Wide sources, description: "Number of detections in the measured rows that are wider than a hot pixel or a cosmic ray, including a planet."}
+  is_blank: {title: Blank image, description: "Whether a long exposure of a wide field shows no star and no target."}
   n_streaks: {title: Satellite streaks, description: "Number of streaks of satellites, aircraft and meteors."}
   extended_fraction: {title: Area fraction with diffuse light, decimals: 2, description: "Fraction of the detector that a cluster, galaxy, nebula, halo or local glow covers."}
   psf_sigma_px: {title: PSF sigma, decimals: 2, consdb: {detector: psf_sigma, visit: psf_sigma}, description: "Gaussian sigma of the PSF, from the second moments of the stars."}

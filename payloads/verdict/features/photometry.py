@@ -109,8 +109,10 @@ def measure_against_references(
     camera: Camera,
 ) -> FluxMeasurement:
     """Return the photometry from the first reference whose stars match. Without one, the exposure starts a new system."""
+    if not setup.exposure_time_s:
+        return FluxMeasurement(rows, reason="the header has no exposure time")
     unmatched_comparisons = []
-    for reference in references:
+    for reference in (item for item in references if item.features.setup.exposure_time_s):
         comparison = StarComparison(rows, info, reference, camera)
         if (dimming := comparison.measure_dimming()) is not None:
             is_vignetted = _has_other_vignetting(comparison, setup)

@@ -25,42 +25,22 @@ STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04}
 """Minimum scatter of single stars. That of the FWHM is relative."""
 MIN_RELIABLE_STARS, FEW_STARS_ERROR_FACTOR = 3, 4.0
 """With fewer stars than the minimum, which may then be galaxies or blends, all errors are multiplied by the factor."""
-MAX_UNLIKE_SOURCES = 50
-"""Number of other sources above which so few stars are chance fragments of trails, rings or a large target."""
 MIN_HALO_STARS = 8
 """With fewer stars, the brightest are too faint for a measurement of their halos."""
 TRAILED_AXIS_RATIO = 2.5
 N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
 """Number of sources that `payloads.quality.telescope_motion` searches for doubles, and the maximum number of chance pairs."""
-MAX_BLANK_DETECTIONS, MAX_BLANK_EXTENDED_FRACTION = 5, 0.05
-"""Number of narrow detections, such as cosmic rays, and fraction of diffuse light that a blank CCD may have."""
-MIN_BLANK_EXPOSURE_S, MIN_BLANK_FIELD_ARCSEC = 10.0, 180.0
-"""Exposure time and side of the field from which an exposure of the sky shows a source, whatever the telescope."""
-MAX_HOT_CLUSTER_PX = 1.8
-"""FWHM below which the few sources of such an exposure are clusters of hot pixels. Coarse pixels would show many stars."""
-
-
-def _is_blank(rows: Sequence[DetectorLike], setup: ExposureSetup) -> bool:
-    """Return whether an exposure shows no star and no target, although it is long and wide enough to show some."""
-    if (setup.exposure_time_s or 0.0) < MIN_BLANK_EXPOSURE_S or setup.field_arcsec < MIN_BLANK_FIELD_ARCSEC:
-        return False
-    is_blank = (read_column(rows, "n_wide_sources") == 0) & (read_column(rows, "n_sources") <= MAX_BLANK_DETECTIONS)
-    is_blank &= read_column(rows, "extended_fraction") <= MAX_BLANK_EXTENDED_FRACTION
-    has_stars = read_column(rows, "psf_fwhm_arcsec") >= MAX_HOT_CLUSTER_PX * setup.pixel_arcsec
-    return bool(rows) and bool((is_blank & ~has_stars).all())
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
-    """Return the median PSF, without its blur budget; None if no star was measured, or too few of many sources."""
+    """Return the median PSF, without its blur budget; None if no star was measured."""
     fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec_median"))
-    if fwhm is None or fwhm <= 0 or _is_blank(rows, setup):
+    if fwhm is None or fwhm <= 0:
         return None
     fwhm_px = fwhm / setup.pixel_arcsec
     n_stars = (
         float(np.nansum(read_column(rows, "n_psf_stars"))) or as_finite_float(metrics.get("n_psf_stars_median")) or 1.0
     )
-    if n_stars < MIN_RELIABLE_STARS and np.nansum(read_column(rows, "n_wide_sources")) > MAX_UNLIKE_SOURCES:
-        return None
     error_factor = (
         1.25 / math.sqrt(min(n_stars, 400.0)) * (FEW_STARS_ERROR_FACTOR if n_stars < MIN_RELIABLE_STARS else 1.0)
     )
@@ -101,10 +81,9 @@ def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup) -> Sourc
 
     ring_px = median("ring_diameter_px")
     offsets = np.hypot(read_column(rows, "pointing_offset_ra_arcsec"), read_column(rows, "pointing_offset_dec_arcsec"))
-    is_blank = _is_blank(rows, setup)
     return Sources(
         n_sources=total("n_sources"),
-        n_stars=0 if is_blank else total("n_psf_stars"),
+        n_stars=total("n_psf_stars"),
         n_star_like=total("n_stars"),
         ring_fraction=median("ring_fraction") or 0.0,
         ring_diameter_arcsec=None if ring_px is None else ring_px * setup.pixel_arcsec,
@@ -114,7 +93,7 @@ def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup) -> Sourc
         double_distance_arcsec=median("double_distance_arcsec"),
         displaced_fraction=median("displaced_flux_fraction") or 0.0,
         displaced_distance_arcsec=median("displaced_flux_distance_arcsec"),
-        is_blank=is_blank,
+        is_blank=all(row.metrics.get("is_blank") for row in rows),
         pointing_offset_arcsec=finite_median(offsets),
     )
 

@@ -17,7 +17,8 @@ _BLANK_VALUES = {"", "NONE", "NULL", "NAN", "UNDEFINED", "N/A", "UNSPECIFIED"}
 _SEXAGESIMAL = re.compile(r"([+-]?)\s*(\d{1,3})[:\s]\s*(\d{1,2})[:\s]\s*(\d{1,2}(?:\.\d*)?)")
 _LENIENT_DATE = re.compile(
     r"(?P<date>\d{4}[-/]\d{1,2}[-/]\d{1,2})"
-    r"(?:[T\s]+(?P<hour>\d{1,2}):(?P<minute>\d{1,2})(?::(?P<second>\d{1,2}(?:\.\d*)?))?)?\s*(?:Z|UTC?)?",
+    r"(?:[T\s]+(?P<hour>\d{1,2})(?P<separator>[:._-])(?P<minute>\d{1,2})"
+    r"(?:(?P=separator)(?P<second>\d{1,2}(?:\.\d*)?))?)?\s*(?:Z|UTC?)?",
     re.IGNORECASE,
 )
 """Dates that `datetime.fromisoformat` refuses: 2026-1-5, and seconds of 60, by rounding or in a leap second."""

@@ -1,6 +1,5 @@
 """Stars that a motion of the telescope has smeared along any path, and the images that must not be taken for them."""
 
-import cv2
 import numpy as np
 import pytest
 
@@ -106,11 +105,3 @@ def test_parallel_lines_beside_stars_are_streaks(n_lines, n_stars):
         add_stamp(light, 60_000 * moffat(FWHM_PX), 80 + 85 * index, 90)
     metrics = measure(light)
     assert (metrics["n_trails"], metrics["n_streaks"]) == (0, n_lines)
-
-
-def test_a_planet_is_a_wide_source_and_a_cosmic_ray_is_none():
-    limb = np.sqrt(np.clip(1 - (np.hypot(X - 300, Y - 300) / 30) ** 2, 0, 1))
-    assert measure(cv2.GaussianBlur(5000 * limb, (0, 0), 1.0))["n_wide_sources"] == 1
-    cosmic_ray = np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
-    cosmic_ray[300:302, 300:304] = 900
-    assert measure(cosmic_ray)["n_wide_sources"] == 0

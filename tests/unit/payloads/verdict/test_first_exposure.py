@@ -2,8 +2,6 @@
 
 import pytest
 
-from payloads.verdict.features.inputs import DetectorRow
-from payloads.verdict.features.psf import measure_psf, measure_sources
 from tests.support.features import judge_last, make_features
 
 BLANK = {"n_sources": 1, "n_stars": 0, "is_blank": True}
@@ -33,42 +31,6 @@ def test_an_exposure_that_may_be_blank_is_not_called_bad(setup):
 def test_a_bright_image_looks_like_a_flat_only_if_it_has_few_sources():
     assert summarise(make_starless(sky=20_000.0)) == ("cannot_tell", ["looks_like_flat.flat"])
     assert summarise(make_starless({"n_sources": 200, "n_stars": 0}, sky=20_000.0)) == ("cannot_tell", [])
-
-
-@pytest.mark.parametrize(
-    ("metrics", "is_blank"),
-    [
-        ({}, True),
-        ({"n_wide_sources": 1}, False),
-        ({"n_sources": 30}, False),
-        ({"extended_fraction": 0.3}, False),
-        ({"n_wide_sources": None}, False),
-    ],
-    ids=["cosmic rays", "a saturated star", "faint stars", "a nebula", "a result of an earlier release"],
-)
-def test_an_image_with_any_target_is_not_blank(metrics, is_blank):
-    row = DetectorRow(0, {"n_psf_stars": 0, "n_sources": 2, "n_wide_sources": 0, "extended_fraction": 0.0} | metrics)
-    assert measure_sources([row], make_features(0).setup).is_blank is is_blank
-
-
-@pytest.mark.parametrize(
-    ("fwhm_px", "setup", "is_blank"),
-    [(1.5, {}, True), (3.0, {}, False), (1.5, {"exposure_time_s": 2.0}, False), (1.5, {"field_arcsec": 60.0}, False)],
-    ids=["hot pixels", "faint stars", "a short exposure", "a small field"],
-)
-def test_three_narrow_sources_alone_in_a_long_exposure_are_no_stars(fwhm_px, setup, is_blank):
-    setup = make_features(0, setup=setup).setup
-    fwhm = fwhm_px * setup.pixel_arcsec
-    counts = {"n_psf_stars": 3, "n_sources": 3, "n_wide_sources": 0}
-    rows = [DetectorRow(0, counts | {"extended_fraction": 0.0, "psf_fwhm_arcsec": fwhm})]
-    sources, psf = measure_sources(rows, setup), measure_psf({"psf_fwhm_arcsec_median": fwhm}, rows, setup)
-    assert (sources.is_blank, sources.n_stars == 0, psf is None) == (is_blank,) * 3
-
-
-@pytest.mark.parametrize(("n_wide_sources", "has_psf"), [(4, True), (400, False)])
-def test_one_star_among_hundreds_of_other_sources_gives_no_psf(n_wide_sources, has_psf):
-    row = DetectorRow(0, {"n_psf_stars": 1, "n_wide_sources": n_wide_sources})
-    assert (measure_psf({"psf_fwhm_arcsec_median": 2.0}, [row], make_features(0).setup) is not None) is has_psf
 
 
 @pytest.mark.parametrize(
@@ -109,3 +71,8 @@ def test_flat_tops_suggest_defocus(shape, expected):
 
 def test_flat_tops_that_are_usual_for_the_telescope_are_not_reported():
     assert summarise(*(make_features(index, fwhm=5.0, kurtosis=1.85) for index in range(6))) == ("good", [])
+
+
+def test_a_very_wide_second_exposure_does_not_excuse_a_wider_third():
+    records = [make_features(index, fwhm=fwhm) for index, fwhm in enumerate((2.0, 4.2, 5.0))]
+    assert summarise(*records)[0] == "bad"

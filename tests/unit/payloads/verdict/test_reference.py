@@ -284,3 +284,12 @@ def test_a_field_that_has_rotated_without_a_trace_in_the_header_is_recognised(re
 def test_unrelated_fields_match_at_no_angle():
     fields = np.random.default_rng(8).uniform(0, 300, (100, 2, 18, 2)) @ np.array([1, 1j])
     assert all(align_rotated(stars, reference, reference, tolerance=2.0) is None for stars, reference in fields)
+
+
+@pytest.mark.parametrize("exposure_time_s", [None, 0.0])
+def test_an_exposure_without_an_exposure_time_neither_gets_nor_sets_a_transparency(results, exposure_time_s):
+    """Its magnitudes are those of the collected flux, not of the flux per second."""
+    verdict = judge_after_clear_exposure(results, exposure_time_s=exposure_time_s, loss_mag=-3.7)
+    assert (verdict.main_cause, verdict.unchecked) == (None, ("clouds",))
+    verdict = judge_series(results, make_summary_and_result(3))
+    assert (verdict.main_cause, verdict.unchecked) == (None, ())

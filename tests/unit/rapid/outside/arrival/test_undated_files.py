@@ -10,6 +10,7 @@ from astropy.io import fits
 
 from rapid.cli.camera_new import infer_camera
 from rapid.definitions.exposure.reader import read_info
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import UndatedRawError
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.listing import RawListing
@@ -98,6 +99,13 @@ def test_a_watched_folder_numbers_copied_files_by_name_and_every_reader_agrees(t
             in_head = DirectorySource(tmp_path, camera=camera).read_header(uri).info
             in_worker = read_info(path.read_bytes(), uri=uri, camera=camera)[0]
             assert {(info.exposure_id, info.detector) for info in (in_head, in_worker)} == {(exposure_id, detector)}
+
+
+@pytest.mark.parametrize("time", ["01.47.45.000", "01-47-45", "01_47_45.0"])
+def test_a_time_that_is_written_as_in_a_file_name_is_a_start_time(tmp_path, time):
+    write_raw(tmp_path / "a.fits", DATE_OBS=f"2015-11-18T{time}")
+    _, (exposure,), _ = read_folder(tmp_path)
+    assert tai_to_utc(exposure.info.begin).isoformat().startswith("2015-11-18T01:47:45")
 
 
 def test_a_date_in_the_name_gives_the_night(tmp_path):

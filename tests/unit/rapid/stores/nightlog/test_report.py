@@ -41,6 +41,12 @@ def test_a_night_without_exposures_is_empty_and_says_so(results):
     assert "No exposures were taken this night." in render_report(report)
 
 
+def test_an_exposure_without_a_start_time_counts_towards_the_open_shutter(results):
+    results.put_summary(make_summary(1, image_type="science", info={"exposure_time_s": 45.0}))
+    used = night_report(CAMERA, results, DAY, now=NOW).efficiency
+    assert (used.open_hours, used.first) == (pytest.approx(45 / 3600), None)
+
+
 def test_hours_counts_and_gaps_are_those_of_the_exposures(results):
     for seq_num in (1, 2, 3):
         store_summary(results, seq_num)

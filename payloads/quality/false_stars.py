@@ -1,0 +1,54 @@
+"""Recognise an image whose one or few "stars" are something else, so that it gets no PSF.
+
+Among a handful of detections, three clusters of hot pixels can agree in size and shape. Among hundreds of fragments of
+trails, rings or a large target, one or two look like stars by chance.
+"""
+
+from dataclasses import replace
+
+import numpy as np
+
+from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
+from payloads.quality.spikes import is_narrow
+from payloads.quality.star_search import MIN_LOCUS_STARS
+from payloads.quantiles import median
+
+MIN_BLANK_EXPOSURE_S, MIN_BLANK_FIELD_ARCSEC = 10.0, 180.0
+"""Exposure time and side of the field from which an exposure of the sky shows a source, whatever the telescope."""
+MAX_BLANK_DETECTIONS, MAX_BLANK_EXTENDED_FRACTION = 5, 0.05
+"""Number of narrow detections, such as cosmic rays, and fraction of diffuse light that a blank image may have."""
+MAX_HOT_CLUSTER_PX = 1.8
+"""FWHM below which the few sources of such an image are hot pixels. A field with so coarse pixels would show many stars."""
+MAX_UNLIKE_SOURCES = 50
+"""Number of wide sources among which one or two stars are a coincidence."""
+
+
+def _count_wide_sources(quality: QualityResult) -> int:
+    return int(np.count_nonzero(~is_narrow(quality.sources, quality.sky))) + (quality.morphology.planet is not None)
+
+
+def is_blank(
+    quality: QualityResult, *, extended_fraction: float | None, exposure_time_s: float | None, side_arcsec: float
+) -> bool:
+    """Return whether an image shows no star and no target, although it is long and wide enough to show some."""
+    if (exposure_time_s or 0.0) < MIN_BLANK_EXPOSURE_S or side_arcsec < MIN_BLANK_FIELD_ARCSEC:
+        return False
+    if extended_fraction is None or extended_fraction > MAX_BLANK_EXTENDED_FRACTION:
+        return False
+    if len(quality.sources) > MAX_BLANK_DETECTIONS or _count_wide_sources(quality):
+        return False
+    stars = quality.stars
+    return not quality.has_psf or SIGMA_TO_FWHM * median(stars.sigma_px[stars.is_psf]) < MAX_HOT_CLUSTER_PX
+
+
+def drop_false_stars(quality: QualityResult, *, is_image_blank: bool) -> QualityResult:
+    """Return the result without a PSF if its stars are hot pixels or chance fragments; otherwise return it unchanged."""
+    if not quality.has_psf:
+        return quality
+    is_psf = quality.stars.is_psf
+    is_chance = np.count_nonzero(is_psf) < MIN_LOCUS_STARS and _count_wide_sources(quality) > MAX_UNLIKE_SOURCES
+    if not (is_image_blank or is_chance):
+        return quality
+    note = "the only sources are hot pixels" if is_image_blank else "almost none of the sources looks like a star"
+    stars = replace(quality.stars, is_psf=np.zeros_like(is_psf))
+    return replace(quality, stars=stars, profile=None, n_star_like=0, note=note)

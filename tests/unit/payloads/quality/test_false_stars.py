@@ -1,0 +1,61 @@
+"""Blank images, and images whose few "stars" are hot pixels or fragments of something else."""
+
+import cv2
+import numpy as np
+import pytest
+
+from payloads.quality.payload import ImageQuality, QualityConfig
+from tests.unit.payloads.quality.quality_images import make_frame, make_sky
+from tests.unit.payloads.quality.test_morphology import add_stamp, moffat
+
+SIDE_PX = 960
+RADIUS_PX = np.hypot(*np.mgrid[:SIDE_PX, :SIDE_PX] - SIDE_PX / 2)
+
+
+def measure(light, *, exposure_time_s=30.0):
+    frame = make_frame(make_sky(light.shape, level=300.0, stars=light), exposure_time_s=exposure_time_s)
+    ImageQuality(QualityConfig()).run(frame)
+    return frame.metrics
+
+
+def make_three_sources(fwhm_px, flux):
+    light = np.zeros((SIDE_PX, SIDE_PX))
+    for x, y in ((200, 300), (500, 700), (800, 150)):
+        add_stamp(light, flux * moffat(fwhm_px, beta=10), x, y)
+    return light
+
+
+def test_clusters_of_hot_pixels_alone_in_a_long_exposure_are_no_stars():
+    metrics = measure(make_three_sources(1.5, 3000))
+    assert (metrics["is_blank"], metrics["n_psf_stars"], metrics["psf_fwhm_arcsec"]) == (True, 0, None)
+
+
+def test_the_same_sources_may_be_stars_in_a_short_exposure_or_a_small_field():
+    light = make_three_sources(1.5, 3000)
+    for metrics in (measure(light, exposure_time_s=2.0), measure(light[:800])):
+        assert (metrics["is_blank"], metrics["n_psf_stars"]) == (False, 3)
+
+
+@pytest.mark.parametrize(
+    "make_light",
+    [
+        pytest.param(lambda: make_three_sources(3.0, 4000), id="three faint stars"),
+        pytest.param(
+            lambda: cv2.GaussianBlur(5000 * np.sqrt(np.clip(1 - (RADIUS_PX / 30) ** 2, 0, 1)), (0, 0), 1.0),
+            id="a planet",
+        ),
+        pytest.param(lambda: 400 * np.exp(-0.5 * (RADIUS_PX / 130) ** 2), id="a nebula"),
+    ],
+)
+def test_an_image_with_any_target_is_not_blank(make_light):
+    assert not measure(make_light())["is_blank"]
+
+
+@pytest.mark.parametrize(("n_pairs", "has_psf"), [(3, True), (60, False)])
+def test_one_star_among_many_unlike_sources_gives_no_psf(n_pairs, has_psf):
+    light = add_stamp(np.zeros((SIDE_PX, SIDE_PX)), 200_000 * moffat(3.5), 880, 880)
+    for index in range(n_pairs):
+        x, y = 60 + 90 * np.array(divmod(index, 8))
+        for offset in (0, 9):  # Neighbours exclude each other from the PSF stars.
+            add_stamp(light, 50_000 * moffat(3.5), x + offset, y)
+    assert (measure(light)["psf_fwhm_arcsec"] is not None) is has_psf
