@@ -11,6 +11,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, serve_display
+from tests.support.waiting import wait_until
 
 SEQ_NUM_PATTERN = re.compile(r"^\d{6}$")
 POINTING = {"azimuth_deg": 119.0, "elevation_deg": 68.0, "rotator_angle_deg": 20.0}
@@ -124,6 +125,47 @@ def test_an_exposure_without_a_readable_file_appears_and_one_good_raw_brings_it_
     stage.finish([0])
     expect(page.locator("#pipeline .value > span").first).to_have_text("1/9")
     expect(page.locator("#verdict")).not_to_contain_text("cannot be read")
+
+
+HOLD_REPLIES = """
+window.held = [];
+const fetchAtOnce = window.fetch;
+window.fetch = async (url, options) => {
+  const response = await fetchAtOnce(url, options);
+  if (!/api.exposures.[0-9]+$/.test(url)) return response;
+  const view = await response.json();
+  await new Promise((deliver) => held.push(deliver));
+  return { ok: true, json: async () => view };
+};
+"""
+"""A script that keeps each reply with an exposure until the test calls its function in ``held``."""
+
+
+@pytest.mark.browser
+def test_a_slow_reply_undoes_neither_newer_results_nor_a_newer_exposure(open_page, stage, url):
+    stage.post(1)
+    stage.post(2)
+    page = open_page(url)
+    page.add_init_script(HOLD_REPLIES)
+    expect(page.locator("#seq")).to_have_text("000002")
+    page.reload()
+    expect(page.locator("#night-note")).to_have_text("2 exposures")
+    progress = page.locator("#pipeline .value > span").first
+
+    page.keyboard.press("ArrowLeft")
+    wait_until(lambda: page.evaluate("held.length"))
+    stage.finish([0, 0, 1])  # The second job of detector 0 is that of the first exposure.
+    expect(progress).to_have_text("2/9")
+    page.evaluate("held.pop()()")
+    expect(page.locator("#seq")).to_have_text("000001")
+    expect(progress).to_have_text("1/9")
+
+    page.keyboard.press("l")
+    wait_until(lambda: page.evaluate("held.length"))
+    stage.post(3)
+    expect(page.locator("#seq")).to_have_text("000003")
+    page.evaluate("held.shift()(); new Promise((resolve) => setTimeout(resolve))")
+    assert page.locator("#seq").text_content() == "000003"
 
 
 def quarantine(stage, seq_num: int, detector: int) -> None:

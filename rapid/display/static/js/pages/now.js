@@ -238,6 +238,7 @@ function showAll() {
 
 function take(updates) {
   let fresh = null;
+  updatesDuringRequest?.push(...updates);
   for (const update of updates) {
     const { row } = update;
     newestNight = Math.max(newestNight, row.day_obs);
@@ -252,6 +253,7 @@ function take(updates) {
   }
   sortRows();
   if (fresh) {
+    asked += 1; // A reply that is still on its way shows an older exposure.
     shown = { row: fresh.row, info: fresh.info ?? {}, products: fresh.products ?? {}, detectors: fresh.cells, summaries: [] };
     if (!fresh.is_new) step(fresh.row.exposure_id, { hold: false }); // the exposure began before this page was loaded
     showAll();
@@ -275,7 +277,7 @@ function merge(update) {
   shown.detectors = [...cells.values()];
   const before = menu.key;
   menu.offer(shown.detectors, shown.row.image_type);
-  if (menu.key !== before) plane.quantity = quantityOf(menu.key, camera);
+  if (menu.key !== before) plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
   plane.update(update.cells.filter((cell) => cells.get(cell.detector) === cell));
   drawLegend($("#legend"), shown.detectors, menu.key);
   if (update.products) {
@@ -295,9 +297,12 @@ function hold(exposureId) {
 }
 
 let asked = 0;
+let updatesDuringRequest = null; // The reply to a request may be older than these, so they are applied to it again.
 async function step(exposureId) {
   asked += 1;
   const mine = asked;
+  const updates = [];
+  updatesDuringRequest = updates;
   try {
     const view = await getJSON(`/api/exposures/${exposureId}`);
     if (mine !== asked) return;
@@ -306,12 +311,15 @@ async function step(exposureId) {
       changeNight(view.row.day_obs);
       loadNight().catch(failNight);
     }
-    learn(view.row);
+    updates.filter(({ row }) => row.exposure_id === exposureId).forEach(merge);
+    learn(shown.row);
     sortRows();
     history.replaceState(null, "", addressOf(follows ? null : exposureId));
     showAll();
   } catch (error) {
     setText($("#night-note"), error.message);
+  } finally {
+    if (updatesDuringRequest === updates) updatesDuringRequest = null;
   }
 }
 
