@@ -7,6 +7,7 @@ from typer.testing import CliRunner
 
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD
+from payloads.plugin import CalibPlane
 from rapid.cli import app
 from tests.unit.payloads.raw.amp_raws import make_raw_frame
 
@@ -22,11 +23,11 @@ def run_isr(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
 
-    def run(pixels):
+    def run(pixels, calibs=None):
         path = tmp_path / "image.fits"
         fits.writeto(path, pixels, fits.Header(HEADER))
         assert CliRunner().invoke(app, ["camera", "new", "--name", "Small", str(path)]).exit_code == 0
-        frame = make_raw_frame(path.read_bytes(), camera="Small", detector_id=0)
+        frame = make_raw_frame(path.read_bytes(), camera="Small", detector_id=0, calibs=calibs)
         Isr(IsrConfig()).run(frame)
         return frame
 
@@ -49,3 +50,12 @@ def test_after_a_subtraction_no_pixel_is_masked_and_the_variance_is_right(run_is
 def test_an_unlit_region_is_masked_only_if_it_follows_the_readout(run_isr, is_lit, is_masked):
     frame = run_isr(np.random.default_rng(2).poisson(900.0 * is_lit).astype(np.uint16))
     assert np.mean(frame.mask[~is_lit] & BAD != 0) == pytest.approx(float(is_masked), abs=0.01)
+
+
+@pytest.mark.parametrize("drift_adu", [-40.0, 0.0])
+def test_a_bias_level_that_has_drifted_below_the_master_masks_no_pixel(run_isr, drift_adu):
+    bias = CalibPlane("bias", np.full(SHAPE, 300.0, np.float32), None, {})
+    pixels = np.random.default_rng(3).normal(300.0 + drift_adu, 6.0, SHAPE).round().astype(np.uint16)
+    frame = run_isr(pixels, {"bias": bias})
+    assert np.median(frame.image) == pytest.approx(drift_adu, abs=1.0)
+    assert np.mean(frame.mask & BAD != 0) < 1e-4
