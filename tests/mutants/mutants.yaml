@@ -41,7 +41,7 @@
   nights: [worker_massacre]
 - name: a raw that was set aside and mended stays so
   file: rapid/head/fan_out.py
-  find: "if uri in self._quarantine.errors_by_uri and not await self._quarantine.release(uri, raw):"
+  find: "if is_quarantined and not await self._quarantine.release(quarantined_uri, raw):"
   replace: "if False:"
   why: I1. A repaired raw has a result and is still listed as quarantined.
   nights: [late_detectors]
