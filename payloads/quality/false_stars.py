@@ -37,6 +37,8 @@ def is_blank(
         return False
     if len(quality.sources) > MAX_BLANK_DETECTIONS or _count_wide_sources(quality):
         return False
+    if quality.morphology.is_defocused or quality.morphology.is_trailed:
+        return False  # Faint rings and trails are found in a coarser search, and are not among the sources.
     stars = quality.stars
     return not quality.has_psf or SIGMA_TO_FWHM * median(stars.sigma_px[stars.is_psf]) < MAX_HOT_CLUSTER_PX
 

@@ -6,7 +6,7 @@ import pytest
 
 from payloads.quality.payload import ImageQuality, QualityConfig
 from tests.unit.payloads.quality.quality_images import make_frame, make_sky
-from tests.unit.payloads.quality.test_morphology import add_stamp, moffat
+from tests.unit.payloads.quality.test_morphology import add_stamp, donut, moffat
 
 SIDE_PX = 960
 RADIUS_PX = np.hypot(*np.mgrid[:SIDE_PX, :SIDE_PX] - SIDE_PX / 2)
@@ -49,6 +49,15 @@ def test_the_same_sources_may_be_stars_in_a_short_exposure_or_a_small_field():
 )
 def test_an_image_with_any_target_is_not_blank(make_light):
     assert not measure(make_light())["is_blank"]
+
+
+def test_rings_that_are_too_faint_to_be_detected_as_sources_are_not_blank():
+    light, ring = np.zeros((SIDE_PX, SIDE_PX)), donut(40, seeing=4.0)
+    for index in range(9):
+        add_stamp(light, 22 * ring / ring.max(), *(180 + 300 * np.array(divmod(index, 3))))
+    metrics = measure(light)
+    assert metrics["n_sources"] <= 5
+    assert (metrics["ring_fraction"], metrics["is_blank"]) == (1.0, False)
 
 
 @pytest.mark.parametrize(("n_pairs", "has_psf"), [(3, True), (60, False)])
