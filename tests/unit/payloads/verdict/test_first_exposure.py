@@ -20,12 +20,9 @@ def test_a_long_blank_exposure_is_bad():
     assert summarise(make_starless()) == ("bad", ["no_stars.blank"])
 
 
-@pytest.mark.parametrize(
-    "setup", [{"image_type": "unknown"}, {"image_type": "focus"}], ids=["perhaps a dark", "defocused"]
-)
-def test_an_exposure_that_may_be_blank_is_not_called_bad(setup):
-    grade, causes = summarise(make_starless(setup=setup))
-    assert (grade != "bad", causes) == (True, [])
+@pytest.mark.parametrize(("image_type", "grade"), [("unknown", "cannot_tell"), ("focus", "good")])
+def test_a_possible_dark_or_a_focus_exposure_may_be_blank(image_type, grade):
+    assert summarise(make_starless(setup={"image_type": image_type})) == (grade, [])
 
 
 def test_a_bright_image_looks_like_a_flat_only_if_it_has_few_sources():
