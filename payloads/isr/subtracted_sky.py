@@ -1,4 +1,4 @@
-"""Allow for the noise of a sky that another program has subtracted.
+"""Correct the variance of an image whose zero level is too low, because its sky was subtracted or its bias has drifted.
 
 The variance of a pixel is that of the read noise plus its signal. Without its sky, an image has negative pixels for
 which that sum is negative, and they would be masked as bad. The same happens to a short exposure of a camera without an

@@ -1,6 +1,6 @@
 """Measure the starlight that a motion of the telescope has put beside the stars, whatever path it has taken.
 
-A jump, a slew during a part of the exposure, or an irregular drift gives every star the same pattern of tails and further
+A jump, a slew during a part of the exposure, or an irregular drift gives every star the same pattern of tails and secondary
 images. A stack of cutouts around the brightest peaks keeps that pattern, and loses neighbours, galaxies and streaks.
 Light that is the same in all directions, from seeing, defocus or halos, does not count.
 

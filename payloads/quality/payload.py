@@ -23,7 +23,7 @@ from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
 from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.strips import full_frame_reason
-from payloads.quality.telescope_motion import measure_smear, measure_telescope_motion
+from payloads.quality.telescope_motion import measure_displaced_flux, measure_telescope_motion
 from payloads.quality.trails import find_trails_among_streaks
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 
@@ -257,7 +257,7 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
     if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
-    metrics = morphology.to_metrics(scale_arcsec) | measure_smear(quality, mask, scale_arcsec=scale_arcsec)
+    metrics = morphology.to_metrics(scale_arcsec) | measure_displaced_flux(quality, mask, scale_arcsec=scale_arcsec)
     metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology)
     extended_fraction = measure_extended_fraction(overview, sky)
     metrics |= {"n_streaks": streaks.n, "extended_fraction": extended_fraction}

@@ -38,8 +38,10 @@ MIN_COMPANION_FLUX = 0.15
 """Minimum relative flux of a distant companion. Crosstalk and reflections give fainter images at a constant offset."""
 
 
-def measure_smear(quality: QualityResult, mask: NDArray[np.int32] | None, *, scale_arcsec: float) -> dict[str, Metric]:
-    """Return the fraction of the starlight in tails and further images, and its distance from the stars.
+def measure_displaced_flux(
+    quality: QualityResult, mask: NDArray[np.int32] | None, *, scale_arcsec: float
+) -> dict[str, Metric]:
+    """Return the fraction of the starlight in tails and secondary images, and its distance from the stars.
 
     Both are None if the stars are rings, or too few.
     """

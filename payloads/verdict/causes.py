@@ -158,7 +158,7 @@ class CauseKind(StrEnum):
         {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
          "trails": Message("Tracking failure: stars are trails of {length}",
                            "Check that the mount is tracking before the next long exposure.", BAD),
-         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or further images, up to {distance} away",
+         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
                             "Repeat the exposure. If it happens again, check the mount and the guider.", BAD)},
         explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target",), is_actionable=True)
     DOUBLE_STARS = "double_stars", CauseSpec(

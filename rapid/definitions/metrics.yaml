@@ -284,8 +284,8 @@ metrics:
   source_axis_ratio: {title: Axis ratio of sources, decimals: 1, description: "Length of the bright sources relative to their width."}
   double_part: {title: Fraction of stars with a double image, decimals: 2, description: "Fraction of the bright sources with a companion at the same distance and direction; 0 if chance explains it."}
   double_distance_arcsec: {title: Separation of double images, decimals: 1, description: "Separation between the two images of doubled stars."}
-  displaced_flux_fraction: {title: Fraction of starlight in tails, decimals: 2, description: "Fraction of the stars' flux in tails or further images that all bright stars have in common."}
-  displaced_flux_distance_arcsec: {title: Length of tails, decimals: 1, description: "Distance from the stars within which nine tenths of the flux in their tails or further images lie."}
+  displaced_flux_fraction: {title: Fraction of starlight in tails, decimals: 2, description: "Fraction of the stars' flux in tails or secondary images that all bright stars have in common."}
+  displaced_flux_distance_arcsec: {title: Length of tails, decimals: 1, description: "Distance from the stars within which nine tenths of the flux in their tails or secondary images lie."}
   psf_hfr_px: {title: Half-flux radius in pixels, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   psf_hfr_arcsec: {title: Half-flux radius, decimals: 2, description: "Radius of the circle that contains half of a star's flux."}
   ring_fraction: {title: Fraction of donuts, decimals: 2, description: "Fraction of the bright sources that are the rings or discs of defocused stars."}

@@ -102,7 +102,9 @@ class Sources(StoredRecord):
     trail_length_arcsec: float | None = None
     double_fraction: float = Field(default=0.0, description="Fraction of the bright sources that appear twice.")
     double_distance_arcsec: float | None = None
-    displaced_fraction: float = Field(default=0.0, description="Fraction of the starlight in tails or further images.")
+    displaced_fraction: float = Field(
+        default=0.0, description="Fraction of the starlight in tails or secondary images."
+    )
     displaced_distance_arcsec: float | None = None
     is_blank: bool = Field(default=False, description="Whether a long exposure shows no source and no target at all.")
     is_recognised: bool | None = Field(

@@ -18,7 +18,7 @@ from payloads.verdict.signatures.finding import Finding, make_evidence, register
 MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
 MIN_DISPLACED_FRACTION, MIN_DISPLACED_FRACTION_WITHOUT_PSF = 0.2, 0.1
-"""Minimum fraction of the starlight in tails or further images, and the minimum if that leaves no star to measure."""
+"""Minimum fraction of the starlight in tails or secondary images, and the minimum if that leaves no star to measure."""
 MIN_DISPLACED_FWHM = 2.5
 """Distance of displaced light, in units of a measured FWHM, below which the ellipticity describes it."""
 
@@ -38,7 +38,7 @@ def _find_trails(comparison: BaselineComparison) -> Finding | None:
 
 
 def _find_smear(comparison: BaselineComparison) -> Finding | None:
-    """Find tails or further images that all stars have in common, and that no other measurement describes."""
+    """Find tails or secondary images that all stars have in common, and that no other measurement describes."""
     sources, psf = comparison.features.sources, comparison.features.psf
     if sources is None or (distance := sources.displaced_distance_arcsec) is None or find_double_stars(comparison):
         return None
@@ -50,7 +50,7 @@ def _find_smear(comparison: BaselineComparison) -> Finding | None:
         variant="smeared",
         values={"percent": format_percent(fraction), "distance": format_arcsec(distance)},
         evidence=(
-            make_evidence("Starlight in tails or further images", 100 * fraction, unit="%", digits=0),
+            make_evidence("Starlight in tails or secondary images", 100 * fraction, unit="%", digits=0),
             make_evidence("Its distance from the stars", distance, unit="″", digits=1),
         ),
     )
