@@ -14,6 +14,11 @@ from payloads.quality.kernels import cut_stamp, weighted_moments
 TOLERANCE = 1e-6
 """The iteration ends when the centroid [sigma] and the moments [sigma^2] change by less than this."""
 MAX_ITERATIONS = 200
+N_FULL_STEPS = 30
+"""Number of iterations after which the steps of the moments are halved.
+
+The weighted moments of a thin ring hardly depend on the weight, so full steps are twice too large and oscillate.
+"""
 WEIGHT_RADIUS_SQUARED = 25.0
 """Squared radius at which the Gaussian weight is truncated [sigma^2]."""
 MAX_MOMENT_PX2 = 8000.0
@@ -98,7 +103,7 @@ def fit_adaptive_moments(
     """
     ixx, iyy, ixy = sigma * sigma, sigma * sigma, 0.0
     sums = np.empty(6, dtype=np.float64)
-    for _ in range(MAX_ITERATIONS):
+    for iteration in range(MAX_ITERATIONS):
         _sum_weighted(stamp, x, y, ixx, iyy, ixy, sums)
         flux = sums[0]
         if not flux > 0.0:
@@ -108,9 +113,10 @@ def fit_adaptive_moments(
         minor_sigma = math.sqrt(minor_variance)
         dx = _clip(2.0 * sums[1] / flux, MAX_STEP * minor_sigma)
         dy = _clip(2.0 * sums[2] / flux, MAX_STEP * minor_sigma)
-        dxx = _clip(4.0 * (sums[3] / flux - 0.5 * ixx), MAX_STEP * minor_variance)
-        dyy = _clip(4.0 * (sums[4] / flux - 0.5 * iyy), MAX_STEP * minor_variance)
-        dxy = _clip(4.0 * (sums[5] / flux - 0.5 * ixy), MAX_STEP * minor_variance)
+        step_factor = 4.0 if iteration < N_FULL_STEPS else 2.0
+        dxx = _clip(step_factor * (sums[3] / flux - 0.5 * ixx), MAX_STEP * minor_variance)
+        dyy = _clip(step_factor * (sums[4] / flux - 0.5 * iyy), MAX_STEP * minor_variance)
+        dxy = _clip(step_factor * (sums[5] / flux - 0.5 * ixy), MAX_STEP * minor_variance)
         x += dx
         y += dy
         ixx += dxx

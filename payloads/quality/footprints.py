@@ -89,6 +89,11 @@ class Footprint:
         """Geometric mean of the widths along both axes."""
         return math.sqrt(self.major_px * self.minor_px)
 
+    @property
+    def flux(self) -> float:
+        """Flux within the isophote, in the unit of the image."""
+        return float(self.pixels[self.is_inside].sum()) * self.bin_factor**2
+
     def contains(self, x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:
         """Return which positions of the image lie in the footprint, or in the ellipse that includes its hole."""
         rows = np.rint((y - self.y) / self.bin_factor + self.centre[1]).astype(np.intp)

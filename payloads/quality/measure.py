@@ -7,8 +7,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import CR
+from payloads.quality.fragments import merge_fragments
 from payloads.quality.kernels import MAD_TO_SIGMA
-from payloads.quality.morphology import Morphology, merge_fragments
+from payloads.quality.morphology import Morphology
 from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
 from payloads.quality.sky import (

@@ -14,7 +14,6 @@ from payloads.quality.footprints import Footprint, trace_footprints
 from payloads.quality.non_stellar import find_cosmic_ray_limit, is_planet
 from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
-from payloads.quality.stars import close_pairs
 from payloads.quality.trails import Trails, count_untrailed_sources, find_trails
 
 MAX_FOOTPRINTS = 24
@@ -27,8 +26,6 @@ MIN_FAINT_RINGS = 3
 """Minimum number of rings if only the coarse search finds them, because flat-field structure can imitate a single ring."""
 MIN_DOMINANT_FRACTION = 0.5
 """Minimum fraction of the sources for rings or trails to describe the image."""
-MERGE_SIGMA = 2.0
-"""Distance in standard deviations of a star within which two detections cannot be separate stars."""
 
 
 @dataclass(frozen=True)
@@ -43,6 +40,8 @@ class Morphology:
         Standard deviation along the shorter axis below which a source is a cosmic ray; 0 if that is not known.
     planet
         The source that is a planet, if there is one. It counts for none of the other attributes.
+    ring_footprints
+        The traced sources that are rings, if ``rings`` counts any.
     """
 
     rings: DefocusedStars = field(default_factory=DefocusedStars)
@@ -51,6 +50,7 @@ class Morphology:
     minor_px: float = 0.0
     cosmic_ray_px: float = 0.0
     planet: Footprint | None = field(default=None, compare=False, repr=False)
+    ring_footprints: tuple[Footprint, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def is_defocused(self) -> bool:
@@ -117,14 +117,14 @@ def _classify(
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
         trails = replace(trails, n_points=count_untrailed_sources(chain(footprints, remaining_footprints), trails))
+    ring_footprints = tuple(footprint for footprint, profile in traced if rings.n and profile and profile.is_ring)
+    morphology = Morphology(rings, trails, planet=planet, ring_footprints=ring_footprints)
+    stars = ring_footprints if morphology.is_defocused else [item for item in footprints if not item.is_truncated]
+    if not stars:
+        return morphology
     # Blends, galaxies and nebulae are larger than stars, so the 40th percentile of the sizes is used, not the median.
-    complete_footprints = sorted(
-        (footprint for footprint in footprints if not footprint.is_truncated), key=lambda entry: entry.sigma_px
-    )
-    if not complete_footprints:
-        return Morphology(rings, trails, planet=planet)
-    typical = complete_footprints[2 * len(complete_footprints) // 5]
-    return Morphology(rings, trails, typical.major_px, typical.minor_px, cosmic_ray_px, planet)
+    typical = sorted(stars, key=lambda footprint: footprint.sigma_px)[2 * len(stars) // 5]
+    return replace(morphology, major_px=typical.major_px, minor_px=typical.minor_px, cosmic_ray_px=cosmic_ray_px)
 
 
 def measure_morphology(
@@ -141,41 +141,3 @@ def measure_morphology(
         ) or wide_source_morphology.is_trailed:
             return wide_source_morphology
     return morphology
-
-
-def merge_fragments(sources: Sources, morphology: Morphology, *, block_px: int) -> Sources:
-    """Merge the fragments into which noise has split a wide star, ring or trail.
-
-    Returns
-    -------
-    sources
-        A merged source has the total flux, the common centroid, and the size of its brightest fragment.
-    """
-    merge_length_px = merge_width_px = MERGE_SIGMA * morphology.minor_px
-    trails, angle = morphology.trails, 0.0
-    if morphology.is_defocused:
-        merge_length_px = merge_width_px = morphology.rings.diameter_px or merge_width_px
-    elif morphology.is_trailed:
-        merge_length_px, angle = trails.length_px or merge_length_px, trails.angle_rad or 0.0
-        merge_width_px = MERGE_SIGMA * (trails.width_px or morphology.minor_px)
-    if merge_length_px < 2.0 * block_px or merge_width_px <= 0.0 or len(sources) < 2:
-        return sources
-    rotated = (sources.x + 1j * sources.y) * np.exp(-1j * angle)
-    pairs = np.sort(close_pairs(rotated.imag / merge_width_px, rotated.real / merge_length_px, 1.0), axis=1)
-    merged_into = np.arange(len(sources))
-    for brighter, fainter in sorted(pairs.tolist()):
-        if merged_into[brighter] == brighter and merged_into[fainter] == fainter:
-            merged_into[fainter] = brighter
-    weight = np.maximum(sources.flux, 1e-30)
-    flux, x, y = (
-        np.bincount(merged_into, values, len(merged_into))
-        for values in (weight, weight * sources.x, weight * sources.y)
-    )
-    surviving = np.flatnonzero(merged_into == np.arange(len(merged_into)))
-    surviving = surviving[np.argsort(-flux[surviving], kind="stable")]
-    return replace(
-        sources.select(surviving),
-        x=x[surviving] / flux[surviving],
-        y=y[surviving] / flux[surviving],
-        flux=flux[surviving].astype(np.float64),
-    )

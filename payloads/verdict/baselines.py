@@ -257,9 +257,9 @@ def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
     max_error, width = max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2), max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
     ordered = sorted(estimate.value for estimate in dimming_mag if estimate.error <= max_error)
     clear = [value for value in ordered if value <= ordered[0] + width]
-    if len(clear) == 1 and len(ordered) > 1:
-        next_level = [value for value in ordered[1:] if value <= ordered[1] + width]
-        clear = next_level if len(next_level) >= MIN_EXPOSURES_TO_OVERRULE else clear
+    spans = zip(ordered[1:], ordered[MIN_EXPOSURES_TO_OVERRULE:], strict=False)
+    if len(clear) == 1 and any(last <= first + width for first, last in spans):
+        clear = [value for value in ordered[1:] if value <= ordered[1] + width]
     return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
 
 

@@ -331,14 +331,15 @@ class BaselineComparison:
     def sky_over_tonights_quartile(self) -> float | None:
         """The background relative to the lower quartile of this night's exposures with the same exposure time."""
         sky = self.features.background
-        levels = sorted(
-            record.background.level_e
+        backgrounds = [
+            record.background
             for record in self.comparable_exposures_tonight
             if record.background and record.psf and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
-        )
-        lower_quartile_e = levels[len(levels) // 4] if levels else 0.0
-        # A background below the read noise says nothing about the sky.
-        return sky.level_e / lower_quartile_e if sky and lower_quartile_e > max(sky.noise_e or 0.0, 1.0) else None
+        ]
+        if sky is None or not backgrounds:
+            return None
+        lower_quartile = sorted(backgrounds, key=lambda background: background.level_e)[len(backgrounds) // 4]
+        return sky.level_e / lower_quartile.level_e if lower_quartile.shows_sky else None
 
     @cached_property
     def known_faulty_amplifiers(self) -> frozenset[str]:

@@ -16,6 +16,9 @@ CATALOGUE_SYSTEM = 0
 DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 """Image types that are out of focus on purpose: focus sweeps and curvature wavefront sensing."""
 
+MIN_SKY_TO_NOISE = 3.0
+"""Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""
+
 
 class StoredRecord(BaseModel):
     """A stored record. It ignores unknown fields, so that a later release can add some."""
@@ -156,6 +159,11 @@ class Background(StoredRecord):
     sun_altitude_deg: float | None = None
     gradient: Estimate | None = Field(default=None, description="Change across a mosaic, as a fraction of the level.")
     structure: BackgroundStructure | None = None
+
+    @property
+    def shows_sky(self) -> bool:
+        """Whether the level is high enough that its relative changes are those of the sky, and not of the bias."""
+        return self.level_e > MIN_SKY_TO_NOISE * max(self.noise_e or 0.0, 1.0)
 
 
 class RegionKind(StrEnum):

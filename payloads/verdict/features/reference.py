@@ -33,6 +33,11 @@ MIN_STARS_TO_RECOGNISE = 12
 """Number of stars above which two exposures of the same field are certain to match."""
 N_SHIFT_STARS, MIN_SHIFT_FRACTION = 15, 0.4
 """Number of brightest stars that vote for a pure translation, and the minimum fraction of them that must agree."""
+MAX_CANDIDATES_PER_STAR = 2
+"""If one exposure has few stars, the number of the other's brightest stars that are tried for each of them.
+
+Two sources can be paired with two of fifteen stars by chance.
+"""
 MAX_DRIFT_PX = 20.0
 """Maximum shift at which the brightest stars of two sparse exposures count as the same star."""
 MIN_RANKED_LOSS_MAG, RANKED_ERROR_MAG = 0.7, 0.2
@@ -248,11 +253,12 @@ class StarComparison:
         n_voters = min(len(current_indices), len(reference_indices), N_SHIFT_STARS)
         if n_voters < 2:
             return None
+        n_candidates = min(MAX_CANDIDATES_PER_STAR * n_voters, N_SHIFT_STARS)
         for flip in (1.0, -1.0):
             positions = flip * self.reference_stars.plane
             shifts = (
-                self.current_stars.plane[current_indices[:N_SHIFT_STARS], None]
-                - positions[reference_indices[:N_SHIFT_STARS]]
+                self.current_stars.plane[current_indices[:n_candidates], None]
+                - positions[reference_indices[:n_candidates]]
             ).reshape(-1, 2)
             agrees = area_grid.squared_distances(shifts, shifts) <= self._tolerance_arcsec**2
             voters = agrees[agrees.sum(axis=1).argmax()]

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.comparison import BaselineComparison, has_rings
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_arcsec, format_mag, format_percent
 from payloads.verdict.models import Evidence
@@ -134,8 +134,8 @@ def find_loss_of_light(comparison: BaselineComparison) -> Finding | None:
 def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
     """Return the background relative to that of the clear exposures of the same field and length."""
     sky, level = comparison.features.background, comparison.clear_sky_dimming_mag
-    levels = [
-        record.background.level_e
+    backgrounds = [
+        record.background
         for record in (*comparison.recent_identical_exposures, *comparison.history.same_field)
         if record.background
         and record.photometry
@@ -144,7 +144,8 @@ def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
         and comparison.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
         and comparison.setup.corrections == record.setup.corrections
     ]
-    return sky.level_e / usual if sky and levels and (usual := min(levels)) > 0 else None
+    darkest = min(backgrounds, key=lambda background: background.level_e, default=None)
+    return sky.level_e / darkest.level_e if sky and darkest and darkest.shows_sky else None
 
 
 @register_signature_test(CauseKind.DARK_PART)
@@ -158,7 +159,8 @@ def find_shadow(comparison: BaselineComparison) -> Finding | None:
 
 def _find_shadow_between_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that a part of the background has become darker while the rest has stayed as it was minutes ago."""
-    current_structure = comparison.features.background.structure if comparison.features.background else None
+    sky = comparison.features.background
+    current_structure = sky.structure if sky and sky.shows_sky else None
     earlier = [record.background.structure for record in comparison.recent_identical_exposures if record.background]
     structures = [structure for structure in earlier if structure is not None]
     change = comparison.background_structure_change
@@ -296,15 +298,13 @@ def _expects_stars(comparison: BaselineComparison) -> bool:
         return True
     if sky is not None and sky.dark_level_e is not None and sky.dark_level_e > 30.0:
         return True  # The exposure is long enough for a dark sky to register, so stars must too.
-    similar_exposures = [
-        record.sources
-        for record in comparison.comparable_exposures_tonight
-        if setup.has_similar_exposure_time(record.setup)
-    ]
-    return (
-        bool(similar_exposures)
-        and statistics.median(item.n_stars if item else 0 for item in similar_exposures) >= 3 * MIN_EXPECTED_STARS
+    similar = [item for item in comparison.comparable_exposures_tonight if setup.has_similar_exposure_time(item.setup)]
+    # However few they are, stars that were found again and again are real.
+    n_recognised = sum(
+        bool(item.sources and item.sources.is_recognised) and setup.has_same_pointing(item.setup) for item in similar
     )
+    counts = [item.sources.n_stars if item.sources else 0 for item in similar]
+    return n_recognised >= MIN_BASELINE_EXPOSURES or statistics.median(counts or [0]) >= 3 * MIN_EXPECTED_STARS
 
 
 def _make_star_count_evidence(comparison: BaselineComparison) -> list[Evidence]:
@@ -349,6 +349,8 @@ def find_closed_cover(comparison: BaselineComparison) -> Finding | None:
         else comparison.sky_over_tonights_quartile
     )
     if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
+        return None
+    if has_rings(comparison.features):
         return None
     is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
     return Finding(evidence=_make_star_count_evidence(comparison)) if is_dark else None

@@ -20,8 +20,8 @@ from payloads.verdict.signatures.finding import Finding, find_region, make_evide
 
 MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
-EXTREME_FWHM_ARCSEC, EXTREME_FWHM_PX = 6.0, 12.0
-"""A FWHM above both of these is unusual for any telescope, even one without a baseline."""
+EXTREME_FWHMS = ((6.0, 12.0), (12.0, 6.0))
+"""Pairs of a FWHM in arcsec and in pixels. One above both values of a pair is unusual for any telescope."""
 MAX_USUAL_EXTREME_RATIO = 1.25
 """If even the night's sharpest exposures have such a FWHM, the growth over them above which it is reported again."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
@@ -73,7 +73,7 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
 
 
 def _is_very_wide(psf: Psf) -> bool:
-    return psf.fwhm_arcsec.value > EXTREME_FWHM_ARCSEC and psf.fwhm_px > EXTREME_FWHM_PX
+    return any(psf.fwhm_arcsec.value > arcsec and psf.fwhm_px > px for arcsec, px in EXTREME_FWHMS)
 
 
 def _is_extreme(comparison: BaselineComparison, psf: Psf) -> bool:

@@ -6,6 +6,7 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
+from operator import attrgetter
 from pathlib import Path
 
 from payloads.verdict.baselines import select_comparable
@@ -177,11 +178,11 @@ def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary
 def _find_references(
     summary: ExposureSummary, setup: ExposureSetup, tonight: Sequence[Features], results: ResultsStore
 ) -> Iterator[ReferenceExposure]:
-    """Yield up to three earlier exposures of the field, as photometric references.
+    """Yield up to four earlier exposures of the field, as photometric references.
 
     The first is the deepest one with round stars. The second is the newest, which still overlaps with this exposure
     if the pointing has drifted for a long time. Both may be one faulty exposure whose sources matched no other, so the
-    third is the best of those that share the most common photometric system.
+    others are the best and the newest of those that share the most common photometric system.
     """
     same_target = [
         earlier_features
@@ -214,11 +215,8 @@ def _find_references(
         return
     records, systems = zip(*candidates, strict=True)
     usual_system = statistics.mode(systems)
-    chosen = (
-        max(records, key=rank),
-        max(records, key=lambda record: record.exposure_id),
-        max((record for record, system in candidates if system == usual_system), key=rank),
-    )
+    usual_records = [record for record, system in candidates if system == usual_system]
+    chosen = [max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("exposure_id"))]
     for record in {record.exposure_id: record for record in chosen}.values():
         if (reference := _read_reference(summary, record, results)) is not None:
             yield reference

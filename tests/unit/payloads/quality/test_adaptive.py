@@ -130,3 +130,13 @@ def test_a_ring_with_an_unrepresentative_sample_is_sorted_completely():
     stamp = np.empty((57, 57), np.float32)
     level = cut_stamp(image, np.zeros((0, 0), np.int32), 1, 0, 0, 5.0, 21.0, stamp)[1]
     assert 10.0 <= level <= 20.0
+
+
+@pytest.mark.parametrize("guess", [6.0, 9.0, 12.0])
+def test_the_moments_of_a_thin_ring_converge(guess):
+    y, x = np.mgrid[-50:51, -50:51]
+    ring = np.exp(-0.5 * (np.hypot(x, y / 1.2) - 13.0) ** 2 / 1.5**2).astype(np.float32)
+    found, _, _, ixx, iyy, _ = fit_adaptive_moments(ring, 50.0, 50.0, guess)
+    assert found
+    # The weighted second moments of a ring are half of its squared semi-axes, and the adaptive ones are twice that.
+    np.testing.assert_allclose(np.sqrt((ixx, iyy)), (13.0, 15.6), rtol=0.03)

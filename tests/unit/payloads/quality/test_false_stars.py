@@ -68,3 +68,22 @@ def test_one_star_among_many_unlike_sources_gives_no_psf(n_pairs, has_psf):
         for offset in (0, 9):  # Neighbours exclude each other from the PSF stars.
             add_stamp(light, 50_000 * moffat(3.5), x + offset, y)
     assert (measure(light)["psf_fwhm_arcsec"] is not None) is has_psf
+
+
+@pytest.mark.parametrize(
+    ("fwhm_px", "flux", "n_stars"),
+    [(1.5, 3000, 0), (1.5, 100_000, 1), (2.5, 3000, 1)],
+    ids=["a cosmic ray", "too bright for one", "too wide for one"],
+)
+def test_a_lone_narrow_source_in_a_short_exposure_is_a_star_only_if_it_is_bright(fwhm_px, flux, n_stars):
+    light = add_stamp(np.zeros((SIDE_PX, SIDE_PX)), flux * moffat(fwhm_px, beta=10), 200, 300)
+    assert measure(light, exposure_time_s=1.0)["n_psf_stars"] == n_stars
+
+
+@pytest.mark.parametrize("peak", [110, 140, 400])
+def test_a_lone_ring_is_measured_whole_however_it_is_split_by_the_detection(peak):
+    ring = donut(30, hole=0.65, lopsided=0.4, seeing=3.0)
+    bright, faint = (add_stamp(np.zeros((SIDE_PX, SIDE_PX)), top * ring / ring.max(), 400, 500) for top in (5000, peak))
+    metrics = measure(faint, exposure_time_s=1.0)
+    assert (metrics["n_sources"], metrics["n_psf_stars"]) == (1, 1)
+    assert metrics["psf_sigma_px"] == pytest.approx(measure(bright)["psf_sigma_px"], rel=0.05)

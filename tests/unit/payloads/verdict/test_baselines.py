@@ -459,3 +459,10 @@ def test_a_kurtosis_that_happened_to_be_steady_does_not_make_a_small_change_a_de
     ]
     series = [make_features(8 + index, kurtosis=2.127) for index in range(6)]
     assert not judge_last([*other_field, *series, make_features(14, fwhm=2.55, kurtosis=2.106)]).reason
+
+
+@pytest.mark.parametrize(
+    ("fwhm_arcsec", "fwhm_px", "causes"), [(13.0, 7.0, ["blur"]), (13.0, 3.0, []), (8.0, 7.0, []), (3.0, 14.0, [])]
+)
+def test_a_first_exposure_is_very_wide_only_both_on_the_sky_and_in_pixels(fwhm_arcsec, fwhm_px, causes):
+    assert reported(judge_last([make_features(0, fwhm=fwhm_arcsec, psf={"fwhm_px": fwhm_px})])) == causes

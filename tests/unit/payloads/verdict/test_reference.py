@@ -293,3 +293,20 @@ def test_an_exposure_without_an_exposure_time_neither_gets_nor_sets_a_transparen
     assert (verdict.main_cause, verdict.unchecked) == (None, ("clouds",))
     verdict = judge_series(results, make_summary_and_result(3))
     assert (verdict.main_cause, verdict.unchecked) == (None, ())
+
+
+def test_two_sources_are_not_matched_to_faint_stars_of_another_field(results):
+    summary, result = make_summary_and_result(1, n_seen=14, loss_mag=-1.0, ra_deg=None, dec_deg=None)
+    for name in ("star_x", "star_y", "star_mag", "star_core_mag"):
+        result.areas[name] = result.areas[name][-2:]
+    field = make_summary_and_result(2, n_seen=14, shift_px=100.0, ra_deg=None, dec_deg=None)
+    assert judge_series(results, (summary, result), field).text == "Good (cloud not checked)."
+
+
+def test_the_last_star_under_a_cloud_is_recognised_after_a_drift_and_an_unmatched_exposure(results):
+    nowhere = {"ra_deg": None, "dec_deg": None}
+    series = [make_summary_and_result(n, n_seen=8 - n, shift_px=15.0 * n, **nowhere) for n in (1, 2, 3, 4)]
+    series.append(make_summary_and_result(5, field=2, n_seen=1, **nowhere))
+    series.append(make_summary_and_result(6, n_seen=1, loss_mag=3.0, shift_px=65.0, **nowhere))
+    verdict = judge_series(results, *series)
+    assert (verdict.judgement, verdict.main_cause) == (Judgement.BAD, "clouds")
