@@ -76,6 +76,12 @@ def _cut(plane: NDArray[np.float32], centre: complex) -> NDArray[np.float32]:
     return cutout
 
 
+def _is_in_corner(peak: complex, plane: NDArray[np.float32]) -> bool:
+    """Return whether two quadrants of a peak's folded cutout are mostly empty, which would make a diagonal pattern."""
+    height, width = plane.shape
+    return bool(max(min(peak.real, width - peak.real), min(peak.imag, height - peak.imag)) < HALF_SIDE / 2)
+
+
 def _find_peaks(
     plane: NDArray[np.float32], sources: Sources, mask: NDArray[np.int32] | None, cell_px: int, noise: float
 ) -> list[complex]:
@@ -97,7 +103,8 @@ def _find_peaks(
         if all(abs(peak - other) >= MIN_PEAK_DISTANCE for other in chosen):
             chosen.append(peak)
             x0, y0 = int(peak.real) * cell_px, int(peak.imag) * cell_px
-            if mask is None or not (mask[y0 : y0 + cell_px, x0 : x0 + cell_px] & (SAT | SUSPECT)).any():
+            is_saturated = mask is not None and (mask[y0 : y0 + cell_px, x0 : x0 + cell_px] & (SAT | SUSPECT)).any()
+            if not is_saturated and not _is_in_corner(peak, plane):
                 peaks.append(peak)
     return peaks
 

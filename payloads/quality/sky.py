@@ -37,6 +37,11 @@ The last pass is repeated, because the level of a cell is its average, and so mi
 """
 MIN_BOX_PX = BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
 """Side of the smallest of these cells [full-resolution px]."""
+MIN_BLOCK_NOISE_RATIO = 0.8
+"""Minimum noise of a block relative to that of the mean of its pixels.
+
+If most pixels are warm, the clipping within the cells keeps only the coolest, and the others would be detected.
+"""
 N_NOISE_SAMPLES = 65_536
 """Number of pixels for the noise: their clipped scatter is accurate to 0.3 %."""
 NOISY_TILE_BLOCKS = 32
@@ -205,12 +210,12 @@ def measure_sky(
     n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, buffers.samples)
     min_noise = 0.5 * _digitisation_step(image, mask)
     # The scatter within the cells includes the slope of the sky.
-    block_noise = max(
-        min(mesh.scatter, measure_block_scatter(binned, not_sky) or math.inf), min_noise / math.sqrt(factor)
-    )
+    block_scatter = min(mesh.scatter, measure_block_scatter(binned, not_sky) or math.inf)
+    noise = max(clipped_scatter(buffers.samples[:n]), min_noise)
+    block_noise = max(block_scatter, MIN_BLOCK_NOISE_RATIO * noise / factor, min_noise / math.sqrt(factor))
     return SkyBackground(
         level=level,
-        noise=max(clipped_scatter(buffers.samples[:n]), min_noise),
+        noise=noise,
         gradient=high - low,
         subtracted_image=binned,
         level_map=level_map,

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from payloads.raw.camera_optics import pixel_area_deg2
 from payloads.raw.segments import image_shape
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
@@ -20,7 +21,8 @@ SampleRaw = tuple[Path, FitsStructure]
 def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Path]]:
     """Return the raws of the most common size, and the paths of the others.
 
-    Science images come first, because their headers are the most complete.
+    Science images come first, because their headers are the most complete. Among them, those with a WCS come first,
+    because their pixel scale has been measured.
 
     Raises
     ------
@@ -33,7 +35,13 @@ def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Pa
     common_shape = Counter(filter(None, shapes)).most_common(1)[0][0]
     matching = [sample for sample, shape in zip(files, shapes, strict=True) if shape == common_shape]
     others = [path for (path, _), shape in zip(files, shapes, strict=True) if shape != common_shape]
-    return sorted(matching, key=lambda sample: read_image_type(sample[1]) is not ImageType.SCIENCE), others
+    matching.sort(key=lambda sample: (read_image_type(sample[1]) is not ImageType.SCIENCE, not has_wcs(sample[1])))
+    return matching, others
+
+
+def has_wcs(structure: FitsStructure) -> bool:
+    """Return whether a raw has the matrix of a WCS, as a plate solver writes it."""
+    return bool(pixel_area_deg2(HeaderValues(merged_header(structure))))
 
 
 def merged_header(structure: FitsStructure) -> dict[str, Any]:

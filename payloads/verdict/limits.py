@@ -13,6 +13,7 @@ from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComp
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
+from rapid.base.text.plurals import pluralize
 
 MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
@@ -22,7 +23,7 @@ MAX_GOOD_FWHM_RATIO = 1.8
 """Maximum learned limit on the FWHM at a high airmass, where worse seeing is expected."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 """Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
-LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {n} earlier ones from this telescope."
+LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} from this telescope."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
 
 
@@ -103,7 +104,7 @@ def describe_source(requirement: Requirement) -> str:
 
 
 def _describe_baseline(usual: Baseline) -> str:
-    return LEARNED_LIMIT_REASON.format(n=usual.n) if usual.n else NO_BASELINE_REASON
+    return LEARNED_LIMIT_REASON.format(count=pluralize(usual.n, "earlier one")) if usual.n else NO_BASELINE_REASON
 
 
 def _check_fwhm(comparison: BaselineComparison) -> Check | None:

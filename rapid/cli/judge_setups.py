@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from payloads.raw.camera_samples import merged_header, read_image_type
+from payloads.raw.camera_samples import has_wcs, merged_header, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera_new import scan_headers
 from rapid.definitions.exposure.header_values import HeaderValues
@@ -17,6 +17,11 @@ from rapid.errors import NotFoundError, RawError, UnreadableRawError
 
 FOCAL_LENGTH_TOLERANCE = 0.1
 """Relative tolerance of the focal length. Plate solvers write a slightly different value into each file."""
+NOMINAL_FOCAL_LENGTH_TOLERANCE = 0.25
+"""The tolerance between a solved and an unsolved file of one folder.
+
+The files that cannot be solved, which are often the bad ones, keep the value that the user has entered.
+"""
 
 
 @dataclass(frozen=True)
@@ -34,12 +39,15 @@ class FileSetup:
     instrument: Hashable
     telescope: str | None
     focal_length: float | None
+    has_wcs: bool
 
     def has_same_optics(self, other: "FileSetup") -> bool:
         """Whether two files agree on the telescope. Within one folder, a missing value agrees with any."""
         is_same_folder = self.path.parent == other.path.parent
         if self.focal_length and other.focal_length:
-            is_same_focal_length = math.isclose(self.focal_length, other.focal_length, rel_tol=FOCAL_LENGTH_TOLERANCE)
+            is_one_nominal = is_same_folder and self.has_wcs != other.has_wcs
+            tolerance = NOMINAL_FOCAL_LENGTH_TOLERANCE if is_one_nominal else FOCAL_LENGTH_TOLERANCE
+            is_same_focal_length = math.isclose(self.focal_length, other.focal_length, rel_tol=tolerance)
         else:
             is_same_focal_length = is_same_folder or self.focal_length == other.focal_length
         lacks_telescope_name = not (self.telescope and other.telescope)
@@ -69,6 +77,7 @@ def read_setup(path: Path) -> FileSetup:
         instrument=values.text("INSTRUME") or image_shape(structure.images[0]),
         telescope=values.text("TELESCOP"),
         focal_length=values.number("FOCALLEN") or None,
+        has_wcs=has_wcs(structure),
     )
 
 

@@ -3,7 +3,7 @@
 import math
 from dataclasses import replace
 
-from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.baselines import BaselineQuantity, select_comparable
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
 from payloads.verdict.features.models import MotionSource
@@ -111,9 +111,8 @@ def find_elongation(comparison: BaselineComparison) -> Finding | None:
     deviation = comparison.deviation(BaselineQuantity.MOTION)
     if finding is None or deviation is None:
         return finding
-    previous_motions = [
-        BaselineQuantity.MOTION.value.read(record) or 0.0 for record in comparison.comparable_exposures_tonight[-2:]
-    ]
+    previous_exposures = select_comparable(comparison.history.tonight, None)[-2:]  # The filter does not move the mount.
+    previous_motions = [BaselineQuantity.MOTION.value.read(record) or 0.0 for record in previous_exposures]
     is_persistent = (
         len(previous_motions) == 2 and min(previous_motions) > deviation.baseline.value + deviation.excess / 2
     )

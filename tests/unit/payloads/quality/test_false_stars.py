@@ -80,10 +80,20 @@ def test_a_lone_narrow_source_in_a_short_exposure_is_a_star_only_if_it_is_bright
     assert measure(light, exposure_time_s=1.0)["n_psf_stars"] == n_stars
 
 
-@pytest.mark.parametrize("peak", [110, 140, 400])
+@pytest.mark.parametrize("peak", [85, 140])
 def test_a_lone_ring_is_measured_whole_however_it_is_split_by_the_detection(peak):
     ring = donut(30, hole=0.65, lopsided=0.4, seeing=3.0)
     bright, faint = (add_stamp(np.zeros((SIDE_PX, SIDE_PX)), top * ring / ring.max(), 400, 500) for top in (5000, peak))
     metrics = measure(faint, exposure_time_s=1.0)
     assert (metrics["n_sources"], metrics["n_psf_stars"]) == (1, 1)
     assert metrics["psf_sigma_px"] == pytest.approx(measure(bright)["psf_sigma_px"], rel=0.05)
+
+
+def test_stars_are_found_if_most_pixels_are_warm():
+    rng = np.random.default_rng(1)
+    light = rng.exponential(1500.0, (SIDE_PX, SIDE_PX)) * (rng.random((SIDE_PX, SIDE_PX)) < 0.45)
+    for index in range(16):
+        add_stamp(light, 500_000 * moffat(3.5), *(120 + 240 * np.array(divmod(index, 4))))
+    metrics = measure(light)
+    assert metrics["n_psf_stars"] >= 8
+    assert metrics["psf_sigma_px"] == pytest.approx(1.65, rel=0.15)

@@ -105,3 +105,11 @@ def test_parallel_lines_beside_stars_are_streaks(n_lines, n_stars):
         add_stamp(light, 60_000 * moffat(FWHM_PX), 80 + 85 * index, 90)
     metrics = measure(light)
     assert (metrics["n_trails"], metrics["n_streaks"]) == (0, n_lines)
+
+
+@pytest.mark.parametrize(("x", "is_measured"), [(8, False), (300, True)], ids=["in a corner", "at an edge"])
+def test_a_source_in_a_corner_is_not_among_the_three_that_are_needed(x, is_measured):
+    light = np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    for position in ((x, 12), (200, 400), (450, 250)):
+        add_stamp(light, 50_000 * moffat(FWHM_PX), *position)
+    assert (measure(light)["displaced_flux_fraction"] is not None) is is_measured

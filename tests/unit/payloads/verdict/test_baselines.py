@@ -133,10 +133,13 @@ def test_a_site_can_raise_the_threshold_for_notes(tmp_path):
     assert judge_last(records, load_site_requirements(tmp_path, "thresholds: {min_loss: 0.3}")).is_plain
 
 
-def test_elongation_gets_an_unconditional_action_only_if_it_persists():
-    verdicts = list(
-        judge_records([*make_steady_series(), *(make_features(12 + index, ellipticity=0.45) for index in range(3))])
-    )
+@pytest.mark.parametrize("filters", ["RRR", "BVR"])
+def test_elongation_gets_an_unconditional_action_only_if_it_persists(filters):
+    elongated = [
+        make_features(12 + index, ellipticity=0.45, setup={"physical_filter": name})
+        for index, name in enumerate(filters)
+    ]
+    verdicts = list(judge_records([*make_steady_series(), *elongated]))
     assert [verdict.causes[0].variant for verdict in verdicts[-3:]] == ["once", "once", "persistent"]
 
 
