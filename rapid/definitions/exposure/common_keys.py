@@ -13,7 +13,12 @@ from typing import Any
 from rapid.definitions.camera.headers import AngleKey, HeaderKey, MappedKey, TimeKey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
-from rapid.definitions.exposure.header_values import HeaderValues, mjd_to_datetime, parse_iso_datetime
+from rapid.definitions.exposure.header_values import (
+    HeaderValues,
+    mjd_to_datetime,
+    parse_iso_datetime,
+    with_decimal_point,
+)
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.times import date_to_day_obs
 
@@ -221,6 +226,7 @@ def _read_datetime(
         text = values.text(name)
         if text is None:
             continue
+        text = text if key.format else with_decimal_point(text)
         timestamp = _parse_date(text, key.format)
         if timestamp is None:
             continue
@@ -228,7 +234,10 @@ def _read_datetime(
         has_time = bool(re.search("%[HIcXs]", key.format)) if key.format else not _is_date_only(text)
         if has_time:
             return timestamp, day
-        time_matches = (_TIME_OF_DAY.search(values.text(time_key) or "") for time_key in (time.keys if time else ()))
+        time_matches = (
+            _TIME_OF_DAY.search(with_decimal_point(values.text(time_key) or ""))
+            for time_key in (time.keys if time else ())
+        )
         if time_match := next(filter(None, time_matches), None):
             hours, minutes, seconds = int(time_match[1]), int(time_match[2]), float(time_match[3] or 0)
             return timestamp + timedelta(hours=hours, minutes=minutes, seconds=seconds), day

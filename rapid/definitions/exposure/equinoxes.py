@@ -7,7 +7,7 @@ import math
 import re
 from dataclasses import dataclass
 
-from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.header_values import HeaderValues, with_decimal_point
 
 FIRST_FK5_YEAR = 1984.0
 """Without RADESYS, an earlier equinox is Besselian (FK4)."""
@@ -32,7 +32,8 @@ class Equinox:
         reference_system = (values.text("RADESYS", "RADECSYS") or "").upper()
         if reference_system == "ICRS":
             return cls()
-        matches = (re.fullmatch(r"[JB]?((?:18|19|20|21)\d\d(?:\.\d*)?)", values.text(key) or "") for key in _YEAR_KEYS)
+        texts = (with_decimal_point(values.text(key) or "") for key in _YEAR_KEYS)
+        matches = (re.fullmatch(r"[JB]?((?:18|19|20|21)\d\d(?:\.\d*)?)", text) for text in texts)
         year = next(
             (float(match[1]) for match in matches if match), 1950.0 if reference_system.startswith("FK4") else 2000.0
         )

@@ -15,6 +15,7 @@ from rapid.definitions.exposure.times import tai_offset_s
 
 _BLANK_VALUES = {"", "NONE", "NULL", "NAN", "UNDEFINED", "N/A", "UNSPECIFIED"}
 _SEXAGESIMAL = re.compile(r"([+-]?)\s*(\d{1,3})[:\s]\s*(\d{1,2})[:\s]\s*(\d{1,2}(?:\.\d*)?)")
+_DECIMAL_COMMA = re.compile(r"([^,.]*\d|\s*[+-]?),(\d+(?:[eE][+-]?\d+)?Z?\s*)")
 _LENIENT_DATE = re.compile(
     r"(?P<date>\d{4}[-/]\d{1,2}[-/]\d{1,2})"
     r"(?:[T\s]+(?P<hour>\d{1,2})(?P<separator>[:._-])(?P<minute>\d{1,2})"
@@ -29,6 +30,20 @@ EARLIEST_DATE = datetime.fromisoformat("1990-01-01")
 
 LATEST_DATE = datetime.fromisoformat("2200-01-01")
 """Later dates are errors, and date arithmetic fails near the end of the calendar."""
+
+
+def with_decimal_point(text: str) -> str:
+    """Return a number, angle or time with a point in place of its decimal comma, which some locales write.
+
+    A single comma is never taken for a thousands separator. Text with several separators is returned unchanged.
+
+    Examples
+    --------
+    >>> [with_decimal_point(text) for text in ("30,0", "-05 23 28,5", "1,234.5", "1,2,3")]
+    ['30.0', '-05 23 28.5', '1,234.5', '1,2,3']
+    """
+    match = _DECIMAL_COMMA.fullmatch(text)
+    return f"{match[1]}.{match[2]}" if match else text
 
 
 class HeaderValues:
@@ -55,13 +70,13 @@ class HeaderValues:
         return None
 
     def number(self, *keys: str, low: float = -1e30, high: float = 1e30) -> float | None:
-        """Return the first finite number from ``low`` to ``high``; a number written as text counts."""
+        """Return the first finite number from ``low`` to ``high``; text counts, also with a decimal comma."""
         for key in keys:
             value = self._header.get(key)
             if value is None or isinstance(value, bool):
                 continue
             try:
-                number = float(value)
+                number = float(with_decimal_point(value) if isinstance(value, str) else value)
             except (TypeError, ValueError, OverflowError):
                 continue
             if isfinite(number) and low <= number <= high:
@@ -80,7 +95,7 @@ class HeaderValues:
         """Return the first angle from ``low`` to ``high`` [degree]. With ``hours``, sexagesimal values are in hours."""
         for key in keys:
             value = self._header.get(key)
-            if isinstance(value, str) and (match := _SEXAGESIMAL.fullmatch(value.strip())):
+            if isinstance(value, str) and (match := _SEXAGESIMAL.fullmatch(with_decimal_point(value.strip()))):
                 magnitude = int(match[2]) + int(match[3]) / 60 + float(match[4]) / 3600
                 angle = (-magnitude if match[1] == "-" else magnitude) * (15.0 if hours else 1.0)
                 if low <= angle <= high:
@@ -136,7 +151,7 @@ def parse_iso_datetime(text: str | None) -> datetime | None:
 
 
 def _from_lenient_date(text: str) -> datetime | None:
-    match = _LENIENT_DATE.fullmatch(text.strip())
+    match = _LENIENT_DATE.fullmatch(with_decimal_point(text.strip()))
     if match is None:
         return None
     year, month, day = (int(part) for part in re.split("[-/]", match["date"]))

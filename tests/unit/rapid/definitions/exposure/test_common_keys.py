@@ -5,6 +5,7 @@ from datetime import datetime
 import pytest
 
 from rapid.definitions.camera.headers import IMAGE_TYPES, HeaderKeys
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import PACKAGED, load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -161,3 +162,33 @@ def test_exposures_without_a_number_are_numbered_by_time(small):
 def test_a_mapping_that_cannot_work_is_refused(headers, message):
     with pytest.raises(ValueError, match=message):
         HeaderKeys.model_validate(headers)
+
+
+@pytest.mark.parametrize(
+    "cards",
+    [
+        {"EXPTIME": "30,0"},
+        {"EXPOSURE": " 1,5E-1"},
+        {"EXPTIME": ",5"},
+        {"AIRMASS": "1,25", "CCD-TEMP": "-10,5"},
+        {"OBJCTRA": "05 35 17,3", "OBJCTDEC": "-05 23 28,5"},
+        {"RA": "83,82", "DEC": "-5,39", "EQUINOX": "1950,0"},
+        {"MJD-OBS": "61365,125"},
+        {"JD": "2461365,625"},
+        {"DATE-OBS": "2026-11-21", "TIME-OBS": "03:00:01,5"},
+        {"DATE-OBS": "2026-11-21T03-00-01,5"},
+    ],
+    ids=str,
+)
+def test_a_decimal_comma_is_read_like_a_point(small: Camera, cards: dict[str, str]) -> None:
+    header = {"IMAGETYP": "LIGHT"}
+    with_points = {key: text.replace(",", ".") for key, text in cards.items()}
+    info = translate_header(small, header | cards)
+    assert info == translate_header(small, header | with_points)
+    assert info != translate_header(small, header)
+
+
+@pytest.mark.parametrize("text", ["1,2,3", "1,200.5", "30, 0", ","])
+def test_other_commas_make_no_number_and_stay_in_names(small: Camera, text: str) -> None:
+    info = translate_header(small, {"IMAGETYP": "LIGHT", "EXPTIME": text, "OBJECT": "M81,82"})
+    assert (info.exposure_time_s, info.object_name) == (None, "M81,82")
