@@ -14,6 +14,7 @@ from rapid.definitions.camera.headers import AngleKey, HeaderKey, MappedKey, Tim
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
 from rapid.definitions.exposure.header_values import (
+    EARLIEST_DATE,
     HeaderValues,
     mjd_to_datetime,
     parse_iso_datetime,
@@ -87,6 +88,9 @@ _OPEN_SLOT = re.compile(r"(open|air|empty|clear|none)[\d_ -]*", re.IGNORECASE)
 _TIME_OF_DAY = re.compile(r"(?:^|T)(\d{1,2})[: ](\d{1,2})(?:[: ](\d{1,2}(?:\.\d*)?))?Z?$")
 MIN_YEAR = 1990
 """The earliest plausible year of an exposure; exposure ids cannot have an earlier one."""
+
+_FIRST_READABLE_DATE = datetime.fromisoformat("1600-01-01")
+"""It precedes the dates at which unset clocks start, such as 1601, 1899, 1904, 1970 and 1980."""
 
 _DAY_FIRST_DATE = re.compile(r"(\d\d)/(\d\d)/(\d\d)")
 """Matches the DD/MM/YY dates that FITS files had until 1999."""
@@ -217,6 +221,25 @@ def find_begin(values: HeaderValues, key: TimeKey = _BEGIN_KEYS) -> datetime | N
     return timestamp if timestamp is not None and timestamp.year >= MIN_YEAR else None
 
 
+def describe_early_date(header: Mapping[str, Any], camera: Camera) -> str | None:
+    """Return a warning if the preferred date in a header is ignored because it is before 1990; otherwise None.
+
+    Headers of the Rubin Observatory get none, because their known wrong dates are corrected.
+    """
+    if has_rubin_headers(camera) and camera.headers.begin is None:
+        return None
+    values, key = HeaderValues(header), camera.headers.begin or _BEGIN_KEYS
+    for name in key.keys:
+        text = values.text(name) or ""
+        date = _parse_date(text if key.format else with_decimal_point(text), key.format, earliest=_FIRST_READABLE_DATE)
+        if date is None:
+            continue
+        if date > EARLIEST_DATE:
+            return None
+        return f"{name} is {text}, but dates before {MIN_YEAR} are ignored; check the clock of the camera's computer."
+    return None
+
+
 def _read_datetime(
     values: HeaderValues, key: TimeKey, time: HeaderKey | None
 ) -> tuple[datetime | None, datetime | None]:
@@ -250,20 +273,21 @@ def _read_datetime(
     return None, day
 
 
-def _parse_date(text: str, date_format: str | None) -> datetime | None:
+def _parse_date(text: str, date_format: str | None, *, earliest: datetime = EARLIEST_DATE) -> datetime | None:
     if date_format is not None:
         try:
-            return parse_iso_datetime(datetime.strptime(text, date_format).isoformat())  # noqa: DTZ007 - TIMESYS gives the scale
+            iso_text = datetime.strptime(text, date_format).isoformat()  # noqa: DTZ007 - TIMESYS gives the scale
+            return parse_iso_datetime(iso_text, earliest=earliest)
         except ValueError:
             return None
     if day_first_match := _DAY_FIRST_DATE.fullmatch(text):
         text = f"19{day_first_match[3]}-{day_first_match[2]}-{day_first_match[1]}"
     elif compact_match := re.fullmatch(r"(\d\d)(0[1-9]|1[0-2])([0-3]\d)", text):
         text = f"{19 if int(compact_match[1]) >= MIN_YEAR % 100 else 20}{compact_match[1]}-{compact_match[2]}-{compact_match[3]}"
-    timestamp = parse_iso_datetime(text.replace("/", "-"))
+    timestamp = parse_iso_datetime(text.replace("/", "-"), earliest=earliest)
     if timestamp is None and (julian_match := re.fullmatch(r"(24)?(\d{5}(?:\.\d*)?)", text)):
         # Seven digits before the point are a Julian date, which starts at noon.
-        timestamp = mjd_to_datetime(float(julian_match[2]) - (0.5 if julian_match[1] else 0.0))
+        timestamp = mjd_to_datetime(float(julian_match[2]) - (0.5 if julian_match[1] else 0.0), earliest=earliest)
     return timestamp
 
 

@@ -136,8 +136,8 @@ class HeaderValues:
         return any(key in self._header for key in keys)
 
 
-def parse_iso_datetime(text: str | None) -> datetime | None:
-    """Return an ISO 8601 date without a zone; None if it is not a date, or from a clock that was not set."""
+def parse_iso_datetime(text: str | None, *, earliest: datetime = EARLIEST_DATE) -> datetime | None:
+    """Return an ISO 8601 date without a zone; None if it is not a date, or not after ``earliest``."""
     if text is None:
         return None
     moment: datetime | None
@@ -147,7 +147,7 @@ def parse_iso_datetime(text: str | None) -> datetime | None:
             moment = moment.astimezone(UTC).replace(tzinfo=None)
     except (ValueError, OverflowError):
         moment = _from_lenient_date(text)
-    return moment if moment is not None and EARLIEST_DATE < moment < LATEST_DATE else None
+    return moment if moment is not None and earliest < moment < LATEST_DATE else None
 
 
 def _from_lenient_date(text: str) -> datetime | None:
@@ -165,9 +165,9 @@ def _from_lenient_date(text: str) -> datetime | None:
         return None
 
 
-def mjd_to_datetime(mjd: float | None) -> datetime | None:
+def mjd_to_datetime(mjd: float | None, *, earliest: datetime = EARLIEST_DATE) -> datetime | None:
     """Return a modified Julian date as a date; None if it is impossible."""
     if mjd is None or not 0 < mjd < 2_000_000:
         return None
     moment = _MJD_EPOCH + timedelta(days=mjd)
-    return moment if EARLIEST_DATE < moment < LATEST_DATE else None
+    return moment if earliest < moment < LATEST_DATE else None

@@ -45,8 +45,8 @@ class HeaderConflict:
     Attributes
     ----------
     code
-        Stable name of the kind of contradiction: ``airmass``, ``altitude``, ``site_longitude``, ``site_radians`` or
-        ``time_or_site``.
+        Stable name of the kind of contradiction: ``airmass``, ``altitude``, ``early_date``, ``site_longitude``,
+        ``site_radians`` or ``time_or_site``.
     message
         One sentence with the values, and with the one that is used.
     """

@@ -19,7 +19,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
-from rapid.definitions.exposure.common_keys import BIAS_NAME, has_rubin_headers, with_standard_keys
+from rapid.definitions.exposure.common_keys import BIAS_NAME, describe_early_date, has_rubin_headers, with_standard_keys
 from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
@@ -427,12 +427,16 @@ def translate(
             header = {**{key: segment[key] for key in ("LSST_NUM", "FILTER") if key in segment}, **primary}
         else:
             header = merge_headers(primary, segment)  # primary headers of other observatories may be almost empty
+    early_date_warning = describe_early_date(header, camera)
     header = with_standard_keys(header, camera, name)
     try:
-        return TRANSLATORS[camera.translator]().translate(header, camera=camera, name=name)
+        info = TRANSLATORS[camera.translator]().translate(header, camera=camera, name=name)
     except ValidationError as error:
         # Each value was checked as it was read, so only an id out of range can fail here.
         first_error = error.errors()[0]
         raise HeaderError(
             str(first_error["loc"][0]), f"{first_error['input']!r} is impossible: {first_error['msg']}"
         ) from error
+    if early_date_warning is None:
+        return info
+    return info.model_copy(update={"header_conflicts": {"early_date": early_date_warning, **info.header_conflicts}})

@@ -192,3 +192,24 @@ def test_a_decimal_comma_is_read_like_a_point(small: Camera, cards: dict[str, st
 def test_other_commas_make_no_number_and_stay_in_names(small: Camera, text: str) -> None:
     info = translate_header(small, {"IMAGETYP": "LIGHT", "EXPTIME": text, "OBJECT": "M81,82"})
     assert (info.exposure_time_s, info.object_name) == (None, "M81,82")
+
+
+@pytest.mark.parametrize(
+    ("cards", "has_start_time"),
+    [
+        ({"DATE-OBS": "1970-01-01T00:03:00"}, False),
+        ({"DATE-OBS": "01/09/87", "UT": "3:30:24"}, False),
+        ({"MJD-OBS": 40587.25}, False),
+        ({"DATE-OBS": "1980-01-06T00:00:10", "MJD-OBS": 61365.125}, True),
+    ],
+    ids=str,
+)
+def test_a_date_before_1990_is_reported(small: Camera, cards: dict[str, str | float], has_start_time: bool) -> None:
+    info = translate_header(small, cards)
+    key, value = next(iter(cards.items()))
+    assert info.header_conflicts["early_date"].startswith(f"{key} is {value}, but dates before 1990 are ignored")
+    assert (info.begin is not None) == has_start_time
+
+
+def test_an_early_date_in_a_key_that_is_not_needed_is_not_reported(small: Camera) -> None:
+    assert translate_header(small, {"DATE-OBS": "2026-11-21T03:00:00", "MJD": 40587.25}).header_conflicts == {}
