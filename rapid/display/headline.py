@@ -76,7 +76,9 @@ class Headline(FrozenModel):
     also: list[str] = Field(
         default_factory=list, description="Further actionable causes and other notes, one sentence each."
     )
-    unchecked: list[str] = Field(default_factory=list, description="What could not be checked, and why.")
+    unchecked: list[str] = Field(
+        default_factory=list, description="What could not be checked, and why; only for a Good or Usable grade."
+    )
     is_plain: bool = Field(
         default=False, description="Whether the exposure is good without any notes. Only then is it solid green."
     )
@@ -217,11 +219,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
             for check in verdict.checks
             if check.judgement in {Judgement.USABLE, Judgement.BAD}
         ],
-        unchecked=[
-            f"{UNCHECKED[unmeasured.code].capitalize()} not checked: {unmeasured.why}."
-            for unmeasured in verdict.not_measured
-            if unmeasured.code in UNCHECKED
-        ],
+        unchecked=_describe_missing_checks(verdict),
         is_plain=verdict.is_plain and not missing_detector_notes,
         also=[
             verdict.describe_further(cause)
@@ -229,6 +227,21 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
             if cause.kind is not CauseKind.MISSING_DETECTORS or not missing_detector_notes
         ],
     )
+
+
+def _describe_missing_checks(verdict: Verdict) -> list[str]:
+    """Return a sentence for each check that was not made, and that might have lowered a Good or Usable grade.
+
+    Under any other grade, or beside a cause of the same kind, it would read as a contradiction of the verdict.
+    """
+    if verdict.judgement not in {Judgement.GOOD, Judgement.USABLE}:
+        return []
+    return [
+        f"{UNCHECKED[unmeasured.code].capitalize()} not checked: {unmeasured.why}."
+        for unmeasured in verdict.not_measured
+        if unmeasured.code in UNCHECKED
+        and not any(cause.explains(unmeasured.code) for cause in verdict.causes_to_correct)
+    ]
 
 
 _LIMIT_SUFFIXES = {LimitedQuantity.IMAGE_QUALITY: " at the zenith", LimitedQuantity.SKY: " a dark sky"}

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
-from payloads.verdict.verdict import Check, Judgement, Verdict
+from payloads.verdict.verdict import Check, Judgement, NotMeasured, Verdict
 from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
@@ -233,3 +233,22 @@ def test_a_cause_within_the_limits_has_no_action():
 def test_site_urls_are_validated(wrong):
     with pytest.raises(ValueError, match=r"focsu|not an address|visit"):
         DisplaySettings(camera="LATISS", redis_url="", results_url="", products_url="", **wrong)
+
+
+@pytest.mark.parametrize(
+    ("grade", "kind", "is_shown"),
+    [
+        (Judgement.GOOD, None, True),
+        (Judgement.USABLE, CauseKind.FOCUS, True),
+        (Judgement.USABLE, CauseKind.CLOUDS, False),
+        (Judgement.BAD, CauseKind.NO_STARS, False),
+        (Judgement.CANNOT_TELL, None, False),
+    ],
+)
+def test_a_missing_cloud_check_is_shown_only_where_it_qualifies_the_grade(
+    grade: Judgement, kind: CauseKind | None, is_shown: bool
+) -> None:
+    unmeasured = NotMeasured(code="transparency", what="Transparency", why="there is no catalogue")
+    causes = (Cause(kind=kind, text="a cause", evidence=blurred().causes[0].evidence),) if kind else ()
+    headline = make_verdict_headline(Verdict(judgement=grade, causes=causes, not_measured=(unmeasured,)))
+    assert headline.unchecked == ["Clouds not checked: there is no catalogue."] * is_shown
