@@ -17,7 +17,7 @@ import structlog
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import chronological_key
@@ -141,15 +141,10 @@ class ArrivingExposure:
         """Metadata from the first raw; None if only the list of sensors has arrived."""
         return self.first_raw.info if self.first_raw else None
 
-    @property
-    def file_name(self) -> str | None:
-        """Name of the first raw's file, with ``*`` in place of the detector's name."""
-        if self.first_raw is None:
-            return None
-        file = split_uri(self.first_raw.uri)[0]
-        file = file.partition("?")[0] if "://" in file else file
-        name = file.rpartition("/")[2]
-        return name.replace(self.first_raw.info.detector_name, "*")
+    def name_files(self, camera: Camera) -> str | None:
+        """Return the exposure's file name, with a ``*`` if each detector has its own file; None before the first raw."""
+        raw = self.first_raw
+        return None if raw is None else name_exposure_files(raw.uri, raw.info.detector_name, camera)
 
 
 class RecentExposures:

@@ -217,7 +217,7 @@ class FanOut:
                 finished = stored_batch.select_metrics(stored_batch.results.keys() - replacements.keys())
             metadata = {
                 **info_to_json(info),
-                "file_name": exposure.file_name,
+                "file_name": exposure.name_files(self._camera),
                 "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
                 **exposure.exclusions.metadata,
             }

@@ -52,6 +52,31 @@ def split_uri(uri: str) -> tuple[str, int | None, tuple[int, ...]]:
     return match["file"], int(match["detector"]), tuple(int(hdu) for hdu in match["hdus"].split(","))
 
 
+def extract_file_name(uri: str) -> str:
+    """Return the name of a raw's file as users know it: without its folder, a URL's query, or the fragments that we add.
+
+    Examples
+    --------
+    >>> [extract_file_name(uri) for uri in ("a/m#1?.fits#day=20261120&seq=7", "b.fits#seq=3", "s3://a/c.fits?x=1/2")]
+    ['m#1?.fits', 'b.fits', 'c.fits']
+    """
+    file = split_uri(uri)[0]
+    return (file.partition("?")[0] if "://" in file else file).rpartition("/")[2]
+
+
+def name_exposure_files(uri: str, detector_name: str, camera: Camera) -> str:
+    """Return the file name of an exposure from one of its raws. It has a ``*`` if each detector has its own file.
+
+    The ``*`` replaces the detector's name, or precedes the extension if the file is not named after the detector.
+    """
+    name = extract_file_name(uri)
+    if len(camera.detectors) == 1 or split_uri(uri)[1] is not None:
+        return name
+    if detector_name in name:
+        return name.replace(detector_name, "*")
+    return re.sub(f"(?={RAW_ENDING}$)|$", "*", name, count=1, flags=re.IGNORECASE)
+
+
 def numbered_uri(file: str, seq_num: int) -> str:
     """Return the URI of a raw whose sequence number does not follow from its header.
 

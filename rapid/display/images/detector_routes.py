@@ -11,6 +11,7 @@ from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.stretch import choose_stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
@@ -54,7 +55,7 @@ def read_headers(uri: str) -> RawHeaders:
     NotFoundError
         Raised if the raw is gone, or is not a readable FITS file.
     """
-    file_name = uri.partition("#detector=")[0].rpartition("/")[2]
+    file_name = extract_file_name(uri)
     try:
         structure = scan(read_raw(uri))
     except RawError as error:

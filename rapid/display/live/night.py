@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import Any
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
@@ -263,7 +264,7 @@ class LiveNight:
         raw, newest = self._unassigned_raw, self.exposures.get(self.newest or 0)
         if raw is None or (newest and newest.first_seen and newest.first_seen > as_utc(raw.quarantined_at)):
             return None
-        return f"{raw.uri.rpartition('/')[2]} {'is not processed' if raw.code in NOT_A_RAW_CODES else 'cannot be read'}: {raw.reason}"
+        return f"{extract_file_name(raw.uri)} {'is not processed' if raw.code in NOT_A_RAW_CODES else 'cannot be read'}: {raw.reason}"
 
     def rows(self) -> list[ExposureRow]:
         """Return every exposure as a row, newest first."""

@@ -9,6 +9,7 @@ from payloads.night.quality import count_exposures, make_time_series, summarize_
 from payloads.night.story import make_chapters
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
@@ -87,7 +88,7 @@ def night_report(
             for missing_report in not_read_out(summary, detector_names, camera)
         ],
         failures=_count_failures(failures),
-        quarantined=[f"{raw.uri.rsplit('/', 1)[-1]}: {raw.reason}" for raw in quarantined_raws],
+        quarantined=[f"{extract_file_name(raw.uri)}: {raw.reason}" for raw in quarantined_raws],
         calibrations=[
             *summarize_calib_exposures(
                 summary for summary in summaries if not is_calib_build_pipeline(summary.pipeline)

@@ -3,11 +3,15 @@
 import csv
 import json
 from datetime import UTC, date, datetime
+from pathlib import Path
 
+import numpy as np
 import pytest
+from astropy.io import fits
 from pydantic import ValidationError
 
 from rapid.display.api.night_csv import night_as_csv, spreadsheet_safe_cell
+from rapid.display.images.detector_routes import read_headers
 from rapid.display.live.metric_catalogue import add_derived_metrics, make_dashboard_tiles
 from rapid.display.models import ExposureRow, ExposureState
 from rapid.display.pages.routes import encode_page_data, format_day, format_tile_value
@@ -123,3 +127,9 @@ def test_cells_a_spreadsheet_would_run_are_quoted(text):
 
 def test_the_reason_of_a_tolerance_is_also_accepted_under_its_former_key():
     assert Tolerance(high=1.2, why="sources blend") == Tolerance(high=1.2, reason="sources blend")
+
+
+@pytest.mark.parametrize("fragment", ["", "#day=20261120&seq=7", "#seq=37201"])
+def test_the_header_dialog_is_titled_with_the_name_of_the_file(tmp_path: Path, fragment: str) -> None:
+    fits.writeto(tmp_path / "m31 #2.fits", np.zeros((2, 2), np.uint16))
+    assert read_headers(f"{tmp_path}/m31 #2.fits{fragment}").file_name == "m31 #2.fits"

@@ -9,7 +9,7 @@ from astropy.io import fits
 from payloads.raw.segments import SegmentReader
 from rapid.cli.camera_new import write_new_camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.detector_files import extract_hdus, find_detector_hdus
+from rapid.definitions.exposure.detector_files import extract_hdus, find_detector_hdus, name_exposure_files
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.errors import CorruptRawError, UnlikeCameraError
@@ -93,3 +93,16 @@ def test_an_image_of_another_size_is_not_called_corrupt(mosaic, tmp_path):
     fits.PrimaryHDU(np.zeros((48, 77), np.uint16)).writeto(tmp_path / "binned.fits")
     with pytest.raises(UnlikeCameraError, match=r"77 x 48 pixels, and the camera's amp B reaches to 74, 96"):
         SegmentReader().read(scan((tmp_path / "binned.fits").read_bytes()), camera.detectors[0])
+
+
+@pytest.mark.parametrize(
+    ("camera_name", "uri", "name"),
+    [
+        ("LATISS", "/raws/R22_S11_m31.fits#day=20261120&seq=7", "R22_S11_m31.fits"),
+        ("LSSTComCam", "/raws/R22_S11.fits#detector=3&hdu=5", "R22_S11.fits"),
+        ("LSSTComCam", "/raws/0042_R22_S11.fits", "0042_*.fits"),
+        ("LSSTComCam", "/raws/0042-det004.fits.fz", "0042-det004*.fits.fz"),
+    ],
+)
+def test_only_an_exposure_of_several_files_has_a_wildcard_in_its_name(camera_name: str, uri: str, name: str) -> None:
+    assert name_exposure_files(uri, "R22_S11", load_camera(camera_name)) == name
