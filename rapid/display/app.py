@@ -208,7 +208,7 @@ def create_app(
     prefetcher = ImagePrefetcher(image_service, reader, broadcaster)
 
     served_cameras = [] if served_cameras is None else served_cameras
-    served_cameras.append(ServedCamera(settings, reader, results))
+    served_cameras.append(ServedCamera(settings, reader, results, products))
     other_camera_apps = {
         other_settings.camera: create_app(other_settings, served_cameras=served_cameras, image_cache=image_cache)
         for other_settings in make_other_camera_settings(settings)
@@ -312,7 +312,7 @@ def create_app(
     app.include_router(detector_selection_routes(camera))
     app.include_router(focus_routes(reader, results, products, settings.run))
     app.include_router(
-        alert_routes(access, results, reader, make_page_routes=partial(alert_page_routes, settings, archive))
+        alert_routes(access, results, reader, products, make_page_routes=partial(alert_page_routes, settings, archive))
     )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
     app.include_router(calibration_routes(reader, results, settings.run))

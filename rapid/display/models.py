@@ -75,6 +75,8 @@ class ExposureRow(NoExtraFieldsModel):
     file_name: str | None = Field(
         default=None, description="File name of the raw; * replaces the detector if each has a file."
     )
+    is_single_file: bool = Field(default=False, description="Whether `file_name` is the exposure's only file.")
+    is_undated: bool = Field(default=False, description="Whether its header has no usable start time.")
     program: str | None = None
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
     end: datetime | None = Field(default=None, description="End of the exposure, TAI.")
@@ -131,6 +133,9 @@ class ExposureView(NoExtraFieldsModel):
     row: ExposureRow
     info: dict[str, Any] = Field(default_factory=dict, description="The exposure's metadata, as in ExposureInfo.")
     products: dict[str, str] = Field(default_factory=dict, description="Keys under /products/, by kind.")
+    expired_products: list[str] = Field(
+        default_factory=list, description="Kinds of products that have been deleted, and are left out of `products`."
+    )
     detectors: list[LiveDetectorStatus] = Field(default_factory=list)
     summaries: list[ExposureSummary] = Field(
         default_factory=list,

@@ -11,6 +11,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from rapid.display.live.reader import EventReader
 from rapid.display.settings import DisplaySettings
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
 
@@ -21,6 +22,7 @@ class ServedCamera:
     settings: DisplaySettings
     reader: EventReader
     results: ResultsStore
+    products: ProductsStore
 
     @property
     def now_page_path(self) -> str:

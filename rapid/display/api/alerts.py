@@ -13,6 +13,7 @@ from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_erro
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.query_checks import check_day
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
+from rapid.display.expired_products import find_expired
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.exposures import AlertExposure
@@ -20,6 +21,7 @@ from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
 AlertId = Annotated[int, Path(gt=0, le=2**53, description="Alert id.")]
@@ -69,6 +71,7 @@ def alert_routes(
     access: Access,
     results: ResultsStore,
     reader: EventReader,
+    products: ProductsStore,
     *,
     make_page_routes: Callable[[Callable[[int], Awaitable[Alert]]], APIRouter],
 ) -> APIRouter:
@@ -130,7 +133,8 @@ def alert_routes(
         alert_condition = (await get_alert(alert_id)).problem
         exposure_id = alert_condition.exposure_id or 0
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
-        return AlertMosaic(picture=summary.products.get("mosaic") if summary else None)
+        key = summary.products.get("mosaic") if summary else None
+        return AlertMosaic(picture=None if await find_expired(products, [key]) else key)
 
     @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert", responses=WRITE_ERROR_RESPONSES)
     @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge", responses=WRITE_ERROR_RESPONSES)

@@ -12,6 +12,7 @@ from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.times import as_utc, exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES
+from rapid.display.expired_products import prune_records
 from rapid.display.headline import Headline, make_empty_headline, make_verdict_headline
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.models import LastImage
@@ -126,6 +127,8 @@ async def _read_camera_state(served_camera: ServedCamera, camera: str, display_u
     recent_summaries = await served_camera.reader.query_results(
         lambda: served_camera.results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
     )
+    if camera == served_camera.settings.camera:  # Other cameras may keep their products in another store.
+        recent_summaries = await prune_records(served_camera.products, recent_summaries)
     cadence_s = (
         served_camera.reader.cadence_s if camera == served_camera.settings.camera else served_camera.settings.cadence_s
     )

@@ -71,7 +71,7 @@ def api_routes(
     @router.get("/api/now", tags=["exposures"], summary="The newest exposure")
     async def now() -> NowView:
         """Return the current state of the newest exposure, and the event id from which to follow `/api/events`."""
-        return archive.now()
+        return await archive.now_without_expired()
 
     @router.get("/api/nights", tags=["exposures"], summary="All nights, newest first")
     async def nights() -> list[NightCount]:
@@ -107,7 +107,7 @@ def api_routes(
     @router.get("/api/exposures/{exposure_id}", tags=["exposures"], summary="One exposure")
     async def exposure(exposure_id: ExposureId) -> ExposureView:
         """Return the newest summary of each pipeline and every detector's state, with reasons."""
-        return await archive.exposure(exposure_id)
+        return await archive.exposure_without_expired(exposure_id)
 
     @router.get("/api/exposures/{exposure_id}/verdict", tags=["exposures"], summary="Whether an exposure is good")
     async def verdict(exposure_id: ExposureId) -> VerdictView:
@@ -117,7 +117,7 @@ def api_routes(
     @router.get("/api/exposures/{exposure_id}/versions", tags=["exposures"], summary="All versions of its summaries")
     async def versions(exposure_id: ExposureId) -> list[ExposureSummary]:
         """Return every version of every summary, newest first."""
-        return await archive.versions(exposure_id)
+        return await archive.versions_without_expired(exposure_id)
 
     @router.get(
         "/api/exposures/{exposure_id}/timeline", tags=["exposures"], summary="Timeline of an exposure's processing"

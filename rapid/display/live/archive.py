@@ -16,6 +16,7 @@ from rapid.board.publishing.store import get_sent
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.display.expired_products import prune_exposure, prune_records
 from rapid.display.explanations import explain
 from rapid.display.live.exposure_state import NO_PIPELINE
 from rapid.display.live.metric_catalogue import get_default_columns, get_unit_suffixes, make_dashboard_tiles, quantities
@@ -95,6 +96,21 @@ class NightArchive:
             sources=self._reader.backend_health,
         )
 
+    async def now_without_expired(self) -> NowView:
+        """Return `now` without expired products, which the newest exposure has after a long pause."""
+        view = self.now()
+        if view.exposure is None:
+            return view
+        return view.model_copy(update={"exposure": await prune_exposure(self._products, view.exposure)})
+
+    async def exposure_without_expired(self, exposure_id: int) -> ExposureView:
+        """Return `exposure` without expired products."""
+        return await prune_exposure(self._products, await self.exposure(exposure_id))
+
+    async def versions_without_expired(self, exposure_id: int) -> list[ExposureSummary]:
+        """Return `versions` without expired products."""
+        return await prune_records(self._products, await self.versions(exposure_id))
+
     async def nights(self) -> list[NightCount]:
         """Return all nights, newest first. The count of the current night includes exposures that have no summary yet."""
         stored_counts = await self._reader.query_results(lambda: self._results.nights(self.camera.name))
@@ -138,13 +154,15 @@ class NightArchive:
         return await asyncio.to_thread(roll_up, self.camera.name, day_obs, summaries, run=self._settings.run)
 
     async def movie(self, day_obs: int) -> MovieView | None:
-        """Return the URL of a night's movie; None if there is none yet."""
+        """Return the URL of a night's movie; None if there is none yet, or if it has expired."""
         keys = {
             extension: night_key(self.camera.name, day_obs, run=self._settings.run, kind="movie", extension=extension)
             for extension in ("mp4", "json")
         }
         try:
             metadata = await asyncio.to_thread(self._products.get, keys["json"])
+            if not await asyncio.to_thread(self._products.exists, keys["mp4"]):
+                return None
             return MovieView(url=f"{self._settings.base_path}/products/{keys['mp4']}", **json.loads(metadata))
         except NotFoundError:
             return None
@@ -259,7 +277,7 @@ class NightArchive:
             name=detector_status.name,
             state=detector_status.state,
             reason=detector_status.reason,
-            results=results,
+            results=await prune_records(self._products, results),
             failures=failures,
         )
 

@@ -5,6 +5,7 @@ from starlette.responses import HTMLResponse
 
 from payloads.night.story import Chapter, make_chapters
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
+from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
@@ -26,7 +27,8 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
     @router.get("/api/nights/{day_obs}/report", summary="The report of a night")
     async def report(day_obs: DayObs) -> NightReport:
         """Return the current report: efficiency, counts, quality, missing results, calibrations, comments."""
-        return await reader.query_results(lambda: night_report(reader.camera, results, day_obs, run=run))
+        report_data = await reader.query_results(lambda: night_report(reader.camera, results, day_obs, run=run))
+        return report_data.model_copy(update={"story": await prune_story(products, report_data.story)})
 
     @router.get("/api/nights/{day_obs}/story", summary="The fault periods of a night")
     async def fault_periods(day_obs: DayObs) -> list[Chapter]:
@@ -38,7 +40,7 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
             entries = night_log.entries(reader.camera.name, day_obs=day_obs)
             return make_chapters(Night.of(summaries, observer_overrides=collect_overrides(entries)))
 
-        return await reader.query_results(read_fault_periods)
+        return await prune_story(products, await reader.query_results(read_fault_periods))
 
     @router.get("/night/{day_obs}/report", include_in_schema=False, response_class=HTMLResponse)
     async def report_page(request: Request, day_obs: DayObs, download: str = "") -> Response:  # noqa: ARG001 - parsed by the router's dependency

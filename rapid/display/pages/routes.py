@@ -230,7 +230,7 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
 
     @router.get("/now")
     async def now() -> Response:
-        view = archive.now()
+        view = await archive.now_without_expired()
         row = view.exposure.row if view.exposure is not None else None
         metrics = row.metrics if row is not None else {}
         tiles = [
@@ -273,7 +273,7 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
     @router.get("/exposure/{exposure_id}")
     async def exposure(exposure_id: ExposureId) -> Response:
         state_before_read = archive.now()  # Events that occur during the read are replayed, so none is lost.
-        view = await archive.exposure(exposure_id)
+        view = await archive.exposure_without_expired(exposure_id)
         return render(
             "exposure", view.row.day_obs, initial_state=state_before_read, template_data={"row": view.row}, view=view
         )

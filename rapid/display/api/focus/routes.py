@@ -9,6 +9,7 @@ from fastapi import APIRouter
 from rapid.display.api.focus.assemble import has_wavefront, make_focus_night, make_wavefront_detail
 from rapid.display.api.focus.models import FocusNight, WavefrontDetail
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
+from rapid.display.expired_products import find_expired, prune_records
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.errors import NotFoundError
@@ -25,7 +26,10 @@ def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsS
     async def focus(day_obs: DayObs) -> FocusNight:
         """Return sweeps, donut pairs, wavefronts and the history of the focus offset; empty if there are none."""
         summaries = await read_night_summaries(reader, day_obs)
-        return await asyncio.to_thread(make_focus_night, day_obs, summaries)
+        night = await asyncio.to_thread(make_focus_night, day_obs, summaries)
+        expired = await find_expired(products, (sweep.plot for sweep in night.sweeps))
+        sweeps = [sweep.model_copy(update={"plot": None}) if sweep.plot in expired else sweep for sweep in night.sweeps]
+        return night.model_copy(update={"sweeps": sweeps})
 
     @router.get("/api/exposures/{exposure_id}/wavefront", summary="The wavefront of an exposure by field position")
     async def wavefront(exposure_id: ExposureId) -> WavefrontDetail:
@@ -39,6 +43,7 @@ def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsS
         )
         if wavefront_summary is None:
             raise NotFoundError("wavefront of exposure", exposure_id)
+        (wavefront_summary,) = await prune_records(products, [wavefront_summary])
         report: dict[str, Any] = {}
         if (report_key := wavefront_summary.products.get("wavefront")) is not None:
             report = json.loads(await asyncio.to_thread(products.get, report_key))

@@ -12,10 +12,12 @@ import httpx
 import pytest
 import sqlalchemy as sa
 
+from rapid.display import expired_products
 from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import QuarantineRecord
 from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, serve_display
+from tests.support.waiting import wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
 
@@ -180,7 +182,7 @@ def test_a_product_key_cannot_escape_the_products_store(empty_display, key):
     assert response.split(b"\r\n", 1)[0].endswith(b"404 Not Found"), response[:200]
 
 
-def test_a_versioned_mosaic_is_cached_permanently_and_validated_by_its_etag(stage, url):
+def test_a_versioned_mosaic_is_cached_permanently_and_named_until_it_expires(stage, url, monkeypatch):
     stage.post(1)
     stage.finish(range(9))
     key = stage.gather().products["mosaic"]
@@ -190,6 +192,13 @@ def test_a_versioned_mosaic_is_cached_permanently_and_validated_by_its_etag(stag
     assert first.content == stage.products.get(key)
     again = get(url, f"/products/{key}", headers={"If-None-Match": first.headers["etag"]})
     assert (again.status_code, again.content) == (304, b"")
+
+    monkeypatch.setattr(expired_products, "day_obs_at", lambda _: DAY_OBS + 1)
+    paths = ("/api/now", "/api/cameras", f"/api/exposures/{EXPOSURE}", f"/api/exposures/{EXPOSURE}/versions")
+    wait_until(lambda: all(key in get(url, path).text for path in paths))
+    stage.products.delete(key)
+    assert [path for path in (*paths, "/now", f"/exposure/{EXPOSURE}") if key in get(url, path).text] == []
+    assert get(url, f"/api/exposures/{EXPOSURE}").json()["expired_products"] == ["mosaic"]
 
 
 def test_a_product_never_runs_as_a_page(stage, url):
