@@ -7,6 +7,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.cli.night_choice import OptionalDayObs, find_newest_night
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
@@ -17,12 +18,10 @@ night_app = typer.Typer(help="Pause or end the night; print its report, log and 
 night_app.add_typer(night_state_app)
 night_app.command("keep")(keep)
 
-DayObs = Annotated[int, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day, such as 20261120.")]
-
 
 @night_app.command("report")
 def report(
-    day_obs: DayObs,
+    day_obs: OptionalDayObs = None,
     html: Annotated[Path | None, typer.Option(help="Write the report to this HTML file.")] = None,
     as_json: AsJson = False,
     link_to: Annotated[str, typer.Option(help="URL of the display that the HTML report links to.")] = "",
@@ -39,6 +38,7 @@ def report(
     from rapid.stores.products.store import open_products
 
     with Stores(camera, data=data) as stores:
+        day_obs = day_obs or find_newest_night(stores)
         report_data = night_report(stores.camera, stores.results, day_obs)
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
@@ -72,7 +72,7 @@ def report(
 
 @night_app.command("log")
 def log(
-    day_obs: DayObs,
+    day_obs: OptionalDayObs = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, including retracted entries.")] = False,
     as_csv: Annotated[bool, typer.Option("--csv", help="Print as CSV.")] = False,
     camera: CameraName = None,
@@ -86,6 +86,7 @@ def log(
     from rapid.stores.nightlog.store import NightLog
 
     with Stores(camera, data=data) as stores:
+        day_obs = day_obs or find_newest_night(stores)
         entries = NightLog(stores.results.engine).entries(stores.camera.name, day_obs=day_obs, history=as_json)
     if as_json:
         print_json(entries)
@@ -97,12 +98,12 @@ def log(
             flag = f" [{entry.flag.value}]" if entry.flag else ""
             print(f"{entry.created_at:%H:%M:%S} {seq_num_text} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
         if not entries:
-            print("the log is empty")
+            print(f"the log of {day_obs} is empty")
 
 
 @night_app.command("judge")
 def judge(
-    day_obs: DayObs,
+    day_obs: OptionalDayObs = None,
     requirements: Annotated[
         Path | None,
         typer.Option(help="YAML file with the limits to try; by default those in use [RAPID_REQUIREMENTS]."),
@@ -117,7 +118,9 @@ def judge(
     """
     from rapid.stores.results.verdicts import judge_stored_night
 
+    is_default_night = day_obs is None
     with Stores(camera, data=data) as stores:
+        day_obs = day_obs or find_newest_night(stores)
         requirements_file = requirements or stores.settings.requirements
         summaries_with_new_verdicts = list(
             judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
@@ -131,6 +134,7 @@ def judge(
             [
                 {
                     "exposure_id": summary.exposure,
+                    "file_name": summary.metadata.single_file_name,
                     "stored_judgement": stored_grade,
                     "verdict": verdict.model_dump(mode="json"),
                 }
@@ -142,9 +146,13 @@ def judge(
         change = (
             f" [was {stored_grade.word}]" if stored_grade is not None and stored_grade is not verdict.judgement else ""
         )
-        print(f"{summary.seq_num:06d} {one_line(verdict.text)}{change}")
+        file_name = summary.metadata.single_file_name
+        file_label = f" {one_line(file_name)}:" if file_name else ""
+        print(f"{summary.seq_num:06d}{file_label} {one_line(verdict.text)}{change}")
     n_changed = sum(stored_grade is not verdict.judgement for _, stored_grade, verdict in rows)
-    print(f"{n_changed} of {len(rows)} grades would change." if rows else f"{day_obs} has no stored features.")
+    night_note = f" in the night of {day_obs}" if is_default_night else ""
+    total = f"{n_changed} of {pluralize(len(rows), 'grade')} would change{night_note}."
+    print(total if rows else f"{day_obs} has no stored features.")
 
 
 @night_app.command("overrides")

@@ -11,7 +11,9 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path, read_day
+from rapid.base.text.plurals import pluralize
+from rapid.cli.night_choice import OptionalDayObs, find_newest_night
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
 from rapid.errors import NotFoundError, RefusedError
@@ -27,9 +29,7 @@ class Grade(StrEnum):
 
 
 def keep(
-    day_obs: Annotated[
-        int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; the newest by default.")
-    ] = None,
+    day_obs: OptionalDayObs = None,
     grades: Annotated[
         list[Grade] | None, typer.Option("--grade", help="Grade to keep; may be repeated. Default: good and usable.")
     ] = None,
@@ -50,9 +50,9 @@ def keep(
     with Stores(camera, data=data) as stores:
         camera_name = stores.camera.name
         nights = [day for day, _ in stores.results.nights(camera_name)]
-        if not nights or (day_obs is not None and day_obs not in nights):
-            raise NotFoundError("night", day_obs or "with exposures", ", ".join(map(str, nights[:10])))
-        exposures = graded_exposures(stores.results, camera_name, day_obs or nights[0])
+        if day_obs is not None and day_obs not in nights:
+            raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
+        exposures = graded_exposures(stores.results, camera_name, day_obs or find_newest_night(stores))
         files_by_kept_exposure = {
             exposure: [
                 _find_current_path(uri) for uri in list_raw_files(stores.results, camera_name, exposure.exposure_id)
@@ -74,7 +74,10 @@ def keep(
         exposure.grade.word for exposure in exposures if exposure not in files_by_kept_exposure
     )
     omitted_note = "".join(f", {count} {title} left out" for title, count in omitted_grade_counts.items())
-    print(f"rapid: {len(files_by_kept_exposure)} of {len(exposures)} sky exposures kept{omitted_note}", file=sys.stderr)
+    print(
+        f"rapid: {len(files_by_kept_exposure)} of {pluralize(len(exposures), 'sky exposure')} kept{omitted_note}",
+        file=sys.stderr,
+    )
 
 
 def _find_current_path(uri: str) -> str:
@@ -94,7 +97,7 @@ def link_files(files: Sequence[str], folder: Path) -> None:
     """
     if missing_files := [file for file in files if not Path(file).is_file()]:
         raise RefusedError(
-            f"{len(missing_files)} raws are not local files, for example {missing_files[0]}; nothing is linked"
+            f"cannot find {pluralize(len(missing_files), 'raw')} among the local files, such as {missing_files[0]}; nothing is linked"
         )
     targets = [Path(file).absolute() for file in files]
     has_duplicate_names = len({target.name for target in targets}) < len(targets)

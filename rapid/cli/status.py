@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.base.text.plain_text import get_raw_stdout
+from rapid.base.text.plain_text import get_raw_stdout, one_line
+from rapid.base.text.plurals import pluralize
 from rapid.cli.disk_space import describe_disk, is_nearly_full, read_disk_forecasts
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
-from rapid.cli.status_labels import label_detector_state
+from rapid.cli.status_labels import label_detector_state, label_exposure
 from rapid.cli.stores import Stores, open_job_queue
 
 if TYPE_CHECKING:
@@ -39,8 +40,10 @@ def _load_detector_names(camera: str | None) -> dict[int, str]:
 def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure."""
     from payloads.measured import as_finite_float
+    from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
+    from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
     batch_states = [job_queue.state(key) for key in job_queue.newest()]
     batch_state = max(filter(None, batch_states), key=lambda batch: len(batch.expected), default=None)
@@ -49,6 +52,14 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     verdict = job_queue.connection.run(
         read_last_verdict(job_queue.prefix, batch_state.key.exposure_id, posted_ms=batch_state.posted_ms)
     )
+    verdict_fields = None
+    if verdict is not None:
+        judged_batch = batch_state
+        if verdict.exposure_id != batch_state.key.exposure_id:  # the newest exposure has no verdict yet
+            keys = (key for key in job_queue.recent(MAX_RECENT) if key.exposure_id == verdict.exposure_id)
+            judged_batch = next(filter(None, map(job_queue.state, keys)), None)
+        file_name = StoredMetadata(judged_batch.info).single_file_name if judged_batch else None
+        verdict_fields = {"exposure_id": verdict.exposure_id, "file_name": file_name, "text": verdict.text}
     detectors_by_state: dict[str, list[int]] = {}
     for detector, status in sorted(batch_state.detectors.items()):
         detectors_by_state.setdefault(status.state.value, []).append(detector)
@@ -57,9 +68,10 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     ]
     return {
         "exposure_id": batch_state.key.exposure_id,
+        "file_name": StoredMetadata(batch_state.info).single_file_name,
         "pipeline": batch_state.key.pipeline,
         "image_type": batch_state.image_type,
-        "verdict": None if verdict is None else {"exposure_id": verdict.exposure_id, "text": verdict.text},
+        "verdict": verdict_fields,
         "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
         "rows_note": describe_measured_rows(
             sum(measured_fractions) / len(measured_fractions) if measured_fractions else None, batch_state.control
@@ -79,11 +91,12 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None)
         f"{count} {label_detector_state(state)}" for state, count in newest_exposure["detectors"].items()
     )
     counts += f"; {newest_exposure['rows_note']}" if newest_exposure["rows_note"] else ""
-    lines = [
-        f"Newest exposure {newest_exposure['exposure_id']} ({newest_exposure['image_type']}, pipeline {newest_exposure['pipeline']}). CCDs: {counts}"
-    ]
+    details = f"{newest_exposure['image_type']}, pipeline {newest_exposure['pipeline']}"
+    if newest_exposure["file_name"]:
+        details = f"{one_line(newest_exposure['file_name'])}, {details}"
+    lines = [f"Newest exposure {newest_exposure['exposure_id']} ({details}). CCDs: {counts}"]
     if (verdict := newest_exposure["verdict"]) is not None:
-        lines.insert(0, f"Verdict on {verdict['exposure_id']}: {verdict['text']}")
+        lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {verdict['text']}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():
@@ -139,6 +152,7 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
         explain_waiting_jobs,
         list_newly_quarantined,
     )
+    from rapid.definitions.exposure.detector_files import split_uri
 
     status = job_queue.status()
     lines = [f"{store.name} not reachable: {store.text}" for store in job_queue.execute(read_unavailable_stores)]
@@ -154,9 +168,12 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
     quarantined = job_queue.execute(list_newly_quarantined, status)
     for event in quarantined[:MAX_ERRORS_SHOWN]:
         time_text = time.strftime("%H:%M:%S", time.gmtime(event.at_ms / 1000))
-        lines.append(f"{time_text} UTC: quarantined {event.data.get('uri')}: {event.data.get('reason')}")
+        file = split_uri(str(event.data.get("uri")))[0]
+        lines.append(f"{time_text} UTC: quarantined {file}: {event.data.get('reason')}")
     if len(quarantined) > MAX_ERRORS_SHOWN:
-        lines.append(f"and {len(quarantined) - MAX_ERRORS_SHOWN} more quarantined files; the Cluster page lists them")
+        lines.append(
+            f"and {pluralize(len(quarantined) - MAX_ERRORS_SHOWN, 'more quarantined file')}; the Cluster page lists them"
+        )
     return lines
 
 

@@ -8,7 +8,7 @@ from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
 from rapid.board.requests.models import PROMPT
 from rapid.cli.options import read_exposure
-from rapid.cli.status_labels import label_detector_state
+from rapid.cli.status_labels import label_detector_state, label_exposure
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
@@ -52,7 +52,7 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     for raw in stores.results.quarantined(stores.camera.name, limit=None):
         if split_uri(raw.uri)[0] == str(path) and raw.exposure != exposure_info.exposure_id:
             # Its exposure id belongs to another file, so the verdict on that exposure says nothing about this one.
-            return [f"quarantined {raw.uri}: {raw.reason}"]
+            return [f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"]
     lines = list(_describe_exposure(exposure_info.exposure_id, stores))
     if stores.settings.raws and not (
         path.is_relative_to(raws_folder) or path.resolve().is_relative_to(raws_folder.resolve())
@@ -65,12 +65,12 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     camera = stores.camera.name
     for raw in stores.results.quarantined(camera, limit=None):
         if raw.exposure == exposure_id:
-            yield f"quarantined {raw.uri}: {raw.reason}"
+            yield f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"
     versions = sorted(stores.results.summary_versions(camera, exposure_id), key=lambda summary: summary.version)
     summaries = {summary.pipeline: summary for summary in versions if summary.run == PROMPT}
     for summary in summaries.values():
         if summary.verdict is not None:
-            yield f"Verdict on {exposure_id}: {summary.verdict.text}"
+            yield f"Verdict on {label_exposure(exposure_id, summary.metadata.single_file_name)}: {summary.verdict.text}"
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}

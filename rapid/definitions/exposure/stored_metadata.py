@@ -116,8 +116,18 @@ class StoredMetadata:
 
     @property
     def file_name(self) -> str | None:
-        """File name of the raw, without its folder. If each detector has its own file, ``*`` replaces the detector's name."""
+        """File name of the raw, without its folder. If each detector has its own file, ``*`` stands for the detector."""
         return _as_text(self.info.get("file_name"))
+
+    @property
+    def single_file_name(self) -> str | None:
+        """The name by which users know the exposure if it is a single file; None if it has several, or if it is unknown."""
+        return None if "*" in (self.file_name or "*") else self.file_name
+
+    @property
+    def is_undated(self) -> bool:
+        """Whether a header was read, and has no usable start time."""
+        return "begin" in self.info and self.begin is None
 
     @property
     def readout_mode(self) -> str:

@@ -11,6 +11,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.tasks import run_until_first_ends
+from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
@@ -18,6 +19,7 @@ from rapid.board.next_visit.store import get_announced
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
 from rapid.board.requests.store import AsyncRequestQueue
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
@@ -212,6 +214,8 @@ class AlertService(LeaderService):
         if is_damaged_file_error(code):
             written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
             if not self._is_archival(written_at, now=datetime.now(UTC)):
+                if uri and len(self._camera.detectors) == 1:
+                    reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
                 self._set_unreadable(self._n_unreadable + 1, reason)
 
     def _set_unreadable(self, n_unreadable: int, reason: object) -> None:

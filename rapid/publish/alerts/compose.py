@@ -10,6 +10,7 @@ from urllib.parse import quote
 import structlog
 
 from payloads.measured import as_finite_float
+from rapid.base.text.plain_text import one_line
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
 from rapid.publish.alerts.decide import Notification, read_severity
@@ -161,7 +162,7 @@ def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[s
     details = (header.object_name, header.physical_filter, header.exposure_time_s and f"{header.exposure_time_s:g} s")
     numbers["Exposure"] = ", ".join(str(part) for part in (summary.exposure, *details) if part)
     if header.file_name:
-        numbers["File"] = header.file_name
+        numbers["File"] = one_line(header.file_name)
     for name in KEY_METRICS:
         if (value := as_finite_float(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
             metric = describe(name)

@@ -12,6 +12,7 @@ from itertools import groupby
 from typing import Any
 
 from rapid.base.text.plain_text import one_line
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.alerts.episodes import Episode, find_unresolved
 from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.formula import evaluate
@@ -198,7 +199,9 @@ class RuleEngine:
                 ):
                     continue
                 active.add((rule.name, subject))
-                problem = self._apply_exposure_flags(rule, _make_problem(rule, subject, unresolved_readings, readings))
+                problem = self._apply_exposure_flags(
+                    rule, _make_problem(rule, subject, unresolved_readings, readings, self._exposures)
+                )
                 if problem.severity.rank >= problems.get(problem.key, problem).severity.rank:
                     problems[problem.key] = problem
         self._active_rule_subjects = active
@@ -273,24 +276,32 @@ def _to_scalar(value: Any) -> Scalar:
 
 
 def _make_problem(
-    rule: AlertRule, subject: str, unresolved_readings: Sequence[Reading], readings: Sequence[Reading]
+    rule: AlertRule,
+    subject: str,
+    unresolved_readings: Sequence[Reading],
+    readings: Sequence[Reading],
+    exposures: Mapping[int | None, AlertExposure],
 ) -> AlertCondition:
     newest = next(
         (reading for reading in reversed(unresolved_readings) if rule.is_met(reading.value)), unresolved_readings[-1]
     )
     problem_readings = [reading for reading in unresolved_readings if not rule.is_clear(reading.value)]
     value = f"{float(f'{newest.value:.4g}'):g}" if isinstance(newest.value, float) else newest.value
+    seq_num = f"{newest.exposure_id % 100_000:06d}" if newest.exposure_id else ""
+    exposure = exposures.get(newest.exposure_id)
+    file_name = StoredMetadata(exposure.values).single_file_name if exposure else None
     placeholders = {
         "value": "missing" if value is None else value,
         "n": len(problem_readings) if len(unresolved_readings) < MAX_READINGS else f"{len(problem_readings)} or more",
-        "seq_num": f"{newest.exposure_id % 100_000:06d}" if newest.exposure_id else "",
+        "seq_num": seq_num,
+        "exposure": one_line(file_name) if file_name else seq_num,
         "subject": subject,
         "detail": newest.detail,
     }
     sentence = PLACEHOLDER.sub(lambda match: str(placeholders[match[1]]), rule.message)
     if not sentence:
         state = "has a new message" if rule.kafka and not rule.kafka.field else f"is {placeholders['value']}"
-        exposure_phrase = f" in {placeholders['seq_num']}" if newest.exposure_id else ""
+        exposure_phrase = f" in {placeholders['exposure']}" if newest.exposure_id else ""
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{exposure_phrase}."
     return AlertCondition(
         key=rule.make_key(subject),

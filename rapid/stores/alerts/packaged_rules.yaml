@@ -12,7 +12,7 @@
   resolve_after: 3
   episode_gap_s: 1860  # 30 min plus a 1 min margin, so that exposures exactly 30 min apart stay in one episode
   during: [observing, paused]
-  message: "Cloud in {n} exposures. Exposure {seq_num}: {detail}"
+  message: "Cloud in {n} exposures. Exposure {exposure}: {detail}"
 
 - name: bad_exposure
   description: It fires when an on-sky exposure is graded Bad.
@@ -24,7 +24,7 @@
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  message: "Exposure {seq_num}: {detail}"
+  message: "Exposure {exposure}: {detail}"
 
 - name: poor_exposures
   description: It fires when three exposures in a row are not Good, and at least one exposure since the problem began is Bad.
@@ -38,7 +38,7 @@
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]
-  message: "{n} poor exposures. Exposure {seq_num}: {detail}"
+  message: "{n} poor exposures. Exposure {exposure}: {detail}"
 
 - name: failed_calibration
   description: It fires when a bias, dark, flat or master calibration has failed its verification.
@@ -48,7 +48,7 @@
   episode_gap_s: 1860
   expire_after_s: 1800
   severity: serious
-  message: "The {subject} {seq_num} has failed. {detail}"
+  message: "The {subject} {exposure} has failed. {detail}"
 
 - name: dead_amplifier
   description: It fires when a previously working amplifier stops working. The alert names it, and closes after 12 hours.
@@ -56,7 +56,7 @@
   when: {min: 1}
   expire_after_s: 43200  # after 12 hours it counts as a known defect
   severity: serious
-  message: "Dead amplifier since {seq_num}: {detail}."
+  message: "Dead amplifier since {exposure}: {detail}."
   action: Report it to camera support.
 
 - name: missing_exposure
@@ -88,7 +88,7 @@
   when: {min: 1}
   episode_gap_s: 1860
   expire_after_s: 3600
-  message: "Exposure {seq_num} could not be processed ({detail})."
+  message: "Exposure {exposure} could not be processed ({detail})."
   action: 'List the reasons with: rapid jobs failed'
 
 - name: no_worker

@@ -178,7 +178,7 @@ class AlertRule(FrozenModel):
     @field_validator("message")
     @classmethod
     def _check_placeholders(cls, message: str) -> str:
-        placeholders = ("value", "n", "seq_num", "subject", "detail")
+        placeholders = ("value", "n", "seq_num", "exposure", "subject", "detail")
         return PLACEHOLDER.sub(
             lambda match: "{" + resolve_name(match[1], placeholders, what="placeholder") + "}", message
         )
@@ -381,7 +381,7 @@ def tolerance_rules(tile: str, *, low: float | None, high: float | None, explana
         ),
         when=[*below, *above],
         episode_gap_s=1860.0,
-        message=f"{{seq_num}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",
+        message=f"{{exposure}}: {title} is out of tolerance: {{value}} {unit}".strip() + ".",
         action=explanation[:500],
     )
     return [rule]

@@ -39,7 +39,7 @@ def follow_first_night(user: Newcomer, take_picture: TakePicture) -> None:
     with user.running(start) as system:
         user.type(observe)
         assert system.display
-        user.repeat(check, until=r"(?s)Verdict on 2026061400016: Good.*PracticeCam-\d+-flat-")
+        user.repeat(check, until=r"(?s)Verdict on 2026061400016 \(\S+\): Good.*PracticeCam-\d+-flat-")
         user.repeat("rapid status 2026061400014", until="Bad. Tracking")
         take_picture(f"{system.display}?exposure=2026061400014", "first_night")
         assert "pixel_arcsec: 0.6" in user.type(camera)

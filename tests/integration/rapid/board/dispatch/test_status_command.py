@@ -17,6 +17,7 @@ from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import save_definition, store_definition
 from tests.support.night import adopt_small_camera, make_plan, take_all
+from tests.support.valkey import flush
 from tests.support.waiting import TIMEOUT_S
 
 DEFINITION = """
@@ -71,14 +72,21 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
             expected={0},
             camera="TestCam205",
             image_type="science",
+            info={"file_name": "m31\n\x1b[2J.fits"},
         )
         board.post(spec)
         publish_verdict(2026112000005, "1.6″ tonight")
         for number in range(1500):
             publish_verdict(2026101000001 + number, "1.9″ long ago")
         shown = status(valkey.url, "TestCam205").output
+        next_key = spec.key.model_copy(update={"exposure_id": 2026112000006})
+        board.post(spec.model_copy(update={"key": next_key, "info": {"file_name": "m33.fits"}}))
+        verdict_line, newest_line, *_ = status(valkey.url, "TestCam205").output.splitlines()
+    flush(valkey)  # other tests must not claim these jobs
+    assert verdict_line == shown.splitlines()[0]
+    assert newest_line.startswith("Newest exposure 2026112000006 (m33.fits, science, ")
     first, *_, attention = shown.split("\n\n")
-    assert first.startswith("Verdict on 2026112000005: Bad")
+    assert first.startswith("Verdict on 2026112000005 (m31 \ufffd[2J.fits): Bad")
     assert "1.6″ tonight" in first
     assert attention.startswith("Needs attention:\n  no head is running")
     assert "leader" not in shown

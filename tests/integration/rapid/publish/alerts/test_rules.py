@@ -1,6 +1,8 @@
 """Which readings raise an alert condition, and which do not."""
 
+from collections.abc import Callable
 from datetime import timedelta
+from typing import Any
 
 import numpy as np
 import pytest
@@ -234,3 +236,15 @@ def test_grades_may_have_capitals_and_former_spellings_are_read(read):
     old = read(f"alerts: [{rule % 'pause_s'}]\ntell: [{{webhook: 'http://a.example'}}]")
     assert old == read(f"alerts: [{rule % 'cooldown_s'}]\nreceivers: [{{webhook: 'http://a.example'}}]")
     assert (old.alerts[-1].when, old.alerts[-1].until, old.alerts[-1].cooldown_s) == (["bad"], "good", 5)
+
+
+@pytest.mark.parametrize(
+    ("file_name", "label"), [("M 31\n{n}.fits", "M 31 {n}.fits"), ("0007_*.fits", "000007"), (None, "000007")]
+)
+def test_an_alert_names_an_exposure_by_its_only_file(
+    read: Callable[[str], Any], file_name: str | None, label: str
+) -> None:
+    engine, summary = RuleEngine(read("").alerts), make_judged_summary(7, "b", info={"file_name": file_name})
+    engine.set_exposures([AlertExposure.from_summary(summary)])
+    (condition,) = engine.decide(summary.gathered_at)
+    assert condition.text.startswith(f"Exposure {label}: Bad.")
