@@ -104,6 +104,8 @@ def make_row(
         physical_filter=metadata.physical_filter,
         object_name=metadata.object_name,
         file_name=metadata.file_name,
+        is_single_file=metadata.single_file_name is not None,
+        is_undated=metadata.is_undated,
         program=metadata.program,
         begin=header_values.get("begin"),
         end=header_values.get("end"),

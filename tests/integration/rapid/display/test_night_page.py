@@ -27,14 +27,30 @@ def test_an_empty_night_says_so(open_page, url):
     expect(page.locator("#empty")).to_have_text("No exposure was taken this night")
 
 
-def test_a_night_fills_live_newest_first(open_page, stage, url):
+def test_a_night_fills_live_newest_first_with_file_names_and_missing_start_times(open_page, stage, url, monkeypatch):
+    dated_info = stage.info
+    monkeypatch.setattr(
+        stage,
+        "info",
+        lambda n, kind: dated_info(n, kind) | {"file_name": f"<b>{n}.fits"} | ({"begin": None} if n > 1 else {}),
+    )
     page = open_page(f"{url}/night/{DAY_OBS}")
     expect(page.locator("#live")).to_have_text("live")
-    for seq_num in (1, 2, 3):
+    for seq_num in (1, 2):
         stage.post(seq_num)
+    expect(page.locator(".undated-note")).to_have_text("1 exposure has no start time in the header and is not plotted.")
+    expect(page.locator("#timeline")).to_have_attribute("aria-label", re.compile("^Timeline of 1 exposure from"))
+    stage.post(3)
     expect(page.locator("#count")).to_have_text("3")
     expect(page.locator("#table tbody tr[data-id]")).to_have_count(3)
     assert sequence_numbers(page) == [3, 2, 1]
+    expect(page.locator("#timeline")).to_have_attribute("aria-label", "Timeline of 3 exposures in their order")
+    newest = page.locator("#table tbody tr[data-id]").first
+    expect(newest.locator("td").nth(1)).to_have_text("<b>3.fits")
+    expect(newest).to_contain_text("no start time")
+    exposure_page = httpx.get(f"{url}/exposure/{DAY_OBS}00003", timeout=TIMEOUT_S).text
+    assert "<bdi>&lt;b&gt;3.fits</bdi>" in exposure_page
+    assert "The header has no usable start time." in exposure_page
 
 
 @pytest.mark.slow("sixty steps through a thousand rows, in a browser")

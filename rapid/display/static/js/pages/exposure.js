@@ -26,6 +26,7 @@ import { evidence, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
 import { describeMetric, detectorStateTitle, fieldTitle, productTitle, stepTitle } from "../shared/titles.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const { camera } = data;
@@ -167,13 +168,13 @@ async function showAbout() {
   const word = (value) => (typeof value === "number" && !Number.isInteger(value) ? String(Number(value.toPrecision(7))) : String(value));
   const fromBegin = taiMs(view.info.begin);
   const versionList = versions.map((summary) => [`${summary.pipeline}, version ${summary.version}`, el("span", {},
-    `${summary.n_finished}/${summary.n_expected} CCDs, ${{ timeout: "made before all CCDs had finished", regather: "remade with later CCDs" }[summary.reason] ?? summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
+    `${summary.n_finished}/${pluralize(summary.n_expected, "CCD")}, ${{ timeout: "made before all CCDs had finished", regather: "remade with later CCDs" }[summary.reason] ?? summary.reason}, ${clock(Date.parse(summary.gathered_at))} UTC `,
     ...Object.entries(summary.products).flatMap(([kind, key]) => [" · ", el("a", { href: productUrl(key) }, productTitle(kind))]))]);
   const newest = view.summaries.flatMap((summary) => Object.entries(summary.timings).map(([step, seconds]) => [`${summary.pipeline}: ${stepTitle(step.replace(/_s$/, ""))}`, `${number(seconds, 3)} s`]));
   $("#about").replaceChildren(...[
     facts("Summaries and their files", versionList),
     facts("Time to make the summary", newest),
-    facts("Header values", [["start (UTC)", clock(fromBegin)], ...Object.entries(view.info).filter(shownFact).map(([name, value]) => [fieldTitle(name), word(value)])]),
+    facts("Header values", [["start (UTC)", view.row.is_undated ? "missing" : clock(fromBegin)], ...Object.entries(view.info).filter(shownFact).map(([name, value]) => [fieldTitle(name), word(value)])]),
     facts("Control settings", dispatched()),
     facts("Excluded", excluded()),
     summaryNumbers(view.row.metrics, camera),

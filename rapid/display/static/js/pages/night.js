@@ -23,7 +23,7 @@ const NOT_GOOD = "notes|usable|bad|cannot tell|not processed";
 const data = boot();
 const query = new URLSearchParams(location.search);
 const memory = `rapid.columns.${data.camera.name}`;
-const atFirst = chosenAtFirst(data.camera);
+let atFirst = chosenAtFirst(data.camera);
 
 const timeline = new NightTimeline($("#night-timeline"), data.camera, (id) => go(`/exposure/${id}`));
 const LIMITED_BY = { psf_fwhm_arcsec_median: "image_quality", psf_e_median: "ellipticity", transparency_median: "transparency", sky_level_e_median: "sky" };
@@ -197,6 +197,7 @@ function cellOf(column, row) {
   const text = column.text(value, row);
   if (column.key === "reason" && !row.headline.reason) return el("td");
   if (column.key === "verdict") return el("td", { title: [row.headline.word, row.headline.reason, row.headline.advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, text));
+  if (column.key === "file_name" && row.is_single_file) return el("td", { class: "file-name", title: text }, el("bdi", { dir: "ltr" }, text));
   if (column.key === "viewer") return el("td", {}, el("a", { href: viewerAddress(row), target: "_blank", rel: "noopener" }, "open ↗"));
   if (column.key === "state") {
     const why = row.missing.map((one) => `${one.name}: ${one.state}${one.reason ? `, ${one.reason}` : ""}`).join("\n");
@@ -266,6 +267,12 @@ const page = () => Math.max(1, Math.floor($("#scroll").clientHeight / ROW_PX) - 
 // ---- data -----------------------------------------------------------------------------------------
 
 function learn(list) {
+  if (atFirst.at(-1) === "file_name" && list.some((row) => row.is_single_file)) {
+    const isDefault = chosen === atFirst;
+    atFirst = chosenAtFirst(data.camera, true);
+    if (isDefault) chosen = atFirst;
+    columns = [];
+  }
   for (const row of list) {
     const computed = row.computed ?? row.headline;
     rows.set(row.exposure_id, { ...row, computed, headline: withOverride(computed, observed[row.exposure_id]), flag: flags[row.exposure_id] ?? null, observed: observed[row.exposure_id] ?? null });

@@ -96,7 +96,7 @@ function showHeader() {
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
   for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
   if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
-  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, isSingleCcd && row.file_name] : [];
+  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, (isSingleCcd || row.is_single_file) && row.file_name, row.is_undated && "no start time"] : [];
   $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "));
   $("#facts").title = $("#facts").textContent;
   $(".crumbs").classList.toggle("no-exposure", !row);
@@ -201,7 +201,7 @@ function showMosaic() {
   const sharpUrl = isSingleCcd && name === "mosaic" && products.mosaic_tiles ? below(`/api/exposures/${row.exposure_id}/detectors/${camera.detectors[0].id}/preview.jpg`) : null;
   // The last picture stays until the new one is there.
   const isComing = row && !url && !row.version && picture.url;
-  if (!isComing) picture.show(url, { empty: row?.version ? "There is no image of this exposure" : row ? "The image appears when the CCDs are processed" : "No exposure has been taken tonight", alt: name ? `Mosaic of exposure ${row.exposure_id}` : "", keep: true, sharpUrl });
+  if (!isComing) picture.show(url, { empty: shown?.expired_products?.length ? "The pictures of this exposure have expired" : row?.version ? "There is no image of this exposure" : row ? "The image appears when the CCDs are processed" : "No exposure has been taken tonight", alt: name ? `Mosaic of exposure ${row.exposure_id}` : "", keep: true, sharpUrl });
   document.querySelectorAll("#kinds button").forEach((button) => {
     button.disabled = button.dataset.kind === "mosaic_calibrated" && !hasBoth;
     button.setAttribute("aria-pressed", String(button.dataset.kind === (name ?? "mosaic")));

@@ -12,7 +12,7 @@ const wordOf = ({ grade, qualifier }) => (qualifier ? `${grade} (${qualifier})` 
 
 const FACTS = [
   plain("seq_num", "Seq", { description: "Sequence number of the exposure within the night.", decimals: 0, text: (value) => seq(value) }),
-  plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value) => clock(taiMs(value)) }),
+  plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value, row) => (row.is_undated ? "no start time" : clock(taiMs(value))) }),
   plain("image_type", "Type"),
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),
@@ -47,7 +47,12 @@ export const inFile = (column) => (column.key === "begin" ? [column, { key: "beg
 export const ALSO_IN_FILE = ["psf_fwhm_arcsec_median", "psf_e_median", "n_stars_median", "sky_level_e_median", "mean_e_median", "read_noise_median_electron_median"];
 
 /** The default columns of a table. */
-export function chosenAtFirst(camera) {
+export function chosenAtFirst(camera, hasSingleFiles = false) {
+  if (hasSingleFiles) {
+    const keys = chosenAtFirst(camera).filter((key) => key !== "file_name");
+    keys.splice(innerWidth <= 680 ? 2 : 1, 0, "file_name");
+    return keys;
+  }
   // A phone has room for few columns, so the measured numbers come first.
   if (innerWidth <= 680) return [...FACTS_AT_FIRST.slice(0, 2), ...camera.columns, ...FACTS_AT_FIRST.slice(2), ...FACTS_AFTER_METRICS];
   const ofCalibrations = camera.columns.filter((key) => camera.tiles.calibration.some(({ keys }) => keys.includes(key)));

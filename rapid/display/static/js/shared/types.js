@@ -20,6 +20,11 @@
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky
+ * @property {number} place
+ * @property {?string} file_name
+ * @property {boolean} is_single_file
+ * @property {boolean} is_undated
+ * @property {?string} begin
  * @property {?string} physical_filter
  * @property {?number} exposure_time_s
  * @property {?number} focus_z_mm

@@ -2,9 +2,17 @@
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { find } from "../shared/find.js";
-import { clock, firstOf, markOf, number, seq, utcMs } from "../shared/format.js";
-import { findEvents, findFaultPeriods, inOrderOfTime, makeSeries, valueRange } from "./timeline_data.js";
-import { drawAnnotations, drawLane, drawTimeAxis, drawTwilight, drawVerdicts } from "./timeline_drawing.js";
+import { clock, firstOf, markOf, number, seq, taiMs, utcMs } from "../shared/format.js";
+import { pluralize } from "../shared/plurals.js";
+import { findEvents, findFaultPeriods, makeSeries, placeOnAxis, valueRange } from "./timeline_data.js";
+import {
+  drawAnnotations,
+  drawLane,
+  drawOrderAxis,
+  drawTimeAxis,
+  drawTwilight,
+  drawVerdicts,
+} from "./timeline_drawing.js";
 
 /** @import { Camera, ExposureRow, LogEntry, SunCrossing, Tile } from "../shared/types.js" */
 /** @import { FaultPeriod, NightEvent, Point, TimedRow } from "./timeline_data.js" */
@@ -39,6 +47,7 @@ export class NightTimeline {
   /** @type {?ExposureRow} */ selected = null;
   /** @type {?[number, number]} The visible times; null follows the exposures. */ zoom = null;
   /** @type {?{x: number, range: [number, number], hasMoved: boolean}} */ drag = null;
+  /** Whether the axis shows the order of the exposures, because they have no start times. */ isByOrder = false;
   margins = { left: 0, right: 0 };
 
   /**
@@ -51,6 +60,7 @@ export class NightTimeline {
     this.onPick = onPick;
     this.canvas = find("canvas", panel);
     this.laneButtons = find(".lanes", panel);
+    this.undatedNote = find(".undated-note", panel);
     this.paint = paintable(this.canvas, () => this.draw());
     find("[data-zoom=in]", panel).addEventListener("click", () => this.zoomBy(ZOOM_STEP));
     find("[data-zoom=out]", panel).addEventListener("click", () => this.zoomBy(1 / ZOOM_STEP));
@@ -76,8 +86,11 @@ export class NightTimeline {
    * @param {?ExposureRow} selected
    */
   show(rows, selected = null) {
-    if (rows[0]?.day_obs !== this.rows[0]?.row.day_obs) this.zoom = null;
-    this.rows = inOrderOfTime(rows);
+    const { placed, isByOrder, note } = placeOnAxis(rows);
+    if (rows[0]?.day_obs !== this.rows[0]?.row.day_obs || isByOrder !== this.isByOrder) this.zoom = null;
+    this.rows = placed;
+    this.isByOrder = isByOrder;
+    Object.assign(this.undatedNote, { textContent: note, hidden: !note });
     this.selected = selected;
     this.update();
   }
@@ -111,7 +124,7 @@ export class NightTimeline {
       .filter(({ points }) => points.length);
     this.showLaneButtons(series.map(({ tile }) => tile));
     this.series = series.sort((a, b) => rank(a.tile) - rank(b.tile));
-    this.periods = findFaultPeriods(this.rows, this.camera.cause_titles);
+    this.periods = findFaultPeriods(this.rows, this.camera.cause_titles, this.isByOrder);
     this.events = findEvents(this.rows, this.notes);
     this.paint();
   }
@@ -145,7 +158,7 @@ export class NightTimeline {
   setZoom(range) {
     this.zoom = range;
     if (range && this.rows.length) {
-      const sun = this.twilight.flatMap(({ dusk, dawn }) => [utcMs(dusk), utcMs(dawn)]);
+      const sun = this.isByOrder ? [] : this.twilight.flatMap(({ dusk, dawn }) => [utcMs(dusk), utcMs(dawn)]);
       const times = [...sun, this.rows[0].time, this.rows[this.rows.length - 1].time];
       const [earliest, latest] = [Math.min(...times) - HOUR_MS, Math.max(...times) + HOUR_MS];
       const span = Math.min(range[1] - range[0], latest - earliest);
@@ -211,6 +224,8 @@ export class NightTimeline {
 
   /** @param {TimedRow} exposure */
   describeExposure({ row, time }) {
+    const arrival = this.isByOrder ? "" : `arrived at ${clock(time)} UTC`;
+    const start = row.begin ? `${clock(taiMs(row.begin))} UTC` : row.is_undated ? "(no start time)" : arrival;
     const { word, reason } = row.headline;
     const values = this.series.flatMap(({ tile }) => {
       const value = firstOf(row.metrics, tile.keys);
@@ -220,12 +235,8 @@ export class NightTimeline {
         : [el("tr", {}, el("td", { class: "dim" }, tile.title), el("td", { class: "num" }, text))];
     });
     return [
-      el(
-        "div",
-        {},
-        el("b", {}, seq(row.seq_num)),
-        ` ${row.image_type} ${row.physical_filter ?? ""} ${clock(time)} UTC`,
-      ),
+      el("div", {}, el("b", {}, seq(row.seq_num)), ` ${row.image_type} ${row.physical_filter ?? ""} ${start}`),
+      ...(row.is_single_file ? [el("div", { style: "overflow-wrap: anywhere" }, row.file_name)] : []),
       el("div", { class: "mark", "data-mark": markOf(row.headline) }, [word, reason].filter(Boolean).join(": ")),
       el("table", {}, values),
     ];
@@ -250,8 +261,11 @@ export class NightTimeline {
     /** @param {{time: number}} item */
     const isVisible = ({ time }) => time >= begin && time <= end;
     const frame = { context, colours, em, left, right, bottom, x };
-    drawTwilight(frame, this.twilight);
-    drawTimeAxis(frame, [begin, end]);
+    if (this.isByOrder) drawOrderAxis(frame, [begin, end]);
+    else {
+      drawTwilight(frame, this.twilight);
+      drawTimeAxis(frame, [begin, end]);
+    }
     drawAnnotations(frame, this.periods, this.events);
     drawVerdicts(frame, this.rows.filter(isVisible), this.selected?.exposure_id ?? null);
     const lanes = this.series.slice(0, Math.max(Math.floor((bottom - top) / (MIN_LANE_EM * em)), 1));
@@ -265,10 +279,13 @@ export class NightTimeline {
     for (const button of this.laneButtons.querySelectorAll("button")) {
       button.setAttribute("aria-pressed", String(lanes.some(({ tile }) => tile.id === button.dataset.lane)));
     }
+    const extent = this.isByOrder ? "in their order" : `from ${clock(begin)} to ${clock(end)} UTC`;
     const summary = [
-      `Timeline of ${this.rows.filter(isVisible).length} exposures from ${clock(begin)} to ${clock(end)} UTC`,
+      `Timeline of ${pluralize(this.rows.filter(isVisible).length, "exposure")} ${extent}`,
       ...descriptions,
-      ...this.periods.slice(-5).map((period) => `${period.title} at ${clock(period.begin)}`),
+      ...this.periods
+        .slice(-5)
+        .map((period) => (this.isByOrder ? period.title : `${period.title} at ${clock(period.begin)}`)),
       ...this.events
         .filter(isVisible)
         .slice(-5)

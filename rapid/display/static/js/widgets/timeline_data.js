@@ -1,6 +1,7 @@
 // Derive what the timeline shows from the rows of a night: series, fault periods and events.
 
 import { firstOf, number, utcMs } from "../shared/format.js";
+import { pluralize } from "../shared/plurals.js";
 import { whenOf } from "./charts.js";
 
 /** @import { ExposureRow, LogEntry, Tile } from "../shared/types.js" */
@@ -21,15 +22,33 @@ const MAX_GAP_MS = 30 * 60_000;
  */
 export const isSweep = (row) => row.image_type === "focus" || row.image_type === "cwfs";
 
+/** The distance between two exposures on an axis that shows only their order. */
+export const ORDER_STEP_MS = 60_000;
+
 /**
+ * Place exposures on the axis. If most of them have no start time, the axis shows the order of all, and `time` is the
+ * position from 1 in steps of `ORDER_STEP_MS`. Otherwise it shows UTC, and those without a start time are left out.
  * @param {ExposureRow[]} rows
- * @returns {TimedRow[]}
+ * @returns {{placed: TimedRow[], isByOrder: boolean, note: string}}
  */
-export const inOrderOfTime = (rows) =>
-  rows
-    .map((row) => ({ row, time: whenOf(row) }))
-    .filter(({ time }) => Number.isFinite(time))
-    .sort((a, b) => a.time - b.time);
+export function placeOnAxis(rows) {
+  const nUndated = rows.filter((row) => row.is_undated).length;
+  const sky = rows.filter((row) => row.is_sky);
+  const charted = sky.length ? sky : rows;
+  const isByOrder = 2 * charted.filter((row) => row.is_undated).length > charted.length;
+  const placed = isByOrder
+    ? [...rows]
+        .sort((a, b) => a.place - b.place || a.exposure_id - b.exposure_id)
+        .map((row, index) => ({ row, time: (index + 1) * ORDER_STEP_MS }))
+    : rows
+        .map((row) => ({ row, time: whenOf(row) }))
+        .filter(({ row, time }) => !row.is_undated && Number.isFinite(time))
+        .sort((a, b) => a.time - b.time);
+  const [has, is] = nUndated === 1 ? ["has", "is"] : ["have", "are"];
+  const consequence = isByOrder ? ", so the axis shows the order of the exposures" : ` and ${is} not plotted`;
+  const note = `${pluralize(nUndated, "exposure")} ${has} no start time in the header${consequence}.`;
+  return { placed, isByOrder, note: nUndated ? note : "" };
+}
 
 /**
  * Return the points of a tile's number. A check may use another unit, such as the FWHM at the zenith, so its limit and
@@ -76,8 +95,9 @@ export function valueRange(points, tile) {
  * Return the periods of consecutive exposures that are not good for the same cause.
  * @param {TimedRow[]} rows
  * @param {Record<string, string>} titles By kind of cause.
+ * @param {boolean} isByOrder Whether the axis shows the order of the exposures, and not their times.
  */
-export function findFaultPeriods(rows, titles) {
+export function findFaultPeriods(rows, titles, isByOrder) {
   /** @type {FaultPeriod[]} */
   const periods = [];
   /** @type {?FaultPeriod} */
@@ -91,7 +111,7 @@ export function findFaultPeriods(rows, titles) {
       open = { begin: time, end: time, title, isBad: false };
       periods.push(open);
     }
-    open.end = time + 1000 * (row.exposure_time_s ?? 0);
+    open.end = time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
     open.isBad ||= mark === "bad";
   }
   return periods;

@@ -3,6 +3,7 @@
 import { timeTicks, valueTicks } from "../shared/axis.js";
 import { clock, markOf, number, utcMs } from "../shared/format.js";
 import { shape } from "./timeline.js";
+import { ORDER_STEP_MS } from "./timeline_data.js";
 
 /** @import { SunCrossing, Tile } from "../shared/types.js" */
 /** @import { FaultPeriod, NightEvent, Point, TimedRow } from "./timeline_data.js" */
@@ -77,6 +78,22 @@ export function drawTimeAxis(frame, [begin, end]) {
     if (fits) drawText(frame, clock(time).slice(0, needsSeconds ? 8 : 5), x(time), bottom + em, { align: "center" });
   }
   drawText(frame, "UTC", 0, bottom + em);
+}
+
+/**
+ * Draw an axis that counts the exposures, for a night without start times.
+ * @param {Frame} frame
+ * @param {[number, number]} range
+ */
+export function drawOrderAxis(frame, [begin, end]) {
+  const { colours, em, left, right, bottom, x } = frame;
+  const { ticks } = valueTicks(begin / ORDER_STEP_MS, end / ORDER_STEP_MS, Math.max((right - left) / (7 * em), 2));
+  for (const position of ticks.filter((tick) => tick >= 1 && Number.isInteger(tick))) {
+    const tickX = x(position * ORDER_STEP_MS);
+    shade(frame, [Math.round(tickX), 2.6 * em, 1, bottom - 2.3 * em], colours.line, 0.7);
+    drawText(frame, String(position), tickX, bottom + em, { align: "center" });
+  }
+  drawText(frame, "Order", 0, bottom + em);
 }
 
 /**
