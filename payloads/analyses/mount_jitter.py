@@ -17,6 +17,7 @@ from pydantic import Field
 from payloads.analyses import Report, Span
 from payloads.mount.kernels import POLYNOMIAL_DEGREE, tracking_error
 from payloads.mount.metrics import IMAGE_MOTION_METRIC, AxisSamples, HexapodSamples, mount_metrics
+from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 
 MAX_READ_S = 1200.0
@@ -66,7 +67,7 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     n_bad_windows = int((table[IMAGE_MOTION_METRIC] >= span.bad_motion_arcsec).sum())
     text = f"The mount moves the image by {numbers[IMAGE_MOTION_METRIC]:.3f}″ rms, at worst by {worst_arcsec:.3f}″."
     if n_bad_windows:
-        text += f" {n_bad_windows} of {len(window_rows)} windows are bad; in the worst, {worst_axis} shakes at {frequency_hz:.2f} Hz."
+        text += f" {n_bad_windows} of {pluralize(len(window_rows), 'window')} {'is' if n_bad_windows == 1 else 'are'} bad; in the worst, {worst_axis} shakes at {frequency_hz:.2f} Hz."
     if len(window_rows) < n_windows:
         text += f" Windows left out for slews or gaps: {n_windows - len(window_rows)}."
     numbers |= {"worst_motion_arcsec": worst_arcsec, "frequency_hz": frequency_hz, "n_windows": len(window_rows)}

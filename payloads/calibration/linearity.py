@@ -15,6 +15,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.plugin import Frame, PayloadConfig
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
@@ -219,7 +220,9 @@ class BuildLinearity:
             raise PayloadError("the flats are in several filters: their fluxes cannot be compared")
         n_levels = len(set(np.round(times, 6)))
         if n_levels < self.config.min_levels:
-            raise PayloadError(f"{n_levels} exposure times; {self.config.min_levels} are needed", n_levels=n_levels)
+            raise PayloadError(
+                f"{pluralize(n_levels, 'exposure time')}; {self.config.min_levels} are needed", n_levels=n_levels
+            )
         levels_by_exposure = [self._measure_levels(exposure) for exposure in calibrate_each(frame, self._isr, inputs)]
         names = [amp.name for amp in frame.detector.amps]
         measured = np.array([[amp_levels.get(name, np.nan) for amp_levels in levels_by_exposure] for name in names])

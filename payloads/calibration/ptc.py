@@ -22,6 +22,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import as_finite_float
 from payloads.plugin import Frame, PayloadConfig
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -86,7 +87,8 @@ class BuildPtc:
         pairs = find_flat_pairs(inputs)
         if len(pairs) < config.min_pairs:
             raise PayloadError(
-                f"{len(pairs)} pairs of flats of equal exposure time; {config.min_pairs} are needed", n_pairs=len(pairs)
+                f"{pluralize(len(pairs), 'pair')} of flats of equal exposure time; {config.min_pairs} are needed",
+                n_pairs=len(pairs),
             )
         points: dict[str, list[PairPoint]] = {}
         read_noises_adu: dict[str, list[float]] = {}

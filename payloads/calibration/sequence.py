@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from payloads.combine.payload import is_calibrated_alike
 from payloads.isr.payload import Isr
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import PayloadError
 
@@ -84,7 +85,8 @@ def load_input_exposures(
         inputs.append(InputExposure(info, load))
     if len(inputs) < min_count:
         raise PayloadError(
-            f"{len(inputs)} exposures to build {calib_name} from; {min_count} are needed", n_inputs=len(inputs)
+            f"{pluralize(len(inputs), 'exposure')} to build {calib_name} from; {min_count} are needed",
+            n_inputs=len(inputs),
         )
     return inputs
 

@@ -31,6 +31,7 @@ from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
 from payloads.measured import as_finite_float
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame, PayloadConfig
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.errors import PayloadError
 
@@ -122,7 +123,7 @@ class _BuildBase:
         """
         if len(frame.inputs) < self.config.min_inputs:
             raise PayloadError(
-                f"{len(frame.inputs)} exposures to build a {self.kind} from; {self.config.min_inputs} are needed",
+                f"{pluralize(len(frame.inputs), 'exposure')} to build a {self.kind} from; {self.config.min_inputs} are needed",
                 n_inputs=len(frame.inputs),
             )
         frame.valid_from = self.config.valid_from

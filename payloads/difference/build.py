@@ -21,6 +21,7 @@ from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from payloads.mask import MASK_PLANES
 from payloads.quality.measure import SIGMA_TO_FWHM, measure_quality
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 
 CLIP_SIGMA = 5.0
@@ -116,7 +117,7 @@ def build_templates(
         exposures = tuple(exposure_images[0].input_image.exposure_id for exposure_images in exposure_groups)
         empty_report = TileReport(tile, band, exposures, None, False, 0.0, None, "")
         if len(exposure_groups) < min_exposures:
-            yield replace(empty_report, reason=f"only {len(exposure_groups)} of {min_exposures} exposures")
+            yield replace(empty_report, reason=f"only {len(exposure_groups)} of {pluralize(min_exposures, 'exposure')}")
             continue
         yield _build_tile(
             tile,
@@ -202,7 +203,7 @@ def _build_tile(
         del values, variances, quality
     covered_fraction = float(np.mean(coadd_quality < NO_DATA))
     if not (coadd_quality < BAD).any():
-        return replace(empty_report, reason=f"no pixel has {min_exposures} exposures")
+        return replace(empty_report, reason=f"no pixel has {pluralize(min_exposures, 'exposure')}")
     return _store_template(
         tile,
         band,

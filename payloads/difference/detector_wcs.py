@@ -26,6 +26,7 @@ from payloads.astrometry.matching import (
 )
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.difference.tiles import Tile, find_tiles
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
@@ -139,7 +140,9 @@ def fit_detector_wcs(
         if all(value is not None and math.isfinite(value) for value in row)
     ]
     if len(rows) < MIN_STARS:
-        raise PayloadError(f"only {len(rows)} stars have a sky position: {MIN_STARS} are needed")
+        raise PayloadError(
+            f"only {pluralize(len(rows), 'star')} {'has' if len(rows) == 1 else 'have'} a sky position: {MIN_STARS} are needed"
+        )
     x, y, ra, dec = np.array(rows, np.float64).T
     angles = np.column_stack((*pixels_to_field_angle(camera, detector, x, y), np.ones(len(x))))
     points = project(ra, dec, centre_ra_deg=ra_deg, centre_dec_deg=dec_deg)

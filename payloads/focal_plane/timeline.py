@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from payloads.measured import MeasuredDetector, MeasuredExposure
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.times import tai_to_utc
 
 
@@ -57,7 +58,7 @@ def timeline_picture(summary: MeasuredExposure, results: Sequence[MeasuredDetect
     axes.set_ylabel("detectors, by the time of their result")
     axes.set_title(
         f"{summary.camera} {summary.day_obs} {summary.seq_num}: {summary.pipeline}, "
-        f"{summary.n_finished} of {summary.n_expected} detectors"
+        f"{summary.n_finished} of {pluralize(summary.n_expected, 'detector')}"
     )
     axes.margins(y=0.01)
     out = io.BytesIO()

@@ -24,6 +24,7 @@ from payloads.focus.stamps import DonutFile, FittedDonut, FittedPair, from_fits
 from payloads.focus.wavefront import fit_wavefront
 from payloads.focus.wavefront_payload import mean_wavefront
 from rapid.base.runtime.line_process import serve_lines
+from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 
 SAME_STAR_RADIUS_PX = 200.0
@@ -158,7 +159,9 @@ def fit_sites(
     notes: list[str] = []
     for name, extra, intra in _round_robin(pairs):
         if time.monotonic() - begin > budget_s:
-            notes.append(f"{n_possible - len(fitted) - len(notes)} pairs skipped after the timeout of {budget_s:g} s")
+            notes.append(
+                f"{pluralize(n_possible - len(fitted) - len(notes), 'pair')} skipped after the timeout of {budget_s:g} s"
+            )
             break
         try:
             pair = fit_pair(name, extra, intra, optics=optics, band=band)

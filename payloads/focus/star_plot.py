@@ -7,6 +7,8 @@ from typing import Any
 import numpy as np
 from matplotlib.figure import Figure
 
+from rapid.base.text.plurals import pluralize
+
 
 def plot_stars(stars: Mapping[str, Sequence[Any]], *, title: str) -> bytes | None:
     """Draw the FWHM against magnitude and position, and the ellipticities.
@@ -47,7 +49,7 @@ def plot_stars(stars: Mapping[str, Sequence[Any]], *, title: str) -> bytes | Non
     shapes.set(xlabel="e1", ylabel="e2", xlim=(-limit, limit), ylim=(-limit, limit), aspect="equal")
     shapes.grid(alpha=0.3)
 
-    numbers = f"FWHM {median_fwhm:.2f}″, ellipticity {np.hypot(median_e1, median_e2):.3f}, {is_psf.sum()} PSF stars"
+    numbers = f"FWHM {median_fwhm:.2f}″, ellipticity {np.hypot(median_e1, median_e2):.3f}, {pluralize(int(is_psf.sum()), 'PSF star')}"
     figure.suptitle(f"{title}: {numbers}")
     png = BytesIO()
     figure.savefig(png, format="png")

@@ -21,6 +21,7 @@ from payloads.focus.plot import (
 )
 from payloads.focus.stamps import FittedPair
 from payloads.focus.wavefront import NOLL_INDICES
+from rapid.base.text.plurals import pluralize
 
 SITE_COLOURS = (CURVE_COLOUR, POINT_COLOUR, "#e87bb1", "#b39ddb")
 """Colours of up to four sites. More sites share one colour, so that the field's mean stands out."""
@@ -114,7 +115,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         0.0,
         1.015,
         f"aberrations {field.aberration_fwhm_arcsec:.2f}″     focus {field.focus_offset_um:+.1f} ± "
-        f"{field.focus_offset_error_um:.1f} µm     {report.n_pairs} pairs at {len(report.sites)} sites",
+        f"{field.focus_offset_error_um:.1f} µm     {pluralize(report.n_pairs, 'pair')} at {pluralize(len(report.sites), 'site')}",
         transform=zernike_axes.transAxes,
         color=RESULT_COLOUR,
         fontsize=11,

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from markupsafe import Markup, escape
 
 from payloads.night.models import Series
+from rapid.base.text.plurals import pluralize
 
 WIDTH, HEIGHT = 720.0, 190.0
 LEFT_MARGIN, RIGHT_MARGIN, TOP_MARGIN, BOTTOM_MARGIN = 56.0, 12.0, 14.0, 26.0
@@ -81,7 +82,7 @@ def draw_svg_chart(series: Series, *, begin: datetime | None, end: datetime | No
         svg_elements.append(
             f'<g class="band-{band or "none"}"><title>{escape(title)}</title>{error_bar if error else ""}{shape}</g>'
         )
-    label = f"{series.title} through the night, {len(series.points)} exposures"
+    label = f"{series.title} through the night, {pluralize(len(series.points), 'exposure')}"
     return Markup(  # noqa: S704 - only numbers and escaped text
         f'<svg viewBox="0 0 {WIDTH:.0f} {HEIGHT:.0f}" role="img" aria-label="{escape(label)}">{"".join(svg_elements)}</svg>'
     )

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from payloads.raw.apart import decoder
 from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp, Box, Detector
 from rapid.definitions.camera.sections import parse_section as parse_section
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
@@ -149,13 +150,13 @@ def _match_amps_to_hdus(structure: FitsStructure, detector: Detector) -> list[tu
     if not any(name in by_name for name in amp_names) and not named_segments:
         noun = "image" if len(candidates) == 1 else "images"
         raise UnlikeCameraError(
-            f"{len(candidates)} {noun} where the camera's {detector.name} has {len(detector.amps)} amps: "
+            f"{len(candidates)} {noun} where the camera's {detector.name} has {pluralize(len(detector.amps), 'amp')}: "
             "describe them in its `ccd_types`",
             n_images=len(candidates),
         )
     missing = [f"Segment{name}" for name in amp_names if name not in by_name]
     raise CorruptRawError(
-        f"{len(candidates)} segments where {detector.name} has {len(detector.amps)} amps (missing: {', '.join(missing)})",
+        f"{pluralize(len(candidates), 'segment')} where {detector.name} has {pluralize(len(detector.amps), 'amp')} (missing: {', '.join(missing)})",
         missing=missing,
     )
 

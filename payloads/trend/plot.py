@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from payloads.trend.models import DriftMap, Kind, SeriesHistory, TrendEvents, day_obs_to_date
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError
@@ -161,7 +162,7 @@ def plot_map(
     )
     axes.set_title(
         f"{drift.key.camera}: {drift.key.title}\n{day_obs_to_date(drift.first_day)} to {day_obs_to_date(drift.last_day)}, "
-        f"{drift.n_exposures} exposures",
+        f"{pluralize(drift.n_exposures, 'exposure')}",
         fontsize=10,
     )
     return _encode_figure(figure, file_format)

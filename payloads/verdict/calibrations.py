@@ -6,6 +6,7 @@ from typing import Any
 from payloads.measured import as_finite_float
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
+from rapid.base.text.plurals import pluralize
 
 MIN_LIT_LEVEL_E = 200.0
 """Median level below which a failed flat counts as unlit [electron]. The verification test ``LEVEL`` has the same limit."""
@@ -41,7 +42,9 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
     variant = "failed" if judgement is Judgement.BAD else "warning"
     text = finding or (
-        f"{n_failed} of {n_amps} amplifiers failed verification" if n_failed else _describe_test(failures, warnings)
+        f"{n_failed} of {pluralize(n_amps, 'amplifier')} failed verification"
+        if n_failed
+        else _describe_test(failures, warnings)
     )
     median_level_e = as_finite_float(metrics.get("image_median_electron_median"))
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:

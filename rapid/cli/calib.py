@@ -148,7 +148,7 @@ def _verify_exposure(
         raise ConfigurationError("exposure", f"exposure {exposure} has no verification: {reason}") from error
     pipeline_name = results[0].pipeline
     lines = [
-        f"{exposure} {pipeline_name}: {exposure_verification.outcome.value}, {exposure_verification.n_failed_amps} of {exposure_verification.n_amps} amplifiers failed"
+        f"{exposure} {pipeline_name}: {exposure_verification.outcome.value}, {exposure_verification.n_failed_amps} of {pluralize(exposure_verification.n_amps, 'amplifier')} failed"
     ]
     for result in results:
         lines += _format_tests(Verification.from_stored(result.verification), show_passed=show_passed)
@@ -335,7 +335,7 @@ def show(
         return
     verification = Verification.from_stored(record.verification)
     print(
-        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {len(verification.amps)} amplifiers failed"
+        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {pluralize(len(verification.amps), 'amplifier')} failed"
     )
     for line in _format_tests(verification, show_passed=show_passed):
         print(f"  {line}")

@@ -170,7 +170,7 @@ def redo(
     if record.answer is not None and record.answer.redo is not None and not as_json:
         redo_result = record.answer.redo
         print(
-            f"{redo_result.n_redone} of {redo_result.n_results} results redone, of {pluralize(len(redo_result.exposures), 'exposure')}"
+            f"{redo_result.n_redone} of {pluralize(redo_result.n_results, 'result')} redone, of {pluralize(len(redo_result.exposures), 'exposure')}"
         )
         for old_calib_id, new_calib_id in list(redo_result.rebuilt.items())[:MAX_LINES_SHOWN]:
             print(f"  {old_calib_id} -> {new_calib_id}")

@@ -204,8 +204,8 @@ def _format_summary(record: "RequestRecord") -> str:
     progress = record.progress
     n_exposures = progress.exposures_of if progress.exposures_of is not None else "?"
     line = (
-        f"{record.run:24} {record.state.value:10} {progress.exposures_done}/{n_exposures} exposures, "
-        f"{progress.done}/{progress.of} detectors"
+        f"{record.run:24} {record.state.value:10} {progress.exposures_done}/{pluralize(n_exposures, 'exposure')}, "
+        f"{progress.done}/{pluralize(progress.of, 'detector')}"
     )
     return f"{line}  [{record.error.code}] {one_line(record.error.message)}" if record.error else line
 
@@ -215,7 +215,7 @@ def _format_details(record: "RequestRecord") -> str:
     result = record.answer.campaign if record.answer is not None else None
     if result is not None:
         lines.append(
-            f"  {result.n_done} of {result.n_exposures} exposures done, {pluralize(result.n_results, 'result')}, {pluralize(result.n_failed, 'detector')} without a result"
+            f"  {result.n_done} of {pluralize(result.n_exposures, 'exposure')} done, {pluralize(result.n_results, 'result')}, {pluralize(result.n_failed, 'detector')} without a result"
         )
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")

@@ -123,7 +123,7 @@ def compare(
         print(render_text(report).replace("the replay", f"run {after}", 1))
         if verdict_pairs:
             print(
-                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {len(verdict_pairs)} exposures"
+                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {pluralize(len(verdict_pairs), 'exposure')}"
             )
         for pair in changed_verdicts:
             print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")
@@ -143,7 +143,7 @@ def _format_missing(report: "MissingResultsReport") -> str:
     exposures_with_missing_results = report.holes
     for exposure in exposures_with_missing_results:
         lines.append(
-            f"  {exposure.exposure_id}  {exposure.image_type or '?':10} {exposure.pipeline or '-':12} {exposure.n_missing} of {exposure.n_expected} detectors"
+            f"  {exposure.exposure_id}  {exposure.image_type or '?':10} {exposure.pipeline or '-':12} {exposure.n_missing} of {pluralize(exposure.n_expected, 'detector')}"
         )
         for reason, names in exposure.reasons.items():
             detector_list = " ".join(names[:6]) + (f" and {len(names) - 6} more" if len(names) > 6 else "")

@@ -134,6 +134,6 @@ def _format_totals(
     if n_recent := sum(total.n_recent for total in totals.values()):
         hours = policy.min_age // timedelta(hours=1)
         lines.append(
-            f"Files that are kept because they are less than {hours} hours old: {n_recent:,}. See --min-age-hours."
+            f"Files that are kept because they are less than {pluralize(hours, 'hour')} old: {n_recent:,}. See --min-age-hours."
         )
     return lines

@@ -369,7 +369,9 @@ def plan(
     print(
         f"{camera_definition.name}: {pluralize(n_detectors, 'detector')} every {cadence:g} s, {job_s:.2f} s of worker time each ({costs.source})"
     )
-    print(f"pods        {cluster_plan.workers} workers, {normal_latency.busy:.0%} of their time used; {other_pods}")
+    print(
+        f"pods        {pluralize(cluster_plan.workers, 'worker')}, {normal_latency.busy:.0%} of their time used; {other_pods}"
+    )
     print(f"cores       {cluster_plan.cores:.0f}")
     print(f"memory      {cluster_plan.memory_gb:.0f} GB")
     print(f"nodes       {cluster_plan.nodes} of {node_cores} cores and {node_memory:g} GB")
@@ -378,7 +380,7 @@ def plan(
         f"to summary  p50 {normal_latency.p50_s:.1f} s, p90 {normal_latency.p90_s:.1f} s, p99 {normal_latency.p99_s:.1f} s after the first raw"
     )
     print(
-        f"node lost   {cluster_plan.lost_workers} workers down for {failover:g} s: the worst exposure after {latency_after_failure.worst_s:.1f} s, "
+        f"node lost   {pluralize(cluster_plan.lost_workers, 'worker')} down for {failover:g} s: the worst exposure after {latency_after_failure.worst_s:.1f} s, "
         f"{latency_after_failure.n_late} incomplete when the next one starts"
     )
     for line in cluster_plan.advice:

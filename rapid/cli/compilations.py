@@ -5,6 +5,8 @@ import sys
 import time
 from collections.abc import Iterator
 
+from rapid.base.text.plurals import pluralize
+
 CLEAR_LINE = "\r\x1b[K"
 
 
@@ -43,10 +45,10 @@ def show_compilation_progress(*, n_expected: int = 0) -> Iterator[None]:
         name = compilation.kernel.rpartition(".")[2].strip("_")
         activity = "another process compiles" if compilation.is_in_other_process else "compiling"
         n_done = store.count_kernels() if is_cache_empty else compilation.n_compiled
-        progress = f"{n_done} kernels done"
+        progress = f"{pluralize(n_done, 'kernel')} done"
         if n_expected and is_cache_empty and n_done <= n_expected:
             time_left_note = format_time_left(n_done, n_expected, time.monotonic() - begin)
-            progress = f"{n_done} of about {n_expected} kernels done{time_left_note}"
+            progress = f"{n_done} of about {pluralize(n_expected, 'kernel')} done{time_left_note}"
         print(f"Once on this machine: {activity} {name} ({progress})", end="", file=sys.stderr, flush=True)
 
     with watch_compilations(show):

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
 
@@ -71,7 +72,9 @@ def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plo
     if plot is not None:
         print(f"wrote {plot}")
         return
-    print(f"{pattern}{phase_note}: {len(detector_ids)} of {len(camera.detectors)} detectors of {camera.name}\n")
+    print(
+        f"{pattern}{phase_note}: {len(detector_ids)} of {pluralize(len(camera.detectors), 'detector')} of {camera.name}\n"
+    )
     print(draw_text_map(camera, detector_ids))
     print(f"\nnumbers  {document['ranges']}")
     for raft, slots in document["rafts"].items():

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.metrics import describe, metric_catalogue
 from rapid.definitions.pipeline.store import packaged_pipeline_registry
 
@@ -52,5 +53,5 @@ def format_result(document: Mapping[str, Any], *, verbose: bool) -> str:
         ),
     ]
     if len(names) < len(metrics):
-        lines.append(f"  --verbose shows {len(metrics) - len(names)} more numbers.")
+        lines.append(f"  --verbose shows {pluralize(len(metrics) - len(names), 'more number')}.")
     return "\n".join(lines)

@@ -309,7 +309,7 @@ def _format_details(record: RequestRecord) -> str:
         fwhm = exposure.metrics.get("psf_fwhm_arcsec_median")
         fwhm_text = f"   FWHM {fwhm:.2f} arcsec" if isinstance(fwhm, float) else ""
         lines.append(
-            f"  {exposure.exposure_id}  {exposure.pipeline:12} {exposure.n_finished}/{exposure.n_expected} detectors   run {exposure.run}{fwhm_text}"
+            f"  {exposure.exposure_id}  {exposure.pipeline:12} {exposure.n_finished}/{pluralize(exposure.n_expected, 'detector')}   run {exposure.run}{fwhm_text}"
         )
         lines += [f"      {one_line(exposure.verdict.text)}"] if exposure.verdict else []
         lines += [f"      {name}: {reason}" for name, reason in list(exposure.not_finished.items())[:10]]
@@ -336,7 +336,7 @@ def _format_details(record: RequestRecord) -> str:
         calib = result.calib
         outcome_text = "passed" if calib.passed else "FAILED"
         lines.append(
-            f"  {calib.kind} of {len(calib.inputs)} exposures, {pluralize(len(calib.calib_ids), 'detector')}: {outcome_text} ({pluralize(calib.n_amps, 'amplifier')})"
+            f"  {calib.kind} of {pluralize(len(calib.inputs), 'exposure')}, {pluralize(len(calib.calib_ids), 'detector')}: {outcome_text} ({pluralize(calib.n_amps, 'amplifier')})"
         )
         lines += [f"      {name}: {', '.join(amps)}" for name, amps in calib.failing_amps.items()]
         lines += [f"      {name}: not tested, {reason}" for name, reason in calib.not_tested.items()]

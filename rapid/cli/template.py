@@ -115,7 +115,7 @@ def build(
         _print_rejected_images(rejected_images)
         n_made = sum(report.version is not None for report in reports)
         n_new = sum(report.is_new for report in reports)
-        print(f"{n_made} templates in {folder}, {n_new} of them new")
+        print(f"{pluralize(n_made, 'template')} in {folder}, {n_new} of them new")
     if not any(report.version is not None for report in reports):
         raise typer.Exit(1)
 
@@ -194,7 +194,9 @@ def list_templates(
             ]
         )
         return
-    print(f"{len(records)} templates, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}")
+    print(
+        f"{pluralize(len(records), 'template')}, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}"
+    )
     if n_mirrored := sum(record.is_mirrored for record in records):
         print(f"{n_mirrored} of them have a mirrored sky and are not used: build them again")
     for record in records[:MAX_LINES_SHOWN]:

@@ -1,5 +1,6 @@
 """Read bucket notifications from Kafka topics, as the S3 servers Ceph and MinIO send them."""
 
+from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 from rapid.ingest.http import NotificationEndpoint
 from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
@@ -26,6 +27,6 @@ class NotificationTopics:
         parse_json_value(value)
         receipt = await self._endpoint.accept(value)
         if receipt.n_bad or receipt.n_refused:
-            reason = f"{receipt.n_bad} bad records, {receipt.n_refused} without the shared secret"
+            reason = f"{pluralize(receipt.n_bad, 'bad record')}, {receipt.n_refused} without the shared secret"
             raise PayloadError(f"{reason}; {receipt.n_taken} taken")
         return RecordOutcome.TAKEN if receipt.n_taken else RecordOutcome.IGNORED

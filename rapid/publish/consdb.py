@@ -21,6 +21,7 @@ import structlog
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, load_columns, make_tables
@@ -137,7 +138,7 @@ class ConsDBClient(ResultsDestination):
                 except RefusedError as error:
                     refused.append(f"{table} {detector}".rstrip() + f": {error.message}")
         if refused:
-            suffix = f" (and {len(refused) - 1} more rows)" if len(refused) > 1 else ""
+            suffix = f" (and {pluralize(len(refused) - 1, 'more row')})" if len(refused) > 1 else ""
             raise RefusedError(f"{refused[0]}{suffix}")
 
     def _find_outdated(self, table: str, day_obs: int, seq_num: int, rows: Mapping[str, Row]) -> dict[str, Row]:

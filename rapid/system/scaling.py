@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.errors import RapidError, StoreError
@@ -122,7 +123,10 @@ class WorkerScaler:
                 self._supervisor.scale(target)
                 state, outcome = OrderState.DONE, f"{n_before} before, {target} now"
             else:
-                state, outcome = OrderState.FAILED, f"this machine can run 1 to {self._max_workers} workers"
+                state, outcome = (
+                    OrderState.FAILED,
+                    f"this machine can run 1 to {pluralize(self._max_workers, 'worker')}",
+                )
             log.info("workers scaled", before=n_before, target=target, by=order.author, outcome=outcome)
             store.end(order.id, state, outcome, now=datetime.now(UTC))
             self._write_heartbeat(store)

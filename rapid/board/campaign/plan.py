@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from rapid.base.text.known_names import find_closest
+from rapid.base.text.plurals import pluralize
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.errors import BadRequestError, NotFoundError, RapidError, RawError
 from rapid.outside.arrival.listing import ExposureRaws
@@ -142,7 +143,8 @@ def choose_exposures(
             (name for name in ("where", "exposures", "image_types", "exclude") if getattr(select, name)), "nights"
         )
         raise BadRequestError(
-            f"select.campaign.{field_name}", f"leaves none of the {len(candidates)} exposures of these nights"
+            f"select.campaign.{field_name}",
+            f"leaves none of the {pluralize(len(candidates), 'exposure')} of these nights",
         )
     return sorted(chosen, key=lambda item: item.exposure_id, reverse=True)
 

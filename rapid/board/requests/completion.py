@@ -9,6 +9,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
+from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
 
 MAX_NAMES_SHOWN = 8
@@ -59,7 +60,7 @@ class MissingInputs(FrozenModel):
             for exposure_id, names in list(self.raws.items())[:3]
         ]
         if len(self.raws) > 3:
-            parts.append(f"raws of {len(self.raws) - 3} more exposures")
+            parts.append(f"raws of {pluralize(len(self.raws) - 3, 'more exposure')}")
         return ", ".join(parts)
 
 

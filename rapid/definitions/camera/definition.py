@@ -13,6 +13,7 @@ from typing import Any, Literal
 
 from pydantic import Field, model_validator
 
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose
 from rapid.definitions.camera.readout import Readout
@@ -59,7 +60,9 @@ class AmpRow(FiniteFrozenModel):
     def _check_flips(self) -> "AmpRow":
         for axis, flips in (("x", self.flip_x), ("y", self.flip_y)):
             if isinstance(flips, tuple) and len(flips) != len(self.amps):
-                raise ValueError(f"flip_{axis} has {len(flips)} values for {len(self.amps)} amps")
+                raise ValueError(
+                    f"flip_{axis} has {pluralize(len(flips), 'value')} for {pluralize(len(self.amps), 'amp')}"
+                )
         return self
 
 

@@ -10,6 +10,7 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from rapid.base.text.known_names import find_closest
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 
 if TYPE_CHECKING:
@@ -75,7 +76,11 @@ def check_exposure_id(exposure_id: int) -> int:
             raise ValueError
         parse_day(exposure_id_to_day_obs(exposure_id) if n_digits == ID_DIGITS else str(exposure_id)[:8])
     except ValueError:
-        reason = f"it has {n_digits} digits, not {ID_DIGITS}" if n_digits != ID_DIGITS else "its day is not valid"
+        reason = (
+            f"it has {pluralize(n_digits, 'digit')}, not {ID_DIGITS}"
+            if n_digits != ID_DIGITS
+            else "its day is not valid"
+        )
         raise ValueError(f"{exposure_id} is not an exposure id: {reason} (e.g. 2026112000012)") from None
     return exposure_id
 

@@ -4,6 +4,7 @@
 or raises a specific error.
 """
 
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import find_detector_hdus, split_uri
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
@@ -46,7 +47,7 @@ def read_info(
         structure.primary, segment=images[0].header if images else None, camera=camera, name=parse_raw_name(uri)
     )
     if not images:
-        raise CorruptRawError(f"no image among {len(structure.hdus)} HDUs", n_hdus=len(structure.hdus))
+        raise CorruptRawError(f"no image among {pluralize(len(structure.hdus), 'HDU')}", n_hdus=len(structure.hdus))
     return info, structure
 
 

@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
 from rapid.board.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
@@ -87,7 +88,9 @@ class MissingExposureFinder:
         names = [f"{exposure_id % 100_000:06d}" for exposure_id in exposure_ids] or self._list_skipped_visits(
             now, visits
         )
-        overflow_text = f" and {len(names) - MAX_IDS_SHOWN} earlier ones" if len(names) > MAX_IDS_SHOWN else ""
+        overflow_text = (
+            f" and {pluralize(len(names) - MAX_IDS_SHOWN, 'earlier one')}" if len(names) > MAX_IDS_SHOWN else ""
+        )
         detail = ", ".join(names[-MAX_IDS_SHOWN:]) + overflow_text
         return Reading(at=now, value=len(names), exposure_id=max(exposure_ids, default=None), detail=detail)
 

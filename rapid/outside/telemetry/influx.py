@@ -14,6 +14,7 @@ from pydantic import BaseModel, Field, ValidationError
 from payloads.mount.metrics import AxisSamples, HexapodSamples, mount_metrics
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
+from rapid.base.text.plurals import pluralize
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatistic
@@ -174,7 +175,9 @@ class TelemetryReader:
         if gap_s > self.config.max_gap_s:
             raise TelemetryError(f"{axis.measurement} has no sample for {gap_s:.1f} s of the exposure")
         if n_samples < self.config.min_rate_hz * duration_s:
-            raise TelemetryError(f"{axis.measurement} has {n_samples} samples in {duration_s:.1f} s: too few")
+            raise TelemetryError(
+                f"{axis.measurement} has {pluralize(n_samples, 'sample')} in {duration_s:.1f} s: too few"
+            )
         return samples
 
     def _query(self, statements: Sequence[str]) -> list[_Series]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pydantic import TypeAdapter
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.text.plurals import pluralize
 from rapid.errors import RefusedError, StoreError
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage, checksum
@@ -90,4 +91,4 @@ class MetricDestination(ResultsDestination):
             raise DeferredError(error)
         if progress.refused:
             reason, _ = progress.refused.most_common(1)[0]
-            raise RefusedError(f"{progress.refused.total()} documents refused: {reason}")
+            raise RefusedError(f"{pluralize(progress.refused.total(), 'document')} refused: {reason}")

@@ -72,7 +72,7 @@ def _describe_quality(night: Night) -> str:
 def _describe_processing(night: Night) -> str:
     if not night.exposures:
         return ""
-    lines = [f"Processed: {night.n_complete} of {len(night.exposures)} exposures with every detector"]
+    lines = [f"Processed: {night.n_complete} of {pluralize(len(night.exposures), 'exposure')} with every detector"]
     for summary in night.exposures:
         if summary.n_finished < summary.n_expected:
             states = [status.state for status in summary.detectors.values()]

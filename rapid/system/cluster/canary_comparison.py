@@ -10,6 +10,8 @@ import statistics
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+from rapid.base.text.plurals import pluralize
+
 MAD_TO_SIGMA = 1.4826
 MAX_SIGMA = 5.0
 """Significance above which a change in a metric's offset stops the update, in standard deviations."""
@@ -65,7 +67,9 @@ def compare_versions(
     n_before, n_after = len({row.exposure for row in before}), len({row.exposure for row in after})
     findings: list[str] = []
     if n_after < min_exposures:
-        findings.append(f"{n_after} exposures since the update; {min_exposures} are needed for a comparison")
+        findings.append(
+            f"{pluralize(n_after, 'exposure')} since the update; {min_exposures} are needed for a comparison"
+        )
     canary_after = [row for row in after if row.detector in canary_detectors]
     canary_before = [row for row in before if row.detector in canary_detectors]
     failed_fraction, failed_fraction_before = _failed_fraction(canary_after), _failed_fraction(canary_before)

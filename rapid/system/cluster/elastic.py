@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from pydantic import AliasChoices, Field, model_validator
 
+from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
 from rapid.errors import RapidError
 
@@ -140,7 +141,7 @@ class ScalingDecider:
                 return max(current_size, 1), f"{load.backlog + load.current} jobs are waiting, and there is no worker"
             return current_size, "the run time of a job is not known yet"
         n_for_backlog = math.ceil(load.backlog * load.job_s / policy.drain_s)
-        reason = f"{load.backlog} jobs of backlog at {load.job_s:.2f} s need {n_for_backlog} workers for {policy.drain_s:.0f} s"
+        reason = f"{load.backlog} jobs of backlog at {load.job_s:.2f} s need {pluralize(n_for_backlog, 'worker')} for {policy.drain_s:.0f} s"
         n_for_current = 0
         if load.cadence_s is not None and load.current:
             needed = math.ceil(load.current * load.job_s / (policy.cadence_fraction * load.cadence_s))
@@ -149,7 +150,7 @@ class ScalingDecider:
             n_for_current = max(needed - n_other_workers, 0)
             reason += (
                 f"; {load.current} current jobs would take {predicted_s:.1f} s of a cadence of {load.cadence_s:.1f} s"
-                f" and need {n_for_current} in this group, in addition to {n_other_workers} others"
+                f" and need {n_for_current} in this group, in addition to {pluralize(n_other_workers, 'other')}"
             )
         return max(n_for_backlog, n_for_current), reason
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import RapidError, RefusedError, StoreError
@@ -149,7 +150,7 @@ def drain(cluster: Cluster, pods: Sequence[Pod], *, timeout_s: float, report: Pr
         return not waiting and not evicted_ids & {pod.uid or pod.name for pod in current_pods}
 
     try:
-        cluster.wait_for(are_gone, timeout_s=timeout_s, what=f"{len(pods)} pods gone")
+        cluster.wait_for(are_gone, timeout_s=timeout_s, what=f"{pluralize(len(pods), 'pod')} gone")
     except StoreError as error:
         if waiting:
             names = ", ".join(pod.name for pod in waiting)
@@ -176,7 +177,9 @@ def roll_out(
         comparison was made, and the update continues as soon as the canary's pods are ready.
     """
     first_ordinal = max(group.n_desired - canary.n_pods, 0)
-    report(f"{group.name}: {canary.n_pods} of {group.n_desired} pods first, {len(canary.detectors)} detectors")
+    report(
+        f"{group.name}: {canary.n_pods} of {pluralize(group.n_desired, 'pod')} first, {pluralize(len(canary.detectors), 'detector')}"
+    )
     cluster.set_version(group.name, image=image, partition=first_ordinal)
     comparison = None
     try:

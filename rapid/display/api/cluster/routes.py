@@ -13,6 +13,7 @@ from fastapi import APIRouter, Depends, Query
 
 from rapid.base.http.access import Access, Principal
 from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES
+from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.worker_stats import read_worker_stats
 from rapid.board.publishing.store import get_status
@@ -113,6 +114,8 @@ def cluster_routes(
             if supervisor is None:
                 raise NotFoundError("supervisor", spec.target)
             if (spec.value or 0) > supervisor.max_workers:
-                raise BadRequestError("value", f"{supervisor.name} can run at most {supervisor.max_workers} workers")
+                raise BadRequestError(
+                    "value", f"{supervisor.name} can run at most {pluralize(supervisor.max_workers, 'worker')}"
+                )
 
     return router

@@ -8,6 +8,7 @@ import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { clock, DASH, day, span } from "../shared/format.js";
 import { startLive } from "../shared/live.js";
 import { makeCard, makeStateCards } from "../widgets/cards.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const FINAL = ["done", "failed", "cancelled", "expired", "refused"];
@@ -40,14 +41,14 @@ function bar({ progress, state }) {
   const width = of ? (100 * done) / of : 0;
   return [
     el("span", { class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuemax": of ?? 0, "aria-valuenow": done, "aria-label": "exposures" }, el("i", { style: `width:${width}%`, class: FINAL.includes(state) && state !== "done" ? "failed" : null })),
-    el("span", {}, of === null ? DASH : `${done}/${of}`), " ", el("span", { class: "dim" }, `${progress.done}/${progress.of} CCDs`),
+    el("span", {}, of === null ? DASH : `${done}/${of}`), " ", el("span", { class: "dim" }, `${progress.done}/${counted(progress.of)}`),
   ];
 }
 
 function outcome({ error, answer }) {
   if (error) return error.message;
   if (!answer) return "";
-  return `${answer.n_done} of ${answer.n_exposures} exposures complete, ${answer.n_results} results${answer.n_failed ? `, ${counted(answer.n_failed)} without a result` : ""}`;
+  return `${answer.n_done} of ${pluralize(answer.n_exposures, "exposure")} complete, ${pluralize(answer.n_results, "result")}${answer.n_failed ? `, ${counted(answer.n_failed)} without a result` : ""}`;
 }
 
 const HEADS = ["State", "Campaign", "Exposures", "Outcome", "Author", "Started (UTC)"];

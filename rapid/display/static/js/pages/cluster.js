@@ -9,6 +9,7 @@ import { latencyBar } from "../widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "../widgets/workplane.js";
 import { sourceTitle } from "../shared/stream.js";
 import { pluralize, workerModeNote } from "../shared/titles.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const plane = new WorkPlane($("#plane"), data.camera, { onPick: (id) => highlight(id) });
@@ -60,7 +61,7 @@ function showScaling() {
     const n = el("input", { type: "number", min: 1, max: one.max_workers, value: one.n_workers, required: true, "aria-label": `Workers of ${one.name}` });
     return el("form", { class: "scale-form", onsubmit: (event) => {
       event.preventDefault();
-      order({ kind: "scale", target: one.name, value: Number(n.value) }, `Run ${n.value} instead of ${one.n_workers} workers on ${one.host}?`);
+      order({ kind: "scale", target: one.name, value: Number(n.value) }, `Run ${n.value} instead of ${pluralize(one.n_workers, "worker")} on ${one.host}?`);
     } }, el("span", {}, `${one.name}: `), n, el("span", { class: "dim" }, `workers (maximum ${one.max_workers})`), el("button", {}, "Scale…"));
   }) : [el("p", { class: "dim" }, "The number of workers cannot be changed from here. It is set where they were started: in Kubernetes, or by hand.")]));
 }

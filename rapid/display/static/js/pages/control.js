@@ -9,6 +9,7 @@ import { PaintPlane } from "../widgets/paintplane.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { changeSourceTitle } from "../shared/titles.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const camera = { ...data.camera, amps: data.amps };
@@ -49,7 +50,7 @@ function describe() {
   const n = science.filter((place) => plane.selected.has(place.id)).length;
   const off = science.filter((place) => plane.selected.has(place.id) && plane.off.has(place.id)).length;
   const others = plane.selected.size - n;
-  setText($("#plane-note"), [`${n} of ${science.length} science CCDs`, others && `${others} others`, off && `${off} of them excluded`].filter(Boolean).join(", "));
+  setText($("#plane-note"), [`${n} of ${pluralize(science.length, "science CCD")}`, others && pluralize(others, "other"), off && `${off} of them excluded`].filter(Boolean).join(", "));
 }
 
 // ---- the pattern, as the server understands it ---------------------------------------------------

@@ -8,6 +8,7 @@ import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
 import { sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
@@ -55,7 +56,7 @@ function showSweep() {
     $("#sweep-facts").replaceChildren();
     return;
   }
-  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: `Seq ${seq(point.seq_num)}`, tip: [`${point.n_finished} of ${point.n_expected} CCDs`, ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["outlier, not used in the fit"] : [])] }));
+  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: `Seq ${seq(point.seq_num)}`, tip: [`${point.n_finished} of ${pluralize(point.n_expected, "CCD")}`, ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["outlier, not used in the fit"] : [])] }));
   const best = asPosition(sweep.best_focus_mm);
   const [bestUm, errorUm] = [sweep.best_focus_mm, sweep.best_focus_error_mm].map((mm) => mm && 1000 * mm);
   sweepPlot.show({
@@ -122,7 +123,7 @@ async function showWavefront() {
     series: [...perSite, { name: "global fit", shape: few ? "ring" : "dot", colour: few ? hue.grey : hue.blue, joined: true, points: front.noll.map((j, k) => ({ x: j, y: front.zernikes_um[k], e: front.errors_um[k], title: `global fit Z${j}` })) }],
     empty: front.note ?? "No Zernikes",
   });
-  $("#front-legend").replaceChildren(...(few ? front.sites.map((site, at) => el("span", {}, el("i", { class: shapes[at][0], style: `--hue: ${shapes[at][1]}` }), site.name)) : [el("span", {}, el("i", { class: "ring", style: `--hue: ${hue.grey}` }), `${front.sites.length} CCDs`)]),
+  $("#front-legend").replaceChildren(...(few ? front.sites.map((site, at) => el("span", {}, el("i", { class: shapes[at][0], style: `--hue: ${shapes[at][1]}` }), site.name)) : [el("span", {}, el("i", { class: "ring", style: `--hue: ${hue.grey}` }), `${pluralize(front.sites.length, "CCD")}`)]),
     el("span", {}, el("i", { class: few ? "ring" : "dot", style: `--hue: ${few ? hue.grey : hue.blue}` }), "fit to all sensors, at the field centre"));
   $("#front-facts").replaceChildren(
     fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from the defocus term Z4"),

@@ -11,6 +11,7 @@ import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { makeStateCards } from "../widgets/cards.js";
 import { makeRequestResult } from "../widgets/request_result.js";
+import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const { camera } = data;
@@ -74,10 +75,10 @@ function bar(record) {
   const { progress } = record;
   const isFinal = FINAL.includes(record.state);
   const width = progress.of ? (100 * progress.done) / progress.of : 0;
-  const exposures = progress.exposures_of === null ? (progress.exposures_done ? `exposures: ${progress.exposures_done}` : "") : `${progress.exposures_done}/${progress.exposures_of} exposures`;
+  const exposures = progress.exposures_of === null ? (progress.exposures_done ? `exposures: ${progress.exposures_done}` : "") : `${progress.exposures_done}/${pluralize(progress.exposures_of, "exposure")}`;
   return [
     el("span", { class: "bar", role: "progressbar", "aria-valuemin": 0, "aria-valuemax": progress.of, "aria-valuenow": progress.done, "aria-label": "CCDs" }, el("i", { style: `width:${width}%`, class: isFinal && record.state !== "done" ? "failed" : null })),
-    progress.of ? el("div", {}, `${progress.done}/${progress.of} CCDs`) : "", el("div", { class: "dim" }, exposures),
+    progress.of ? el("div", {}, `${progress.done}/${pluralize(progress.of, "CCD")}`) : "", el("div", { class: "dim" }, exposures),
   ];
 }
 
@@ -98,8 +99,8 @@ function headline(answer) {
   if (answer.focus?.focuser_unit) parts.push(`best focus ${Math.round(answer.focus.best_focus_position)} ${answer.focus.focuser_unit}`);
   else if (answer.focus) parts.push(`best focus ${number(answer.focus.best_focus_mm, 3)} ± ${number(answer.focus.best_focus_error_mm, 3)} mm`);
   if (answer.donut_pair) parts.push(Object.entries(answer.donut_pair).filter(([, value]) => typeof value === "number").slice(0, 2).map(([key, value]) => quantityText(key, value)).join(", "));
-  if (answer.calib) parts.push(answer.calib.passed ? `● ${answer.calib.kind} passed, ${answer.calib.n_amps} amplifiers` : `✕ ${answer.calib.kind} failed: ${Object.keys(answer.calib.failing_amps).length} CCDs`);
-  if (answer.campaign) parts.push(`${answer.campaign.n_done} of ${answer.campaign.n_exposures} exposures, ${answer.campaign.n_failed} CCDs without a result`);
+  if (answer.calib) parts.push(answer.calib.passed ? `● ${answer.calib.kind} passed, ${pluralize(answer.calib.n_amps, "amplifier")}` : `✕ ${answer.calib.kind} failed: ${pluralize(Object.keys(answer.calib.failing_amps).length, "CCD")}`);
+  if (answer.campaign) parts.push(`${answer.campaign.n_done} of ${pluralize(answer.campaign.n_exposures, "exposure")}, ${pluralize(answer.campaign.n_failed, "CCD")} without a result`);
   if (!parts.length) parts.push(`${answer.exposures.length} ${answer.exposures.length === 1 ? "exposure" : "exposures"}, ${answer.is_complete ? "complete" : "partial"}`);
   const judged = answer.exposures.map((one) => one.verdict).filter(Boolean);
   if (judged.length === 1) parts.push([WORDS[judged[0].judgement], judged[0].reason].filter(Boolean).join(": "));

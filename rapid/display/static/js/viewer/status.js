@@ -3,6 +3,7 @@
 import { isProcessed } from "./exposuredata.js";
 import { STORED_SCALE } from "./layer.js";
 import { CHOICES } from "./viewstate.js";
+import { pluralize } from "../shared/plurals.js";
 
 export function statusOf({ visible, cache, state, row }, scale, { missing, skipped }) {
   if (!visible.length) return "no CCD is in view; ⤢ shows all";
@@ -18,7 +19,7 @@ export function statusOf({ visible, cache, state, row }, scale, { missing, skipp
   const unmeasured = namesOf(visible.filter((shown) => !isProcessed(shown.ccd)).map((shown) => ({ shown })));
   return [
     `${CHOICES.correction[correction] ?? "template"}${isCalibrated ? ", sky-subtracted" : ""}, ${scale > 1 ? `binned ${scale} × ${scale}` : "full resolution"}`,
-    skipped.length ? `${skipped.length} unprocessed CCDs: zoom in, or choose them under “more”` : unmeasured.length && `${some(unmeasured)}: not measured, shown from the raw`,
+    skipped.length ? `${pluralize(skipped.length, "unprocessed CCD")}: zoom in, or choose them under “more”` : unmeasured.length && `${some(unmeasured)}: not measured, shown from the raw`,
     isStored && row?.rows_note && `${row.rows_note}: zoom in to fill the gaps`,
     ccd.sky && !ccd.is_angle_known && "▲ north is only assumed: the header has no ROTPA or WCS",
     state.smooth !== "0" && "smoothed",

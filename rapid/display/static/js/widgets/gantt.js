@@ -2,6 +2,7 @@
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { number } from "../shared/format.js";
+import { pluralize } from "../shared/plurals.js";
 
 const [LEFT, RIGHT, FOOT, TOP] = [92, 12, 20, 5];
 const STEPS = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600];
@@ -43,7 +44,7 @@ export class Gantt {
     this.rowPx = Math.max(2.2, Math.min(18, 400 / Math.max(this.lanes.length, 1)));
     this.canvas.style.height = `${Math.ceil(this.lanes.length * this.rowPx + TOP + FOOT + 4)}px`;
     const last = Number.isFinite(this.range[1]) ? number(this.range[1], 1) : "0";
-    this.canvas.setAttribute("aria-label", `${this.lanes.length} rows; processing ended after ${last} s, counted from the ${this.zeroIs === "posted" ? "arrival of the first file" : this.zeroIs}`);
+    this.canvas.setAttribute("aria-label", `${pluralize(this.lanes.length, "row")}; processing ended after ${last} s, counted from the ${this.zeroIs === "posted" ? "arrival of the first file" : this.zeroIs}`);
     this.paint();
     return this.steps.map((name, at) => [name, HUES[at % HUES.length]]);
   }

@@ -4,6 +4,7 @@ import { $, getJSON, setText } from "../shared/dom.js";
 import { productUrl } from "./picture.js";
 import { ScaleBar } from "./scale.js";
 import { WhiskerPlot } from "./whiskers.js";
+import { pluralize } from "../shared/plurals.js";
 
 export class PsfPanel {
   constructor(panel, camera) {
@@ -35,6 +36,6 @@ export class PsfPanel {
       button.setAttribute("aria-pressed", String((button.dataset.frame === "altaz") === this.isAltaz));
     });
     this.plot.show(this.map, this.isAltaz);
-    setText($("#psf-note"), `Lines: PSF ellipticity at ${this.map.whiskers.length} positions. Colour: FWHM.`);
+    setText($("#psf-note"), `Lines: PSF ellipticity at ${pluralize(this.map.whiskers.length, "position")}. Colour: FWHM.`);
   }
 }

@@ -5,6 +5,7 @@ import { ColourScale } from "../shared/colours.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { formatSize, sizeUnit } from "../shared/sizes.js";
+import { pluralize } from "../shared/plurals.js";
 
 const REFERENCES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5]; // possible ellipticities of the reference whisker
 const PART = 0.05; // its length as a fraction of the focal plane's width
@@ -30,7 +31,7 @@ export class WhiskerPlot {
     const sizes = (map?.whiskers ?? []).map((whisker) => whisker.fwhm_arcsec);
     this.colours = new ColourScale(sizes, {});
     this.onScale(this.colours, { title: "FWHM", unit: sizeUnit(), decimals: 2 }, null);
-    this.canvas.setAttribute("aria-label", `PSF ellipticity in the ${this.isAltaz ? "alt-az" : "camera"} frame, ${sizes.length} positions`);
+    this.canvas.setAttribute("aria-label", `PSF ellipticity in the ${this.isAltaz ? "alt-az" : "camera"} frame, ${pluralize(sizes.length, "position")}`);
     this.paint();
   }
 
@@ -116,7 +117,7 @@ export class WhiskerPlot {
     const { whisker } = best;
     const [e1, e2] = this.isAltaz ? [whisker.e1_altaz, whisker.e2_altaz] : [whisker.e1, whisker.e2];
     return showTip(event,
-      el("div", {}, el("b", {}, this.names.get(whisker.detector) ?? String(whisker.detector)), el("span", { class: "dim" }, ` ${whisker.n_stars} stars`)),
+      el("div", {}, el("b", {}, this.names.get(whisker.detector) ?? String(whisker.detector)), el("span", { class: "dim" }, ` ${pluralize(whisker.n_stars, "star")}`)),
       el("div", {}, `FWHM ${formatSize(whisker.fwhm_arcsec)}`),
       el("div", {}, `e1 ${number(e1, 3)}  e2 ${number(e2, 3)}`));
   }

@@ -108,7 +108,7 @@ async def test_a_refused_result_stays_failed_until_the_next_start_and_blocks_not
     assert (sink.exposures(), sink.exposures("detector")) == ([1, 2], [])
     assert delivery.status.n_dead == 2
     (letter, _) = DeliveryLedger(results.engine).list_rejected("told", "LSSTCam")
-    assert letter.error == "1 documents refused: refused"
+    assert letter.error == "1 document refused: refused"
     sink.refuses = ""
     await deliver(make_delivery(sink, results), results)
     assert sink.exposures("detector") == [1, 2]
