@@ -202,9 +202,9 @@ def _wait_and_print(client: "RapidClient", request_id: str, *, wait: bool, timeo
 
 def _format_summary(record: "RequestRecord") -> str:
     progress = record.progress
-    n_exposures = progress.exposures_of if progress.exposures_of is not None else "?"
+    total = "? exposures" if progress.exposures_of is None else pluralize(progress.exposures_of, "exposure")
     line = (
-        f"{record.run:24} {record.state.value:10} {progress.exposures_done}/{pluralize(n_exposures, 'exposure')}, "
+        f"{record.run:24} {record.state.value:10} {progress.exposures_done}/{total}, "
         f"{progress.done}/{pluralize(progress.of, 'detector')}"
     )
     return f"{line}  [{record.error.code}] {one_line(record.error.message)}" if record.error else line

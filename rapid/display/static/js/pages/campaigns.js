@@ -8,7 +8,7 @@ import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { clock, DASH, day, span } from "../shared/format.js";
 import { startLive } from "../shared/live.js";
 import { makeCard, makeStateCards } from "../widgets/cards.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 const data = boot();
 const FINAL = ["done", "failed", "cancelled", "expired", "refused"];

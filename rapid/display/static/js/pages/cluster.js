@@ -9,7 +9,6 @@ import { latencyBar } from "../widgets/latency_bar.js";
 import { CONDITIONS, WorkPlane } from "../widgets/workplane.js";
 import { sourceTitle } from "../shared/stream.js";
 import { pluralize, workerModeNote } from "../shared/titles.js";
-import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const plane = new WorkPlane($("#plane"), data.camera, { onPick: (id) => highlight(id) });

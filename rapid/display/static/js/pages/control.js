@@ -8,8 +8,7 @@ import { clock, DASH } from "../shared/format.js";
 import { PaintPlane } from "../widgets/paintplane.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
-import { changeSourceTitle } from "../shared/titles.js";
-import { pluralize } from "../shared/plurals.js";
+import { changeSourceTitle, pluralize } from "../shared/titles.js";
 
 const data = boot();
 const camera = { ...data.camera, amps: data.amps };

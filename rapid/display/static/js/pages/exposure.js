@@ -25,8 +25,7 @@ import { summaryNumbers } from "../widgets/summarynumbers.js";
 import { evidence, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
-import { describeMetric, detectorStateTitle, fieldTitle, productTitle, stepTitle } from "../shared/titles.js";
-import { pluralize } from "../shared/plurals.js";
+import { describeMetric, detectorStateTitle, fieldTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
 
 const data = boot();
 const { camera } = data;

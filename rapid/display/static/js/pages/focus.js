@@ -8,7 +8,6 @@ import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
 import { sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
-import { pluralize } from "../shared/plurals.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);

@@ -11,7 +11,7 @@ import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { makeStateCards } from "../widgets/cards.js";
 import { makeRequestResult } from "../widgets/request_result.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 const data = boot();
 const { camera } = data;

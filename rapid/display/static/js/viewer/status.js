@@ -3,7 +3,7 @@
 import { isProcessed } from "./exposuredata.js";
 import { STORED_SCALE } from "./layer.js";
 import { CHOICES } from "./viewstate.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 export function statusOf({ visible, cache, state, row }, scale, { missing, skipped }) {
   if (!visible.length) return "no CCD is in view; ⤢ shows all";

@@ -2,7 +2,7 @@
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { number } from "../shared/format.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 const [LEFT, RIGHT, FOOT, TOP] = [92, 12, 20, 5];
 const STEPS = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600];

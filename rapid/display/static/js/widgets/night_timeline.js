@@ -3,7 +3,7 @@
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { clock, firstOf, markOf, number, seq, taiMs, utcMs } from "../shared/format.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 import { findEvents, findFaultPeriods, makeSeries, placeOnAxis, valueRange } from "./timeline_data.js";
 import {
   drawAnnotations,

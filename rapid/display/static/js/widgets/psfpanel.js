@@ -4,7 +4,7 @@ import { $, getJSON, setText } from "../shared/dom.js";
 import { productUrl } from "./picture.js";
 import { ScaleBar } from "./scale.js";
 import { WhiskerPlot } from "./whiskers.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 export class PsfPanel {
   constructor(panel, camera) {

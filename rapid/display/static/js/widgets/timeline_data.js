@@ -1,7 +1,7 @@
 // Derive what the timeline shows from the rows of a night: series, fault periods and events.
 
 import { firstOf, number, utcMs } from "../shared/format.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 import { whenOf } from "./charts.js";
 
 /** @import { ExposureRow, LogEntry, Tile } from "../shared/types.js" */

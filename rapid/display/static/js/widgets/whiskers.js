@@ -5,7 +5,7 @@ import { ColourScale } from "../shared/colours.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { number } from "../shared/format.js";
 import { formatSize, sizeUnit } from "../shared/sizes.js";
-import { pluralize } from "../shared/plurals.js";
+import { pluralize } from "../shared/titles.js";
 
 const REFERENCES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5]; // possible ellipticities of the reference whisker
 const PART = 0.05; // its length as a fraction of the focal plane's width

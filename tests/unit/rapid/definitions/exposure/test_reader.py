@@ -66,7 +66,7 @@ def test_a_raw_of_another_camera_than_expected_is_refused():
 
 def test_a_raw_without_an_image_is_corrupt():
     header = header_bytes({"SIMPLE": True, "BITPIX": 8, "NAXIS": 0, **lsstcam_header()})
-    with pytest.raises(CorruptRawError, match="no image among 1 HDU$"):
+    with pytest.raises(CorruptRawError, match=r"no image among 1 HDU$"):
         read_info(header, uri="x.fits")
 
 
