@@ -60,7 +60,7 @@ function showScaling() {
     const n = el("input", { type: "number", min: 1, max: one.max_workers, value: one.n_workers, required: true, "aria-label": `Workers of ${one.name}` });
     return el("form", { class: "scale-form", onsubmit: (event) => {
       event.preventDefault();
-      order({ kind: "scale", target: one.name, value: Number(n.value) }, `Run ${n.value} instead of ${one.n_workers} workers on ${one.host}?`);
+      order({ kind: "scale", target: one.name, value: Number(n.value) }, `Run ${n.value} instead of ${pluralize(one.n_workers, "worker")} on ${one.host}?`);
     } }, el("span", {}, `${one.name}: `), n, el("span", { class: "dim" }, `workers (maximum ${one.max_workers})`), el("button", {}, "Scale…"));
   }) : [el("p", { class: "dim" }, "The number of workers cannot be changed from here. It is set where they were started: in Kubernetes, or by hand.")]));
 }

@@ -5,6 +5,7 @@ from datetime import datetime
 import pytest
 
 from rapid.definitions.camera.headers import IMAGE_TYPES, HeaderKeys
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import PACKAGED, load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -161,3 +162,54 @@ def test_exposures_without_a_number_are_numbered_by_time(small):
 def test_a_mapping_that_cannot_work_is_refused(headers, message):
     with pytest.raises(ValueError, match=message):
         HeaderKeys.model_validate(headers)
+
+
+@pytest.mark.parametrize(
+    "cards",
+    [
+        {"EXPTIME": "30,0"},
+        {"EXPOSURE": " 1,5E-1"},
+        {"EXPTIME": ",5"},
+        {"AIRMASS": "1,25", "CCD-TEMP": "-10,5"},
+        {"OBJCTRA": "05 35 17,3", "OBJCTDEC": "-05 23 28,5"},
+        {"RA": "83,82", "DEC": "-5,39", "EQUINOX": "1950,0"},
+        {"MJD-OBS": "61365,125"},
+        {"JD": "2461365,625"},
+        {"DATE-OBS": "2026-11-21", "TIME-OBS": "03:00:01,5"},
+        {"DATE-OBS": "2026-11-21T03-00-01,5"},
+    ],
+    ids=str,
+)
+def test_a_decimal_comma_is_read_like_a_point(small: Camera, cards: dict[str, str]) -> None:
+    header = {"IMAGETYP": "LIGHT"}
+    with_points = {key: text.replace(",", ".") for key, text in cards.items()}
+    info = translate_header(small, header | cards)
+    assert info == translate_header(small, header | with_points)
+    assert info != translate_header(small, header)
+
+
+@pytest.mark.parametrize("text", ["1,2,3", "1,200.5", "30, 0", ","])
+def test_other_commas_make_no_number_and_stay_in_names(small: Camera, text: str) -> None:
+    info = translate_header(small, {"IMAGETYP": "LIGHT", "EXPTIME": text, "OBJECT": "M81,82"})
+    assert (info.exposure_time_s, info.object_name) == (None, "M81,82")
+
+
+@pytest.mark.parametrize(
+    ("cards", "has_start_time"),
+    [
+        ({"DATE-OBS": "1970-01-01T00:03:00"}, False),
+        ({"DATE-OBS": "01/09/87", "UT": "3:30:24"}, False),
+        ({"MJD-OBS": 40587.25}, False),
+        ({"DATE-OBS": "1980-01-06T00:00:10", "MJD-OBS": 61365.125}, True),
+    ],
+    ids=str,
+)
+def test_a_date_before_1990_is_reported(small: Camera, cards: dict[str, str | float], has_start_time: bool) -> None:
+    info = translate_header(small, cards)
+    key, value = next(iter(cards.items()))
+    assert info.header_conflicts["early_date"].startswith(f"{key} is {value}, but dates before 1990 are ignored")
+    assert (info.begin is not None) == has_start_time
+
+
+def test_an_early_date_in_a_key_that_is_not_needed_is_not_reported(small: Camera) -> None:
+    assert translate_header(small, {"DATE-OBS": "2026-11-21T03:00:00", "MJD": 40587.25}).header_conflicts == {}
