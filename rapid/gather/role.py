@@ -23,6 +23,7 @@ from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
+from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -187,9 +188,7 @@ class Gatherer:
 
     async def _announce_change(self, summary: ExposureSummary) -> None:
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
-        await self._job_queue.publish(
-            EventKind.PRODUCTS_ADDED, batch=key, data={"version": summary.version, "products": {}}
-        )
+        await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=make_revision_data(summary))
 
     async def _gather_afterburner(self, gather_job: GatherJob, base_pipeline: str) -> None:
         """Add the metrics of an afterburner (a slow follow-up pipeline) to its exposure's summary, and announce that."""

@@ -6,6 +6,7 @@ import structlog
 
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
+from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.config import read_table
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.mount_motion import MountMotionDestination
@@ -39,8 +40,7 @@ def make_mount_motion(
     def publish_summary(summary: ExposureSummary) -> None:
         put_summary(summary, products, read_stored=results.same_summary)
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
-        event_data = {"version": summary.version, "products": {}}
-        publish_coroutine = job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=event_data)
+        publish_coroutine = job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=make_revision_data(summary))
         asyncio.run_coroutine_threadsafe(publish_coroutine, loop).result()
 
     return (

@@ -199,7 +199,7 @@ class EventKind(StrEnum):
 
     SUMMARY_READY = "summary_ready"
     PRODUCTS_ADDED = "products_added"
-    """Plots that are drawn after a summary, or a night's movie. The summary's version does not change."""
+    """Plots that are drawn after a summary, a revised verdict, or a night's movie. The summary's version does not change."""
 
     RAW_QUARANTINED = "raw_quarantined"
     CALIB_CERTIFIED = "calib_certified"

@@ -9,6 +9,7 @@ from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id
 from rapid.board.dispatch.replies import decode_events
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.stores.results.models import ExposureSummary
 
 PAGE_SIZE, MAX_PAGES = 1000, 20
 """The page size for reading the event stream, and the maximum number of pages."""
@@ -17,9 +18,20 @@ MAX_EARLIER_VERDICT_AGE_MS = 600_000
 """Maximum age of an earlier exposure's verdict, relative to the newest exposure, for it to be still relevant."""
 
 
+def make_revision_data(summary: ExposureSummary) -> dict[str, object]:
+    """Return the data of the event ``products_added`` for a stored summary whose verdict may have been made again."""
+    verdict = None if summary.verdict is None else summary.verdict.to_stored()
+    return {"version": summary.version, "products": {}, "image_type": summary.image_type, "verdict": verdict}
+
+
 def get_verdict(event: Event) -> ExposureVerdict | None:
-    """Return the verdict in an event; None if it has none, or none that this release can read."""
-    verdict_fields = event.data.get("verdict") if event.kind is EventKind.SUMMARY_READY else None
+    """Return the verdict of a new summary; None for another event, or if this release cannot read the verdict."""
+    return _get_new_or_revised_verdict(event) if event.kind is EventKind.SUMMARY_READY else None
+
+
+def _get_new_or_revised_verdict(event: Event) -> ExposureVerdict | None:
+    has_verdict = event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}
+    verdict_fields = event.data.get("verdict") if has_verdict else None
     if not verdict_fields or event.exposure_id is None:
         return None
     identity = {"exposure_id": event.exposure_id} | {name: event.data.get(name) for name in ("image_type", "version")}
@@ -57,7 +69,7 @@ def wait_for_verdict(
 
 
 def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> RedisOperation[ExposureVerdict | None]:
-    """Return the verdict on an exposure or, if it has none yet, the newest earlier verdict of that night, or None.
+    """Return the latest verdict on an exposure or, if it has none yet, the newest earlier verdict of that night, or None.
 
     Parameters
     ----------
@@ -69,7 +81,7 @@ def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> Redis
     for _ in range(MAX_PAGES):  # several pages, because the jobs of older exposures may add many other events
         entries = yield Command(("XREVRANGE", f"{prefix}events", end, begin, "COUNT", PAGE_SIZE))
         events = (event for event_id, fields in entries for event in decode_events(event_id, fields))
-        for verdict in filter(None, map(get_verdict, events)):
+        for verdict in filter(None, map(_get_new_or_revised_verdict, events)):
             is_same_night = exposure_id_to_day_obs(verdict.exposure_id) == exposure_id_to_day_obs(exposure_id)
             if is_same_night and (newest_verdict is None or verdict.exposure_id > newest_verdict.exposure_id):
                 newest_verdict = verdict

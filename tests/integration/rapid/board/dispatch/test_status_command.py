@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
+from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.cli import app
 from rapid.errors import NotFoundError
 from rapid.stores.alerts.models import AlertCondition
@@ -17,6 +18,7 @@ from rapid.stores.results.models import QuarantineRecord
 from rapid.stores.results.store import open_results
 from rapid.system.camera_definitions import save_definition, store_definition
 from tests.support.night import adopt_small_camera, make_plan, take_all
+from tests.support.records import make_summary
 from tests.support.valkey import flush
 from tests.support.waiting import TIMEOUT_S
 
@@ -75,7 +77,9 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
             info={"file_name": "m31\n\x1b[2J.fits"},
         )
         board.post(spec)
-        publish_verdict(2026112000005, "1.6″ tonight")
+        publish_verdict(2026112000005, "before it was judged again")
+        revised = make_summary(5, verdict=Verdict(judgement=Judgement.BAD, reason="1.6″ tonight"))
+        board.publish(EventKind.PRODUCTS_ADDED, batch=spec.key, data=make_revision_data(revised))
         for number in range(1500):
             publish_verdict(2026101000001 + number, "1.9″ long ago")
         shown = status(valkey.url, "TestCam205").output
