@@ -26,6 +26,8 @@ MIN_FAINT_RINGS = 3
 """Minimum number of rings if only the coarse search finds them, because flat-field structure can imitate a single ring."""
 MIN_DOMINANT_FRACTION = 0.5
 """Minimum fraction of the sources for rings or trails to describe the image."""
+MIN_RING_FRACTION = 1 / 3
+"""Fraction of the sources below which rings are probably groups of stars in a crowded field."""
 
 
 @dataclass(frozen=True)
@@ -41,7 +43,7 @@ class Morphology:
     planet
         The source that is a planet, if there is one. It counts for none of the other attributes.
     ring_footprints
-        The traced sources that are rings, if ``rings`` counts any.
+        The traced sources that are rings, unless they are too few to be defocused stars.
     """
 
     rings: DefocusedStars = field(default_factory=DefocusedStars)
@@ -117,7 +119,8 @@ def _classify(
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
         trails = replace(trails, n_points=count_untrailed_sources(chain(footprints, remaining_footprints), trails))
-    ring_footprints = tuple(footprint for footprint, profile in traced if rings.n and profile and profile.is_ring)
+    has_rings = (rings.fraction or 0.0) >= MIN_RING_FRACTION
+    ring_footprints = tuple(footprint for footprint, profile in traced if has_rings and profile and profile.is_ring)
     morphology = Morphology(rings, trails, planet=planet, ring_footprints=ring_footprints)
     stars = ring_footprints if morphology.is_defocused else [item for item in footprints if not item.is_truncated]
     if not stars:
