@@ -236,7 +236,9 @@ def describe_early_date(header: Mapping[str, Any], camera: Camera) -> str | None
             continue
         if date > EARLIEST_DATE:
             return None
-        return f"{name} is {text}, but dates before {MIN_YEAR} are ignored, because they usually come from an unset clock."
+        return (
+            f"{name} is {text}, but dates before {MIN_YEAR} are ignored, because they usually come from an unset clock."
+        )
     return None
 
 
