@@ -85,7 +85,11 @@ class DisplayOptions(BaseModel):
         gt=0,
         description="Maximum disk space for cached images [MB]. Default: a quarter of the free space at startup.",
     )
-    image_timeout_s: float = Field(default=60.0, gt=0, description="Timeout for making a full-resolution image [s].")
+    image_timeout_s: float = Field(
+        default=60.0,
+        gt=0,
+        description="Timeout for making a full-resolution image [s]; up to four times as long if all cores are busy.",
+    )
     compare_timeout_s: float = Field(
         default=300.0, gt=0, description="Timeout for comparing two runs on the Campaigns page [s]."
     )

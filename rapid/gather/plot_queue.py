@@ -95,7 +95,7 @@ class PlotQueue:
         self._n_failures_by_batch: Counts[str] = Counts()
         self._movie_period_start_s: dict[tuple[str, int, str], float] = {}
         self._has_new_work = asyncio.Event()
-        self._process = LineProcess("rapid.gather.plot_process", timeout_s=task_s)
+        self._process = LineProcess("rapid.gather.plot_process", timeout_s=task_s, has_low_priority=True)
 
     def enqueue(self, summary: ExposureSummary) -> None:
         """Add a summary to the queue, in place of an older version of it. Call this from the event loop's thread."""

@@ -159,7 +159,9 @@ class RoleSettings(Settings, DisplayOptions):
         default=600.0, gt=0, description="Interval between updates of the current night's movie and statistics [s]."
     )
     plot_timeout_s: float = Field(
-        default=300.0, gt=0, description="Timeout for making an exposure's plots, or a movie [s]."
+        default=300.0,
+        gt=0,
+        description="Timeout for making an exposure's plots, or a movie [s]; up to four times as long if all cores are busy.",
     )
     analysis_timeout_s: float = Field(default=300.0, gt=0, le=86_400, description="Timeout for an analysis [s].")
     trend_interval_s: float = Field(

@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 
+from rapid.base.runtime.busy_timeout import wait_allowing_for_load
 from rapid.base.runtime.process_start import end_startup
 from rapid.errors import RapidError, Retry
 
@@ -55,13 +56,23 @@ class LineProcess:
         Timeout of a request [s]; None if the caller enforces its own. It restarts after each keep-alive line.
     default_env
         Environment variables for the process, unless they are already set.
+    has_low_priority
+        Whether the process yields to others. Its timeout then allows for the time that it waits for a core.
     """
 
     start_process = staticmethod(asyncio.create_subprocess_exec)
     """Starts the process. Tests replace it with a faster way to run the same command."""
 
-    def __init__(self, module: str, *, timeout_s: float | None, default_env: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self,
+        module: str,
+        *,
+        timeout_s: float | None,
+        default_env: Mapping[str, str] | None = None,
+        has_low_priority: bool = False,
+    ) -> None:
         self.timeout_s = timeout_s
+        self._has_low_priority = has_low_priority
         self._module = module
         self._default_env = default_env or {}
         self._process: asyncio.subprocess.Process | None = None
@@ -86,11 +97,12 @@ class LineProcess:
             process = self._process if self._process and self.pid else await self._start()
             assert process.stdin is not None  # noqa: S101 - it is a pipe
             process.stdin.write(line.encode() + b"\n")
-            async with asyncio.timeout(self.timeout_s) as timeout:
-                while (reply := await self._replies.readline()) == KEEP_ALIVE_LINE:
-                    timeout.reschedule(self.timeout_s and asyncio.get_running_loop().time() + self.timeout_s)
-                if reply.endswith(b"\n"):
-                    return reply
+            reply = KEEP_ALIVE_LINE
+            while reply == KEEP_ALIVE_LINE:
+                reply = await self._read_line(process.pid)
+            if reply.endswith(b"\n"):
+                return reply
+            async with asyncio.timeout(self.timeout_s):
                 status = await process.wait()
             failure = ChildProcessFailedError(f"the process ended with status {status}", status=status)
         except TimeoutError:
@@ -103,6 +115,12 @@ class LineProcess:
             raise
         await self.end()
         raise failure
+
+    async def _read_line(self, pid: int) -> bytes:
+        if self._has_low_priority and self.timeout_s is not None:
+            return await wait_allowing_for_load(self._replies.readline, pid=pid, timeout_s=self.timeout_s)
+        async with asyncio.timeout(self.timeout_s):
+            return await self._replies.readline()
 
     async def end(self) -> None:
         """Kill the process if it runs, and wait for its end."""

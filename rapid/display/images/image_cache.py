@@ -84,7 +84,7 @@ class ImageCache:
         self._entries: OrderedDict[ImageTask, _CacheEntry] = OrderedDict()
         self._pending: dict[ImageTask, asyncio.Task[CachedImage]] = {}
         self._process_lock = asyncio.Lock()
-        self._process = LineProcess("rapid.display.images.image_process", timeout_s=timeout_s)
+        self._process = LineProcess("rapid.display.images.image_process", timeout_s=timeout_s, has_low_priority=True)
 
     async def get(self, task: ImageTask) -> CachedImage:
         """Return an image; it is made from its raw unless it is on disk.
