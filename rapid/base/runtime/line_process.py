@@ -15,7 +15,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 
-from rapid.base.runtime.busy_timeout import wait_allowing_for_load
+from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
 from rapid.base.runtime.process_start import end_startup
 from rapid.errors import RapidError, Retry
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from rapid.base.runtime import busy_timeout
-from rapid.base.runtime.busy_timeout import read_queued_s, wait_allowing_for_load
+from rapid.base.runtime import low_priority_timeout
+from rapid.base.runtime.low_priority_timeout import read_queued_s, wait_allowing_for_load
 
 
 def make_reader(n_silent_calls):
@@ -26,8 +26,8 @@ def make_reader(n_silent_calls):
 @pytest.mark.parametrize(("queued_s", "is_answered"), [(0.0, False), (3600.0, True)], ids=["hung", "starved"])
 async def test_only_a_process_that_has_waited_for_a_core_gets_more_time(monkeypatch, queued_s, is_answered):
     readings = iter((5.0, 5.0 + queued_s))
-    monkeypatch.setattr(busy_timeout, "read_queued_s", lambda _: next(readings))
-    monkeypatch.setattr(busy_timeout, "MAX_EXTENSION", 1e6)
+    monkeypatch.setattr(low_priority_timeout, "read_queued_s", lambda _: next(readings))
+    monkeypatch.setattr(low_priority_timeout, "MAX_EXTENSION", 1e6)
     waiting = wait_allowing_for_load(make_reader(1), pid=1, timeout_s=0.01)
     (outcome,) = await asyncio.gather(waiting, return_exceptions=True)
     assert outcome == b"reply" if is_answered else isinstance(outcome, TimeoutError)
@@ -35,7 +35,7 @@ async def test_only_a_process_that_has_waited_for_a_core_gets_more_time(monkeypa
 
 async def test_the_extension_is_bounded(monkeypatch):
     readings = count(step=3600.0)
-    monkeypatch.setattr(busy_timeout, "read_queued_s", lambda _: next(readings))
+    monkeypatch.setattr(low_priority_timeout, "read_queued_s", lambda _: next(readings))
     with pytest.raises(TimeoutError):
         await wait_allowing_for_load(make_reader(2), pid=1, timeout_s=0.01)
 
