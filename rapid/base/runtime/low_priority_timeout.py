@@ -9,6 +9,7 @@ import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
+PROC = Path("/proc")
 MAX_EXTENSION = 3.0
 """Maximum time that is added to a timeout, as a multiple of the timeout."""
 MIN_STEP = 0.05
@@ -18,7 +19,7 @@ MIN_STEP = 0.05
 def read_queued_s(pid: int) -> float:
     """Return how long the main thread of a process has waited for a core [s]; 0 if Linux does not report it."""
     try:
-        return int(Path(f"/proc/{pid}/schedstat").read_text(encoding="ascii").split()[1]) / 1e9
+        return int((PROC / str(pid) / "schedstat").read_text(encoding="ascii").split()[1]) / 1e9
     except (OSError, IndexError, ValueError):
         return 0.0
 

@@ -138,3 +138,18 @@ def test_a_busy_child_ends_with_its_parent() -> None:
             assert child.wait(60) == 0
         finally:
             child.kill()
+
+
+@pytest.mark.parametrize("has_low_priority", [False, True])
+async def test_only_the_timeout_of_a_process_of_low_priority_allows_for_load(
+    program: LineProcess, monkeypatch: pytest.MonkeyPatch, has_low_priority: bool
+) -> None:
+    queried_pids: list[int] = []
+    monkeypatch.setattr(
+        "rapid.base.runtime.low_priority_timeout.read_queued_s", lambda pid: queried_pids.append(pid) or 0.0
+    )
+    process = LineProcess("echoing_program", timeout_s=program.timeout_s, has_low_priority=has_low_priority)
+    _, pid, *_ = await send_request(process, "ready")
+    await process.end()
+
+    assert queried_pids == ([int(pid)] if has_low_priority else [])

@@ -1,9 +1,7 @@
 """The timeout of a process of low priority does not count the time that it waits for a core."""
 
 import asyncio
-import os
 from itertools import count
-from pathlib import Path
 
 import pytest
 
@@ -40,8 +38,9 @@ async def test_the_extension_is_bounded(monkeypatch):
         await wait_allowing_for_load(make_reader(2), pid=1, timeout_s=0.01)
 
 
-def test_the_waiting_time_is_that_which_linux_reports():
-    assert read_queued_s(-1) == 0.0
-    if not Path("/proc/self/schedstat").exists():
-        pytest.skip("this kernel has no scheduler statistics")
-    assert read_queued_s(os.getpid()) > 0.0
+def test_the_waiting_time_is_the_second_field_of_the_scheduler_statistics(tmp_path, monkeypatch):
+    monkeypatch.setattr(low_priority_timeout, "PROC", tmp_path)
+    (tmp_path / "7").mkdir()
+    # Linux's sched-stats.rst: time on a core [ns], time in the run queue [ns], number of time slices.
+    (tmp_path / "7" / "schedstat").write_text("9000000000 2500000000 41\n")
+    assert (read_queued_s(7), read_queued_s(8)) == (2.5, 0.0)
