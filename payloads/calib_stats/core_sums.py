@@ -4,19 +4,19 @@ An amplifier's rows are short and far apart in memory, which the processor's own
 prefetches a later row while it sums the current one.
 """
 
-from llvmlite import ir
-from numba import types
-from numba.core import cgutils
-from numba.extending import intrinsic
+import numpy as np
+from numpy.typing import NDArray
 
+from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
-from payloads.raw.bit_intrinsics import emit_prefetch
-from payloads.vectors import FLOATS, GROUP_PX, INTEGERS, broadcast, load, reduce_lanes
+from payloads.vectors import N_LANES, add_lanes, broadcast, convert, load, prefetch, where
 
 
-@intrinsic
-def sum_core_groups(typingctx, row, flags, centre, half_width, distance_px):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201, ARG001
-    """Sum the unflagged pixels within ``half_width`` of ``centre``, in the complete groups of `GROUP_PX` pixels.
+@kernel(allocates=False, forceinline=True)
+def sum_core_groups(
+    row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, half_width: np.float32, distance_px: int
+) -> tuple[np.int32, np.int32, np.float32, np.float32]:
+    """Sum the unflagged pixels within ``half_width`` of ``centre``, in the complete groups of `N_LANES` pixels.
 
     Parameters
     ----------
@@ -27,39 +27,22 @@ def sum_core_groups(typingctx, row, flags, centre, half_width, distance_px):  # 
 
     Returns
     -------
-    n_unflagged, n_core : int32
+    n_unflagged, n_core
         Number of unflagged pixels, and of those that were summed.
-    total, squares : float32
+    total, squares
         Sum of the deviations from the centre, and of their squares.
     """
-    sums_type = types.Tuple((types.int32, types.int32, types.float32, types.float32))  # type: ignore[attr-defined]
-    signature = sums_type(row, flags, types.float32, types.float32, types.int64)
-
-    def codegen(context, builder, signature, arguments):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-        row, flags = (context.make_array(signature.args[i])(context, builder, value=arguments[i]) for i in (0, 1))
-        centre, half_width = broadcast(builder, arguments[2]), broadcast(builder, arguments[3])
-        zeros, no_flags, group_px = ir.Constant(FLOATS, None), ir.Constant(INTEGERS, None), ir.IntType(64)(GROUP_PX)
-        sums = [cgutils.alloca_once_value(builder, start) for start in (no_flags, no_flags, zeros, zeros)]
-        additions = builder.add, builder.add, builder.fadd, builder.fadd
-        with cgutils.for_range(builder, builder.sdiv(row.nitems, group_px)) as loop:
-            x = builder.mul(loop.index, group_px)
-            for array in (row, flags):
-                emit_prefetch(builder, builder.gep(array.data, [builder.add(x, arguments[4])]))
-            deviation = builder.fsub(load(builder, builder.gep(row.data, [x]), FLOATS), centre)
-            bits = load(builder, builder.gep(flags.data, [x]), INTEGERS)
-            rejected_bits = builder.and_(bits, ir.Constant(INTEGERS, [int(NOT_FOR_STATISTICS)] * GROUP_PX))
-            is_unflagged = builder.icmp_signed("==", rejected_bits, no_flags)
-            magnitude = builder.and_(
-                builder.bitcast(deviation, INTEGERS), ir.Constant(INTEGERS, [0x7FFFFFFF] * GROUP_PX)
-            )
-            is_near = builder.fcmp_ordered("<=", builder.bitcast(magnitude, FLOATS), half_width)
-            is_core = builder.and_(is_unflagged, is_near)
-            deviation = builder.select(is_core, deviation, zeros)
-            counts = builder.zext(is_unflagged, INTEGERS), builder.zext(is_core, INTEGERS)
-            terms = *counts, deviation, builder.fmul(deviation, deviation)
-            for variable, add, term in zip(sums, additions, terms, strict=True):
-                builder.store(add(builder.load(variable), term), variable)
-        results = [reduce_lanes(builder, builder.load(lanes), add) for lanes, add in zip(sums, additions, strict=True)]
-        return context.make_tuple(builder, signature.return_type, results)
-
-    return signature, codegen
+    n_unflagged = n_core = broadcast(np.int32(0))
+    total = squares = broadcast(np.float32(0))
+    for x in range(0, row.shape[0] - N_LANES + 1, N_LANES):
+        prefetch(row, x + distance_px)
+        prefetch(flags, x + distance_px)
+        deviation = load(row, x) - centre
+        is_unflagged = (load(flags, x) & NOT_FOR_STATISTICS) == 0
+        is_core = is_unflagged & (deviation >= -half_width) & (deviation <= half_width)
+        deviation = where(is_core, deviation, 0.0)
+        n_unflagged += convert(is_unflagged, np.int32)
+        n_core += convert(is_core, np.int32)
+        total += deviation
+        squares += deviation * deviation
+    return add_lanes(n_unflagged), add_lanes(n_core), add_lanes(total), add_lanes(squares)

@@ -11,7 +11,7 @@ from payloads.calib_stats.core_sums import sum_core_groups
 from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quality.sky import NO_MASK
-from payloads.vectors import GROUP_PX
+from payloads.vectors import N_LANES
 
 __all__ = ["MIN_GOOD_PIXELS", "NO_MASK", "RegionStatistics", "count_above", "measure_region", "sum_moments"]
 
@@ -104,8 +104,8 @@ def _sum_core_row(
     row: NDArray[np.float32], flags: NDArray[np.int32], centre: np.float32, core_half_width: np.float32, width: int
 ) -> tuple[np.int32, np.int32, np.float32, np.float32]:
     """Return the number of unflagged pixels, and the number, sum and sum of squares of those in the core."""
-    n_unflagged, n_core, total, squares = sum_core_groups(row, flags, centre, core_half_width, PREFETCH_ROWS * width)  # type: ignore[call-arg, var-annotated] # numba supplies the typing context
-    for x in range(row.shape[0] - row.shape[0] % GROUP_PX, row.shape[0]):
+    n_unflagged, n_core, total, squares = sum_core_groups(row, flags, centre, core_half_width, PREFETCH_ROWS * width)
+    for x in range(row.shape[0] - row.shape[0] % N_LANES, row.shape[0]):
         deviation = row[x] - centre
         is_unflagged = np.int32(flags[x] & np.int32(NOT_FOR_STATISTICS)) == 0
         is_core = is_unflagged & (abs(deviation) <= core_half_width)

@@ -11,8 +11,8 @@ from numpy.typing import NDArray
 
 from payloads.aligned import empty_aligned_array
 from payloads.calib_pixels import CalibPixels, as_pixels
-from payloads.isr.row_loops import FLOAT32, SWAPPED_FLOAT32, SWAPPED_INT16, UINT8
 from payloads.kernel import kernel
+from payloads.vectors import broadcast, convert, load, prefetch, reinterpret, swap_bytes
 
 
 class CalibRows(NamedTuple):
@@ -124,19 +124,19 @@ def read_calib_row(calib, y, x0, x1):  # type: ignore[no-untyped-def] # noqa: AN
             _scale_row(calib.row, calib.scale, calib.offset)
 
 
-@kernel(allocates=False)
-def locate_calib_row(calib, y, x0, next_y, next_x0):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Return a row from column ``x0`` on, with the row to prefetch, for `payloads.isr.row_loops.apply_calibs`.
-
-    The result has the addresses of both, their format, the scale and the offset.
-    """
-    if calib.pixel_bytes == 0:
-        neutral_row = np.int64(calib.row.ctypes.data)
-        return neutral_row, neutral_row, np.int64(FLOAT32), calib.scale, calib.offset
-    start, row_bytes = np.int64(calib.stored_bytes.ctypes.data), calib.stored_bytes.shape[1]
-    if calib.pixel_bytes == 4:
-        pixel_format = np.int64(SWAPPED_FLOAT32 if calib.is_byte_swapped else FLOAT32)
+@kernel(allocates=False, forceinline=True)
+def load_calib(calib: CalibRows, index: int, prefetched_index: int) -> Any:
+    """Return a vector of a calib's pixels, and prefetch another. The indices count pixels from the first one."""
+    if calib.pixel_bytes == 2:
+        prefetch(calib.int16_bits, prefetched_index)
+        numbers = convert(reinterpret(swap_bytes(load(calib.int16_bits, index)), np.int16), np.float32)
+    elif calib.pixel_bytes == 1:
+        prefetch(calib.stored_bytes, prefetched_index)
+        numbers = convert(load(calib.stored_bytes, index), np.float32)
+    elif calib.pixel_bytes == 4:
+        prefetch(calib.float32_bits, prefetched_index)
+        bits = load(calib.float32_bits, index)
+        numbers = reinterpret(swap_bytes(bits) if calib.is_byte_swapped else bits, np.float32)
     else:
-        pixel_format = np.int64(SWAPPED_INT16 if calib.pixel_bytes == 2 else UINT8)
-    address = start + y * row_bytes + x0 * calib.pixel_bytes
-    return address, start + next_y * row_bytes + next_x0 * calib.pixel_bytes, pixel_format, calib.scale, calib.offset
+        numbers = broadcast(calib.row[0])
+    return numbers * calib.scale + calib.offset

@@ -274,8 +274,8 @@ def _search_hits(  # type: ignore[no-untyped-def] # noqa: ANN202
     n_max = hits.shape[0]
     scratch = np.empty(8 * RING_RADIUS_PX, dtype=np.float32)
     # Test pixels a few rows later, when their whole ring is in the cache.
-    candidate_rows = np.empty((RING_RADIUS_PX + 1, -(-width // 64) * 8), dtype=np.uint8)
-    candidate_rows[:] = np.uint8(0)
+    candidate_rows = np.empty((RING_RADIUS_PX + 1, -(-width // 64) * 4), dtype=np.uint16)
+    candidate_rows[:] = 0
     n = 0
     for newest_row in range(1, height - 1 + RING_RADIUS_PX):
         if newest_row < height - 1:

@@ -30,8 +30,8 @@ from payloads.isr.steps import (
 )
 from payloads.isr.trails import fix_trailed_levels, measure_trail_excess
 from payloads.mask import NO_DATA
-from payloads.raw.bit_intrinsics import N_STREAMS
 from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
+from payloads.vectors import N_LANES
 
 
 def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
@@ -71,7 +71,7 @@ class PlanePool(ArrayPool):
             counts=planes.image.view(np.int32),
             serial=self.array("serial", serial_shape(layout, raw_height), np.int32),
             parallel=self.array("parallel", parallel_shape(layout), np.int32),
-            row=self.array("row", (N_STREAMS, raw_width), np.int32),
+            row=self.array("row", (N_LANES, raw_width), np.int32),
             raw_height=raw_height,
         )
         return planes, readout

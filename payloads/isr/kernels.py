@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.aligned import empty_aligned_array
-from payloads.isr.calib_rows import locate_calib_row, read_calib_row
+from payloads.isr.calib_rows import read_calib_row
 from payloads.isr.inputs import BAD_COUNT_INDEX as BAD_COLUMN
 from payloads.isr.inputs import SAT_COUNT_INDEX as SAT_COLUMN
 from payloads.isr.inputs import SUSPECT_COUNT_INDEX as SUSPECT_COLUMN
@@ -27,7 +27,7 @@ from payloads.isr.steps import INVALID_PIXEL_PLANES, NO_DATA_VARIANCE
 from payloads.kernel import kernel
 from payloads.mask import BAD, SAT, SUSPECT, UNMASKEDNAN
 from payloads.small_blocks import BLOCK_SIDE_PX
-from payloads.vectors import GROUP_PX
+from payloads.vectors import N_LANES, prefetch
 
 BIN_FACTOR = 8
 """Binning factor of the binned image."""
@@ -104,13 +104,11 @@ def _apply_calibs_and_flag_invalid(  # type: ignore[no-untyped-def] # noqa: ANN2
         variance[x] = pixel_variance if has_value else np.float32(NO_DATA_VARIANCE)
 
 
-@kernel(allocates=False)
-def _locate_row(placements, amp_order, height, readout_row, position):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Return y and x0 in the image of an amplifier's row. The position after the last amplifier is the next row's first."""
-    if position == amp_order.shape[0]:
-        readout_row, position = min(readout_row + 1, height - 1), 0
-    amp = amp_order[position]
-    return placements[amp, 1] + (height - 1 - readout_row if placements[amp, 3] else readout_row), placements[amp, 0]
+@kernel(allocates=False, forceinline=True)
+def _locate_row(first_y: int, is_flipped: int, height: int, readout_row: int) -> int:
+    """Return y in the image for a readout row of an amplifier. Beyond its last row, return the y of that row."""
+    readout_row = min(readout_row, height - 1)
+    return first_y + (height - 1 - readout_row if is_flipped else readout_row)
 
 
 @kernel(allocates=False)
@@ -335,7 +333,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
     """
     n_amps = placements.shape[0]
     amp_width, height = amp_size[0], amp_size[1]
-    n_bands = bands.shape[0]
+    n_bands, width = bands.shape[0], image.shape[1]
     signal, flags, corrected = buffers.signal, buffers.flags, buffers.corrected
     column_sums, column_flags = buffers.column_sums, buffers.column_flags
     flipped, flipped_flags = buffers.flipped, buffers.flipped_flags
@@ -347,13 +345,11 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
         n_defects[:] = 0
         for position in range(n_amps):
             amp = amp_order[position]
-            y, x0 = _locate_row(placements, amp_order, height, readout_row, position)
-            next_y, next_x0 = _locate_row(placements, amp_order, height, readout_row, position + 1)
+            y, x0 = _locate_row(placements[amp, 1], placements[amp, 3], height, readout_row), placements[amp, 0]
             row = raw_counts[y, x0 : x0 + amp_width]
             level, saturation, suspect = levels[amp, readout_row], amp_parameters[amp, 3], amp_parameters[amp, 4]
-            if amp_width >= GROUP_PX:
-                distance_px = (next_y - y) * image.shape[1] + next_x0 - x0
-                max_count = convert_counts(row, level, amp_parameters[amp, 0], signal[amp], distance_px)  # type: ignore[call-arg, var-annotated] # numba supplies the typing context
+            if amp_width >= N_LANES:
+                max_count = convert_counts(row, level, amp_parameters[amp, 0], signal[amp])
             else:
                 max_count = _subtract_level_and_apply_gain(row, level, amp_parameters[amp, 0], signal[amp])
             # Most rows have no bright pixel, and are read only once.
@@ -366,8 +362,8 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             remove_crosstalk_from_row(decrosstalk, signal, levels[:, readout_row], corrected)
         for position in range(n_amps):
             amp = amp_order[position]
-            y, x0 = _locate_row(placements, amp_order, height, readout_row, position)
-            next_y, next_x0 = _locate_row(placements, amp_order, height, readout_row, position + 1)
+            y, x0 = _locate_row(placements[amp, 1], placements[amp, 3], height, readout_row), placements[amp, 0]
+            next_y = _locate_row(placements[amp, 1], placements[amp, 3], height, readout_row + 1)
             x1, is_flipped = x0 + amp_width, placements[amp, 2] != 0
             row, column_levels = corrected[amp], parallel[amp] if parallel.shape[0] > 0 else buffers.zeros
             if knots.shape[0] > 0:
@@ -378,17 +374,14 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             row_defect_bits = defect_bits[min(calib_row, defect_bits.shape[0] - 1)]
             row_image, row_mask, row_variance = image[y, x0:x1], mask[y, x0:x1], variance[y, x0:x1]
             noise_variance, variance_per_unit = amp_parameters[amp, 2], amp_parameters[amp, 1]
-            is_valid: bool = amp_width >= GROUP_PX and apply_calibs(  # type: ignore[call-arg]
+            prefetch(defect_bits[min(next_calib_row, defect_bits.shape[0] - 1)], x0 // 8)
+            is_valid = amp_width >= N_LANES and apply_calibs(
                 (row, column_levels),
                 is_flipped,
-                (
-                    locate_calib_row(bias, calib_row, x0, next_calib_row, next_x0),
-                    locate_calib_row(dark, calib_row, x0, next_calib_row, next_x0),
-                    locate_calib_row(flat, calib_row, x0, next_calib_row, next_x0),
-                ),
+                (bias, dark, flat),
                 (np.float32(dark_scale), noise_variance, variance_per_unit),
-                (row_image, row_mask, row_variance),
-                (next_y - y) * image.shape[1] + next_x0 - x0,
+                (image, mask, variance),
+                (y * width + x0, next_y * width + x0, calib_row * width + x0, next_calib_row * width + x0),
             )
             if not is_valid:
                 _subtract_row(row, column_levels)
@@ -413,7 +406,7 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             flag_counts[amp, BAD_COLUMN] += n_defects[band] - n_before if is_valid else _count_flags(row_mask, BAD)
             amp_mask_bits[amp] = or_reduce(row_mask) if has_flags[amp] or not is_valid else 0
         for band in range(n_bands):
-            y = bands[band, 0] + (height - 1 - readout_row if bands[band, 1] else readout_row)
+            y = _locate_row(bands[band, 0], bands[band, 1], height, readout_row)
             band_mask_bits = np.int32(0)
             for amp in range(n_amps):
                 if buffers.amp_bands[amp] == band:

@@ -16,6 +16,7 @@ from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
 from payloads.raw import rice
 from payloads.raw.segments import UndecodedSegments
+from payloads.vectors import N_LANES, prefetch, transpose
 
 ROWS_PER_SORT = 64
 """Number of overscan rows sorted together: they fill half of the first-level cache."""
@@ -35,7 +36,7 @@ class Readout:
         block ``y // ROWS_PER_SORT``.
     parallel : ndarray of shape (n_amps, n_rows, data_width), int32, ADU
         Parallel overscan rows used.
-    row : ndarray of shape (`payloads.raw.bit_intrinsics.N_STREAMS`, raw_width), int32
+    row : ndarray of shape (`payloads.vectors.N_LANES`, raw_width), int32
         Buffer for rows that are decoded together.
     raw_height
         Rows of a segment.
@@ -61,7 +62,7 @@ def parallel_shape(layout: AmpLayout) -> tuple[int, int, int]:
 
 
 def _geometry(layout: AmpLayout, amp: int) -> NDArray[np.int64]:
-    """Return an amp's geometry as one array, for `_store_row`.
+    """Return an amp's geometry as one array, for `_store_rows`.
 
     The elements are: 0-3 x0, y0, width and height of the imaging pixels in the segment; 4-5 x0 and y0 in the image; 6
     flip_y; 7 the first serial overscan column; 8-9 the range of parallel overscan rows.
@@ -88,29 +89,41 @@ def _geometry(layout: AmpLayout, amp: int) -> NDArray[np.int64]:
 
 
 @kernel(allocates=False)
-def _store_row(row, y, geometry, bzero, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Copy row y of a segment into the image and overscan buffers, adding the FITS offset ``bzero``."""
+def _store_rows(rows, first_row, geometry, bzero, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    """Copy rows of a segment into the image and overscan buffers, adding the FITS offset ``bzero``.
+
+    The rows must be in one block of `Readout.serial`.
+    """
     x0, width = geometry[0], geometry[2]
-    data = row[x0 : x0 + width]
-    imaging_row = y - geometry[1]
-    if 0 <= imaging_row < geometry[3]:
-        image_row = geometry[5] + (geometry[3] - 1 - imaging_row if geometry[6] != 0 else imaging_row)
-        stream_row(data, bzero, counts[image_row, geometry[4] : geometry[4] + width])
-    if geometry[8] <= y < geometry[9]:
-        target = parallel[y - geometry[8]]
-        for x in range(width):
-            target[x] = data[x] + bzero
-    lanes = serial[y // ROWS_PER_SORT]
-    overscan = row[geometry[7] :]
-    lane = y % ROWS_PER_SORT
-    for x in range(lanes.shape[0]):
-        lanes[x, lane] = overscan[x] + bzero
+    next_rows = (-1 if geometry[6] != 0 else 1) * rows.shape[0] * counts.shape[1]
+    for y in range(first_row, first_row + rows.shape[0]):
+        data = rows[y - first_row, x0 : x0 + width]
+        imaging_row = y - geometry[1]
+        if 0 <= imaging_row < geometry[3]:
+            image_row = geometry[5] + (geometry[3] - 1 - imaging_row if geometry[6] != 0 else imaging_row)
+            image_pixels = counts[image_row, geometry[4] : geometry[4] + width]
+            stream_row(data, bzero, image_pixels)
+            if (
+                width % N_LANES != 0
+            ):  # The ends of a row share their cache lines with other amplifiers, and are not streamed.
+                prefetch(image_pixels, next_rows)
+                prefetch(image_pixels, next_rows + width - 1)
+        if geometry[8] <= y < geometry[9]:
+            target = parallel[y - geometry[8]]
+            for x in range(width):
+                target[x] = data[x] + bzero
+    block, lane = serial[first_row // ROWS_PER_SORT], first_row % ROWS_PER_SORT
+    transpose(rows[:, geometry[7] :], block[:, lane : lane + rows.shape[0]])
+    for column in range(block.shape[0] if bzero != 0 else 0):
+        lanes = block[column, lane : lane + rows.shape[0]]
+        for index in range(lanes.shape[0]):
+            lanes[index] += bzero
 
 
 @kernel(allocates=False)
-def _store_rows(pixels, geometry, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    for y in range(pixels.shape[0]):
-        _store_row(pixels[y], y, geometry, np.int32(0), counts, serial, parallel)
+def _store_segment(pixels, geometry, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+    for y in range(0, pixels.shape[0], ROWS_PER_SORT):
+        _store_rows(pixels[y : y + ROWS_PER_SORT], y, geometry, np.int32(0), counts, serial, parallel)
 
 
 @kernel(allocates=False)
@@ -126,8 +139,7 @@ def _decode_rows(  # type: ignore[no-untyped-def] # noqa: ANN202
         )
         if status != rice.OK:
             return status, failed_row
-        for row in range(chunk.shape[0]):
-            _store_row(chunk[row], first + row, geometry, bzero, counts, serial, parallel)
+        _store_rows(chunk, first, geometry, bzero, counts, serial, parallel)
     return rice.OK, n_rows
 
 
@@ -141,7 +153,9 @@ def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: Readout) -> Non
         Overwritten, except where there is no amp.
     """
     for amp, pixels in enumerate(stack):
-        _store_rows(pixels, _geometry(layout, amp), out.counts, out.serial[amp], out.parallel[amp])
+        _store_segment(
+            np.ascontiguousarray(pixels), _geometry(layout, amp), out.counts, out.serial[amp], out.parallel[amp]
+        )
 
 
 def read_segments(
@@ -175,12 +189,12 @@ def read_segments(
     CorruptRawError
         Raised, naming the segment, if one is damaged.
     """
-    workspace = rice.make_workspace()
     selection = slice(None) if rows is None else rows
     for amp in range(len(segments)):
         geometry = _geometry(layout, amp)
         tiles = segments.tiles(amp)
         if tiles is not None and tiles.rows_per_tile == 1:
+            workspace = rice.make_workspace(tiles.block_size)
             status, row = _decode_rows(
                 segments.buffer, tiles.descriptors[selection], tiles.heap, tiles.limit, tiles.byte_pix, tiles.block_size,
                 geometry, np.int32(tiles.zero), out.row, workspace, out.counts, out.serial[amp], out.parallel[amp],
@@ -190,7 +204,7 @@ def read_segments(
         pixels = scratch.get(segments.shape)
         if segments.decode(amp, pixels) is not None:
             return False
-        _store_rows(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
+        _store_segment(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
     return True
 
 

@@ -9,79 +9,31 @@ from payloads.isr.steps import CLIPPED_SIGMA_BIAS, SIGMA_PER_IQR
 from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quantiles import medians
-from payloads.ranks import mean_of_ranks, sort
+from payloads.vectors import N_LANES, is_any, load, prefetch, store
 
 ROW_STEP = 32
 """Only every 32nd row is measured: the 32 thousand pixels of an LSSTCam amp give a median to 0.7 % of the scatter."""
 
-N_SAMPLE = 512
-"""Number of values in the sample that gives the approximate median."""
-N_BINS = 1024
-"""Number of bins of the histogram in `_values_at_ranks`."""
+
+def _find_quartiles(values: NDArray[Any]) -> tuple[float, float, float]:
+    """Return the lower quartile, the median and the upper quartile. The order of the values changes."""
+    n = len(values)
+    lower, middle, upper = (n - 1) // 4, n // 2, 3 * (n - 1) // 4
+    if n < 8:
+        values.sort()
+    else:
+        # NumPy uses vector instructions only if it partitions at a single rank.
+        values.partition(middle)
+        values[:middle].partition(lower)
+        values[middle + 1 :].partition(upper - middle - 1)
+    below_middle = values[middle] if n % 2 else values[lower:middle].max()
+    return float(values[lower]), 0.5 * (float(below_middle) + float(values[middle])), float(values[upper])
 
 
-@kernel
-def _values_at_ranks(values, ranks):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Return the values at given ranks near the median. A histogram selects the few values to sort."""
+@kernel(allocates=False, fastmath={"reassoc"})
+def _clipped_moments(values: NDArray[Any], median: float, sigma: float) -> tuple[float, float]:
+    """Return the clipped mean and standard deviation, from first estimates; see `clipped_statistics`."""
     n = values.shape[0]
-    stride = max(1, n // N_SAMPLE)
-    sample = np.empty((n + stride - 1) // stride, dtype=values.dtype)
-    for i in range(sample.shape[0]):
-        sample[i] = values[i * stride]
-    sort(sample)
-    n_tail = sample.shape[0] // 8
-    low, high = np.float64(sample[n_tail]), np.float64(sample[sample.shape[0] - 1 - n_tail])
-    ranked_values = np.empty(ranks.shape[0], dtype=np.float64)
-    histogram = np.empty(N_BINS + 2, dtype=np.int64)
-    histogram[:] = 0
-    bins_per_unit = np.float64(N_BINS) / (high - low) if high > low else 0.0
-    # The first bin has all values below the window, the last one all above.
-    bin_indices = np.empty(n, dtype=np.int32)
-    for i in range(n):
-        bin_position = (np.float64(values[i]) - low) * bins_per_unit + 1.0
-        # Differences of numbers beyond 1e300 are not finite, and also need a bin.
-        bin_indices[i] = np.int32(min(bin_position, N_BINS + 1.0)) if bin_position > 0.0 else np.int32(0)
-    for i in range(n):
-        histogram[bin_indices[i]] += 1
-    max_count = 0
-    for bin_index in range(N_BINS + 2):
-        max_count = max(max_count, histogram[bin_index])
-    bin_values = np.empty(max_count, dtype=values.dtype)
-    n_in_bin, collected_bin = 0, -1
-    for r in range(ranks.shape[0]):
-        n_below = 0
-        bin_index = 0
-        while n_below + histogram[bin_index] <= ranks[r]:
-            n_below += histogram[bin_index]
-            bin_index += 1
-        if bins_per_unit == 0.0 or bin_index == 0 or bin_index == N_BINS + 1:
-            # The sample was misleading: more values are on one side than expected.
-            ordered = values.copy()
-            sort(ordered)
-            for other in range(ranks.shape[0]):
-                ranked_values[other] = ordered[ranks[other]]
-            return ranked_values
-        if bin_index != collected_bin:  # both middle ranks are nearly always in one bin
-            n_in_bin, collected_bin = 0, bin_index
-            for i in range(n):
-                if bin_indices[i] == bin_index:
-                    bin_values[n_in_bin] = values[i]
-                    n_in_bin += 1
-        ranked_values[r] = mean_of_ranks(bin_values[:n_in_bin], ranks[r] - n_below, ranks[r] - n_below)
-    return ranked_values
-
-
-@kernel(fastmath={"reassoc"})
-def _clipped_statistics(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Return median, clipped mean and clipped standard deviation; see `clipped_statistics`."""
-    n = values.shape[0]
-    ranks = np.empty(4, dtype=np.int64)
-    ranks[0], ranks[1], ranks[2], ranks[3] = (n - 1) // 4, (n - 1) // 2, n // 2, (3 * (n - 1)) // 4
-    ranked_values = _values_at_ranks(values, ranks)
-    lower, upper = ranked_values[0], ranked_values[3]
-    median = 0.5 * (ranked_values[1] + ranked_values[2])
-    # Start with the central half, which stars and cosmic rays do not affect.
-    sigma = SIGMA_PER_IQR * (upper - lower)
     mean = 0.0
     stdev = 0.0
     for _ in range(3):
@@ -90,8 +42,8 @@ def _clipped_statistics(values):  # type: ignore[no-untyped-def] # noqa: ANN001,
         total = 0.0
         squares = 0.0
         for i in range(n):
-            deviation = np.float64(values[i]) - median
-            is_kept = abs(deviation - mean) <= clip_limit
+            deviation = float(np.float64(values[i])) - median
+            is_kept: Any = abs(deviation - mean) <= clip_limit
             n_kept += is_kept
             deviation = deviation if is_kept else 0.0
             total += deviation
@@ -101,7 +53,38 @@ def _clipped_statistics(values):  # type: ignore[no-untyped-def] # noqa: ANN001,
         if stdev == 0.0:
             break
         sigma = stdev
-    return median, median + mean, stdev
+    return median + mean, stdev
+
+
+def _measure_finite(values: NDArray[Any]) -> tuple[float, float, float] | None:
+    """Do the same as `clipped_statistics` for finite floats, whose order changes."""
+    if len(values) == 0:
+        return None
+    lower, median, upper = _find_quartiles(values)
+    # Start with the central half, which stars and cosmic rays do not affect.
+    return median, *_clipped_moments(values, median, SIGMA_PER_IQR * (upper - lower))
+
+
+@kernel(allocates=False)
+def _collect_good(image: NDArray[np.float32], mask: NDArray[np.int32], ignored: int, out: NDArray[np.float32]) -> int:
+    """Copy the finite pixels without any of the ``ignored`` bits to ``out``; return their number. Rows are contiguous."""
+    height, width = image.shape
+    n = 0
+    for y in range(height):
+        row, flags, next_y = image[y], mask[y], min(y + 1, height - 1)
+        for start in range(0, width, N_LANES):
+            prefetch(image[next_y], start)
+            prefetch(mask[next_y], start)
+            if start + N_LANES <= width:
+                group = load(row, start)
+                if not is_any(((load(flags, start) & ignored) != 0) | (group - group != 0)):
+                    store(out, n, group)
+                    n += N_LANES
+                    continue
+            for x in range(start, min(start + N_LANES, width)):
+                out[n] = row[x]
+                n += (flags[x] & ignored) == 0 and np.isfinite(row[x])
+    return n
 
 
 def clipped_statistics(values: NDArray[Any]) -> tuple[float, float, float] | None:
@@ -118,13 +101,8 @@ def clipped_statistics(values: NDArray[Any]) -> tuple[float, float, float] | Non
         The deviation is corrected for the tails that clipping takes from a Gaussian. None without values.
     """
     is_finite = np.isfinite(values)
-    if not is_finite.all():
-        values = values[is_finite]
-    if len(values) == 0:
-        return None
-    dtype = np.float32 if values.dtype == np.float32 else np.float64
-    median, mean, stdev = _clipped_statistics(np.ascontiguousarray(values, dtype=dtype))
-    return float(median), float(mean), float(stdev)
+    finite_values = values.copy() if is_finite.all() else values[is_finite]
+    return _measure_finite(finite_values.astype(np.float32 if values.dtype == np.float32 else np.float64, copy=False))
 
 
 N_END_ROWS = 100
@@ -168,5 +146,8 @@ def measure_region(
     """
     rows, columns = region
     sampled = slice(rows.start, rows.stop, row_step)
-    values = image[sampled, columns]
-    return clipped_statistics(values[(mask[sampled, columns] & ignored) == 0])
+    values, flags = image[sampled, columns], mask[sampled, columns]
+    if values.dtype != np.float32 or flags.dtype != np.int32 or (values.strides[1], flags.strides[1]) != (4, 4):
+        return clipped_statistics(values[(flags & ignored) == 0])
+    good_values = np.empty(values.size, dtype=np.float32)
+    return _measure_finite(good_values[: _collect_good(values, flags, ignored, good_values)])

@@ -10,6 +10,7 @@ import inspect
 import sys
 from collections.abc import Iterator, Sequence
 from enum import Enum
+from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
@@ -92,6 +93,9 @@ def _describe(value: Any, attributes: Sequence[str], visited: set[object]) -> It
         key = (id(value), tuple(attributes))
         if key not in visited and not _is_versioned(value.__module__ if isinstance(value, type) else value.__name__):
             visited.add(key)
+            if isinstance(value, type) and issubclass(value, numba.types.Type):
+                # Kernels use the operators of a numba type without naming them, so its whole module counts.
+                yield Path(inspect.getfile(value)).read_bytes()
             for name in attributes:
                 if hasattr(value, name):
                     yield name

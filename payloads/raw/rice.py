@@ -5,10 +5,8 @@ bits (``fs`` is cfitsio's name for the Rice parameter). A *block* is a series of
 is the compressed data of one tile; the streams are stored in the *heap* of a FITS binary table.
 
 `decode_tile` is the plain decoder, which reads one code at a time; read it first. It reads each code from a *window*:
-64 big-endian bits loaded at the current position, so no bit buffer must be refilled. `decode_tiles` is the fast decoder.
-Four codes nearly always fit in one window. The length of each code must be known before the next one can be read, so
-four tiles are interleaved to hide that latency. The codes of a block are then converted and summed, eight at a time.
-Tests compare the two decoders.
+64 big-endian bits loaded at the current position, so no bit buffer must be refilled. `decode_tiles` decodes several tiles
+at once with `payloads.raw.rice_lanes`, which is much faster. Tests compare the two decoders.
 
 Files may be damaged or hostile. Every step is checked against the end of its tile, so that a bad stream gives an error,
 never a read out of bounds or a hang.
@@ -22,31 +20,17 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.aligned import empty_aligned_array
 from payloads.kernel import kernel
-from payloads.raw.bit_intrinsics import (
-    BLOCK_CODES,
-    N_STREAMS,
-    WINDOW_BITS,
-    accumulate_codes,
-    find_codes,
-    leading_zeros,
-    load_window,
-    prefetch,
-    rotate,
-)
+from payloads.raw.bit_intrinsics import leading_zeros, load_window
+from payloads.raw.rice_lanes import MAX_SPAN_BYTES, WINDOW_BITS, decode_lanes
+from payloads.vectors import N_LANES
 
 WINDOW_BYTES = 8
 """Bytes that may be read past the end of a tile; callers make sure they exist."""
 
-MAX_GROUP_FS = 9
-"""Maximum ``fs`` for which four codes are read from one window. With a larger one, they seldom fit."""
-
-MAX_CODE_BITS = 96
-"""Maximum number of bits of one code, even in a stream of zeros."""
-
-CACHE_LINE_BYTES = 64
-MAX_PREFETCHED_BYTES = 1024
-"""Maximum number of bytes of a tile that are prefetched; the hardware prefetcher handles the rest."""
+MIN_TILES_TOGETHER = 3
+"""Minimum number of tiles for which the vector decoder is faster than the plain one."""
 
 OK = 0
 BAD_STREAM = 1
@@ -173,136 +157,16 @@ def decode_tile(buffer, start, length, out, byte_pix, block_size):  # type: igno
     return OK
 
 
-@kernel(allocates=False)
-def _read_codes(buffer, position, fs, codes):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Find `BLOCK_CODES` codes, each in its own window; return the next position, or -1 if a code does not fit.
-
-    Parameters
-    ----------
-    codes : ndarray, uint32
-        Output: the codes in the layout that `payloads.raw.bit_intrinsics.accumulate_codes` expects.
-    """
-    min_length = np.uint64(fs + 1)
-    max_length = np.uint64(0)
-    for i in range(BLOCK_CODES):
-        window = load_window(buffer, position >> 3) << np.uint64(position & 7)  # type: ignore[call-arg] # numba supplies the typing context
-        length = np.uint64(leading_zeros(window)) + min_length
-        codes[i] = np.uint32(rotate(window, length))
-        codes[BLOCK_CODES + i] = np.uint32(length)
-        position += np.int64(length)
-        max_length = max(max_length, length)
-    return position if max_length <= np.uint64(WINDOW_BITS) else -1
-
-
-@kernel(allocates=False)
-def _decode_single_block(buffer, position, end, previous_pixel, parameters, out, index, codes):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Decode one block without interleaving, as is needed for long codes; return the next position and last pixel."""
-    fs_bits, fs_max, bits_per_pixel = parameters
-    fs = np.int64((load_window(buffer, position >> 3) << np.uint64(position & 7)) >> np.uint64(64 - fs_bits)) - 1  # type: ignore[call-arg]
-    position += fs_bits
-    if 0 <= fs < fs_max and index + BLOCK_CODES <= out.shape[0]:
-        next_position = _read_codes(buffer, position, fs, codes)
-        if next_position >= 0:
-            return next_position, accumulate_codes(codes, 0, np.uint32(fs), previous_pixel, out, index)
-    return _decode_block(
-        buffer,
-        position,
-        end,
-        previous_pixel,
-        fs,
-        fs_max,
-        bits_per_pixel,
-        out,
-        index,
-        min(index + BLOCK_CODES, out.shape[0]),
-    )
-
-
 class Workspace(NamedTuple):
-    """Scratch arrays for interleaved tiles. ``codes``, ``fs`` and ``ends`` have a first axis for two successive blocks.
+    """The scratch arrays of `decode_tiles`; see `payloads.raw.rice_lanes.decode_lanes`."""
 
-    Attributes
-    ----------
-    codes, fs, ends
-        The outputs of `payloads.raw.bit_intrinsics.find_codes`.
-    positions, last
-        For each tile: the position of the next bit, and the last decoded pixel.
-    starts, limits
-        For each tile: the offset of its first byte, and of the first byte after its end.
-    """
-
-    codes: NDArray[np.uint32]
-    fs: NDArray[np.int64]
-    ends: NDArray[np.int64]
-    positions: NDArray[np.int64]
-    last: NDArray[np.int64]
-    starts: NDArray[np.int64]
-    limits: NDArray[np.int64]
+    bounds: NDArray[np.uint32]
+    columns: NDArray[np.int32]
 
 
-@kernel
-def make_workspace():  # type: ignore[no-untyped-def] # noqa: ANN201
-    """Return the work space of `decode_tiles`."""
-    integer_rows = np.empty((8, N_STREAMS), dtype=np.int64)
-    codes = np.empty((2, 2 * BLOCK_CODES * N_STREAMS), dtype=np.uint32)
-    return Workspace(
-        codes, integer_rows[:2], integer_rows[2:4], integer_rows[4], integer_rows[5], integer_rows[6], integer_rows[7]
-    )
-
-
-@kernel(allocates=False)
-def _decode_interleaved(buffer, starts, limits, out, byte_pix, workspace):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Decode `N_STREAMS` interleaved tiles, and return whether all are intact. If not, at least one may be damaged."""
-    parameters = _rice_parameters(byte_pix)
-    fs_bits, fs_max, bits_per_pixel = parameters
-    codes, positions, previous_pixel, fs, ends = (
-        workspace.codes,
-        workspace.positions,
-        workspace.last,
-        workspace.fs,
-        workspace.ends,
-    )
-    # The codes of a damaged block may be read beyond their tile, but never beyond the file.
-    max_end_offset = buffer.shape[0] - WINDOW_BYTES - BLOCK_CODES * MAX_CODE_BITS // 8
-    for stream in range(N_STREAMS):
-        if limits[stream] - starts[stream] < byte_pix or limits[stream] > max_end_offset:
-            return False
-        previous_pixel[stream] = load_window(buffer, starts[stream]) >> np.uint64(64 - bits_per_pixel)  # type: ignore[call-arg] # numba supplies the typing context
-        positions[stream] = 8 * starts[stream] + bits_per_pixel
-    n_pixels = out.shape[1]
-    ends[:] = -1
-    for index in range(0, n_pixels + BLOCK_CODES, BLOCK_CODES):
-        current_slot = (index // BLOCK_CODES) & 1
-        if index < n_pixels:
-            find_codes(buffer, positions, fs_bits, fs[current_slot], ends[current_slot], codes[current_slot])  # type: ignore[call-arg]
-        for stream in range(N_STREAMS):
-            if ends[1 - current_slot, stream] >= 0:
-                # Codes are summed one block later, because a vector load of values that were just stored would stall.
-                previous_pixel[stream] = accumulate_codes(  # type: ignore[call-arg]
-                    codes[1 - current_slot],
-                    2 * BLOCK_CODES * stream,
-                    np.uint32(fs[1 - current_slot, stream]),
-                    np.uint32(previous_pixel[stream]),
-                    out[stream],
-                    index - BLOCK_CODES,
-                )
-            if index >= n_pixels:
-                continue
-            if (
-                ends[current_slot, stream] >= 0
-                and 0 <= fs[current_slot, stream] <= min(fs_max - 1, MAX_GROUP_FS)
-                and index + BLOCK_CODES <= n_pixels
-            ):
-                positions[stream] = ends[current_slot, stream]
-            else:
-                ends[current_slot, stream] = -1
-                positions[stream], previous_pixel[stream] = _decode_single_block(
-                    buffer, positions[stream], 8 * limits[stream], np.uint32(previous_pixel[stream]), parameters, out[stream], index,
-                    codes[current_slot, 2 * BLOCK_CODES * stream :],
-                )  # fmt: skip
-            if not 0 <= positions[stream] <= 8 * limits[stream]:
-                return False
-    return True
+def make_workspace(block_size: int) -> Workspace:
+    """Return the scratch arrays for tiles with a given BLOCKSIZE."""
+    return Workspace(empty_aligned_array((2, N_LANES), np.uint32), empty_aligned_array((block_size, N_LANES), np.int32))
 
 
 @kernel(allocates=False)
@@ -339,6 +203,31 @@ def _sign_extend(row, byte_pix):  # type: ignore[no-untyped-def] # noqa: ANN001,
 
 
 @kernel(allocates=False)
+def _decode_together(
+    buffer: NDArray[np.uint8],
+    descriptors: NDArray[np.int64],
+    heap_start: int,
+    heap_end: int,
+    out: NDArray[np.int32],
+    byte_pix: int,
+    workspace: Workspace,
+) -> bool:
+    """Decode the first tiles with vector instructions; return False if they are too few, too far apart or damaged."""
+    if out.shape[0] < MIN_TILES_TOGETHER:
+        return False
+    first, last = buffer.shape[0], 0
+    for tile in range(out.shape[0]):
+        start, length = locate_tile(buffer, descriptors, tile, heap_start, heap_end)
+        first, last = min(first, start), max(last, start + length)
+    if first < 0 or last - first > MAX_SPAN_BYTES:
+        return False
+    for lane in range(N_LANES):
+        start, length = locate_tile(buffer, descriptors, min(lane, out.shape[0] - 1), heap_start, heap_end)
+        workspace.bounds[0, lane], workspace.bounds[1, lane] = start - first, start + length - first
+    return decode_lanes(buffer[first:], workspace.bounds, _rice_parameters(byte_pix), out, workspace.columns)
+
+
+@kernel(allocates=False)
 def decode_tiles(buffer, descriptors, tile, heap_start, heap_end, out, byte_pix, block_size, workspace):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
     """Decode tiles from ``tile`` on, as many as ``out`` has rows; see `decode_rows`.
 
@@ -347,33 +236,19 @@ def decode_tiles(buffer, descriptors, tile, heap_start, heap_end, out, byte_pix,
     buffer, descriptors, tile, heap_start, heap_end
         See `locate_tile`.
     out : ndarray of shape (n_tiles, n), int32
-        Output: a row for each tile. Exactly `N_STREAMS` tiles are interleaved; other numbers are decoded one by one.
+        Output: a row for each of at most `N_LANES` tiles.
     byte_pix, block_size
         See `decode_tile`.
     workspace
-        Scratch arrays from `make_workspace`.
+        Scratch arrays from `make_workspace` for this ``block_size``.
 
     Returns
     -------
     status, tile : int, int
         `OK`, `BAD_TABLE` or `BAD_STREAM`, and the tile where it stopped.
     """
-    # The hardware prefetcher does not predict the next tiles, because each is short and four are interleaved.
-    for next_tile in range(tile + N_STREAMS, min(tile + 2 * N_STREAMS, descriptors.shape[0])):
-        start, length = locate_tile(buffer, descriptors, next_tile, heap_start, heap_end)
-        for byte in range(start, start + min(length, MAX_PREFETCHED_BYTES) + CACHE_LINE_BYTES, CACHE_LINE_BYTES):
-            prefetch(buffer, byte)  # type: ignore[call-arg] # numba supplies the typing context
-    are_intact = out.shape[0] == N_STREAMS and block_size == BLOCK_CODES
-    if are_intact:
-        for stream in range(N_STREAMS):
-            start, length = locate_tile(buffer, descriptors, tile + stream, heap_start, heap_end)
-            are_intact &= start >= 0
-            workspace.starts[stream], workspace.limits[stream] = start, start + length
-        are_intact = are_intact and _decode_interleaved(
-            buffer, workspace.starts, workspace.limits, out, byte_pix, workspace
-        )
-    if not are_intact:
-        # The slow decoder finds out which tile is damaged, and where. It also decodes blocks of unusual size.
+    if not _decode_together(buffer, descriptors[tile:], heap_start, heap_end, out, byte_pix, workspace):
+        # The plain decoder finds out which tile is damaged.
         for stream in range(out.shape[0]):
             start, length = locate_tile(buffer, descriptors, tile + stream, heap_start, heap_end)
             status = decode_tile(buffer, start, length, out[stream], byte_pix, block_size) if start >= 0 else BAD_TABLE
@@ -384,8 +259,15 @@ def decode_tiles(buffer, descriptors, tile, heap_start, heap_end, out, byte_pix,
     return OK, tile + out.shape[0] - 1
 
 
-@kernel
-def decode_rows(buffer, descriptors, heap_start, heap_end, out, byte_pix, block_size):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def decode_rows(
+    buffer: NDArray[np.uint8],
+    descriptors: NDArray[np.int64],
+    heap_start: int,
+    heap_end: int,
+    out: NDArray[np.int32],
+    byte_pix: int,
+    block_size: int,
+) -> tuple[int, int]:
     """Decode an image whose tiles are its rows.
 
     Parameters
@@ -404,31 +286,14 @@ def decode_rows(buffer, descriptors, heap_start, heap_end, out, byte_pix, block_
     status, row : int, int
         `OK`, `BAD_TABLE` or `BAD_STREAM`, and the row where it stopped.
     """
-    n_rows = out.shape[0]
-    workspace = make_workspace()
-    for row in range(0, n_rows, N_STREAMS):
+    workspace = make_workspace(block_size)
+    for row in range(0, len(out), N_LANES):
         status, failed_row = decode_tiles(
-            buffer, descriptors, row, heap_start, heap_end, out[row : row + N_STREAMS], byte_pix, block_size, workspace
+            buffer, descriptors, row, heap_start, heap_end, out[row : row + N_LANES], byte_pix, block_size, workspace
         )
         if status != OK:
             return status, failed_row
-    return OK, n_rows
-
-
-def decode_pair(buffer, descriptors, tile, heap_start, heap_end, out, byte_pix, block_size):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Decode tiles ``tile`` and ``tile + 1`` (if there is one) as `decode_tiles` does."""
-    n = min(2, len(descriptors) - tile)
-    return decode_tiles(
-        buffer, descriptors, tile, heap_start, heap_end, out[:n], byte_pix, block_size, make_workspace()
-    )
-
-
-def decode_two_tiles(buffer, start_a, length_a, start_b, length_b, out_a, out_b, byte_pix, block_size):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
-    """Decode two tiles as `decode_tile` does; return the status of each."""
-    return (
-        decode_tile(buffer, start_a, length_a, out_a, byte_pix, block_size),
-        decode_tile(buffer, start_b, length_b, out_b, byte_pix, block_size),
-    )
+    return OK, len(out)
 
 
 def padded(data: bytes) -> NDArray[np.uint8]:

@@ -1,8 +1,9 @@
 import numpy as np
 import pytest
 
-from payloads.isr.statistics import clipped_statistics, measure_levels
+from payloads.isr.statistics import clipped_statistics, measure_levels, measure_region
 from payloads.isr.steps import CLIPPED_SIGMA_BIAS, SIGMA_PER_IQR
+from payloads.mask import BAD, SUSPECT
 
 
 def compute_with_numpy(values):
@@ -24,12 +25,30 @@ def compute_with_numpy(values):
 
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64, np.int32])
-@pytest.mark.parametrize("n", [1, 2, 3, 4, 7, 100, 30_001])
+@pytest.mark.parametrize("n", [1, 2, 3, 4, 7, 8, 9, 10, 100, 30_001])
 def test_statistics_match_numpy(n, dtype):
     rng = np.random.default_rng(n)
     values = rng.normal(900, 30, n).astype(dtype)
     values[:: max(n // 7, 2)] = 50_000
     np.testing.assert_allclose(clipped_statistics(values), compute_with_numpy(values), rtol=1e-6, atol=1e-3)
+
+
+def test_the_values_keep_their_order():
+    values = np.arange(100, 0, -1, dtype=np.float32)
+    clipped_statistics(values)
+    assert values.tolist() == list(range(100, 0, -1))
+
+
+@pytest.mark.parametrize("dtype", [np.float32, np.float64])
+@pytest.mark.parametrize("columns", [slice(3, 9), slice(0, 64), slice(5, 90), slice(5, 90, 2)])
+def test_a_region_is_measured_without_masked_and_invalid_pixels(columns, dtype):
+    rng = np.random.default_rng(5)
+    image, mask = rng.normal(900, 30, (40, 100)).astype(dtype), np.zeros((40, 100), np.int32)
+    for plane, value in ((image, np.nan), (image, -np.inf), (mask, BAD), (mask, SUSPECT)):
+        plane[rng.random(plane.shape) < 0.02] = value
+    values, flags = image[1::3, columns], mask[1::3, columns]
+    expected = compute_with_numpy(values[np.isfinite(values) & (flags != BAD)])
+    np.testing.assert_allclose(measure_region(image, mask, (slice(1, 40), columns), row_step=3, ignored=BAD), expected)
 
 
 def test_hits_and_stars_do_not_bias_the_statistics():

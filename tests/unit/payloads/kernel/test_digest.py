@@ -92,6 +92,12 @@ def test_a_change_of_the_code_changes_the_digest(digests, callee, caller, n_chan
     assert [old != new for old, new in zip(before, after, strict=True)] == [True, n_changed == 2]
 
 
+def test_the_operators_of_a_numba_type_count_although_no_kernel_names_them(digests):
+    numba_type = "from numba import types\nclass Pair(types.Type): ...\ndef add_pairs(): return {}\nSCALE = Pair"
+    first, second = (digests(("SCALE = 2.0", numba_type.format(body))) for body in (1, 2))
+    assert [old != new for old, new in zip(first, second, strict=True)] == [True, True]
+
+
 def test_a_constant_of_an_unknown_type_is_refused():
     constant = object()
 

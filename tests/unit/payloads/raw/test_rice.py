@@ -8,6 +8,8 @@ from hypothesis import strategies as st
 
 from payloads.raw import rice
 from payloads.raw.rice_hdu import find_rice_tiles
+from payloads.raw.rice_lanes import decode_lanes
+from payloads.vectors import N_LANES
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
 
@@ -34,7 +36,7 @@ def decode_image(data):
 def test_decodes_what_cfitsio_encoded(dtype, sigma, width):
     rng = np.random.default_rng(int(sigma) + width)
     limits = np.iinfo(dtype)
-    image = np.clip(rng.normal(100, sigma, (7, width)), limits.min, limits.max).astype(dtype)
+    image = np.clip(rng.normal(100, sigma, (2 * N_LANES + 7, width)), limits.min, limits.max).astype(dtype)
     np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
@@ -67,9 +69,9 @@ def test_unsupported_tiles_are_left_to_astropy(dtype, options):
 
 
 def test_one_large_step_among_zeros_needs_a_long_unary_code():
-    image = np.zeros((2, 128), dtype=np.int32)
+    image = np.zeros((N_LANES + 2, 128), dtype=np.int32)
     image[:, 77] = 5000
-    image[1, 90] = -100_000
+    image[1::2, 90] = -100_000
     np.testing.assert_array_equal(decode_image(make_compressed_fits(image)), image)
 
 
@@ -88,12 +90,12 @@ def test_any_bytes_give_a_status_and_touch_nothing_else(stream, byte_pix, block_
 @given(
     st.lists(st.binary(max_size=300), min_size=4, max_size=4),
     st.sampled_from([1, 2, 4]),
-    st.sampled_from([32, 16]),
+    st.sampled_from([32, 16, 5]),
     st.integers(1, 100),
     st.sampled_from([0, 1000]),
 )
 @settings(max_examples=600, deadline=None)
-def test_four_interleaved_tiles_decode_as_they_do_one_by_one(streams, byte_pix, block_size, n, n_beyond):
+def test_tiles_of_any_bytes_decode_together_as_they_do_one_by_one(streams, byte_pix, block_size, n, n_beyond):
     guard, heap = 8, 16
     buffer = rice.padded(b"\xff" * heap + b"".join(streams) + b"\xa5" * n_beyond)
     lengths = np.array([len(stream) for stream in streams])
@@ -121,7 +123,7 @@ def test_four_interleaved_tiles_decode_as_they_do_one_by_one(streams, byte_pix, 
 def test_rows_of_any_noise_decode_as_one_code_at_a_time(data):
     rng = np.random.default_rng(data.draw(st.integers(0, 1000)))
     width = data.draw(st.integers(1, 200))
-    n_rows = data.draw(st.integers(1, 7))
+    n_rows = data.draw(st.integers(1, N_LANES + 4))
     # Quiet stretches, noise and steps next to each other: every kind of block, in step and out of it.
     scale = 10.0 ** rng.uniform(-1, 5, (n_rows, 1 + width // 16)).repeat(16, axis=1)[:, :width]
     image = np.rint(rng.normal(0, 1, (n_rows, width)) * scale).astype(np.int32)
@@ -154,25 +156,46 @@ def test_damaged_file_decodes_or_names_the_row(data):
         assert out.shape == image.shape
 
 
-def test_stream_that_ends_early_is_an_error():
+@pytest.mark.parametrize("dtype", [np.uint8, np.int16, np.int32])
+@pytest.mark.parametrize("sigma", [0.0, 0.3, 4.0, 60.0, 3000.0, 1e9])
+def test_the_vector_decoder_reads_intact_tiles_without_the_plain_one(dtype, sigma):
+    """The plain decoder takes over after any failure, so other tests would not notice that decoding became slow."""
+    rng = np.random.default_rng(5)
+    image = rng.normal(100, sigma, (N_LANES, 203))
+    image[:, 50:120] += 10.0 ** np.linspace(0, 5, N_LANES)[:, None]
+    image = image.astype(np.int64).astype(dtype)
+    data = make_compressed_fits(image)
+    structure = scan(data)
+    tiles = find_rice_tiles(structure, structure.hdus[1])
+    lengths, offsets = tiles.descriptors.T
+    bounds = (tiles.heap + np.array([offsets, offsets + lengths])).astype(np.uint32)
+    parameters = {1: (3, 6, 8), 2: (4, 14, 16), 4: (5, 25, 32)}[tiles.byte_pix]
+    out, columns = np.empty(image.shape, np.int32), np.empty((tiles.block_size, N_LANES), np.int32)
+    assert decode_lanes(rice.padded(data), bounds, parameters, out, columns)
+    np.testing.assert_array_equal(out.astype(dtype), image)
+
+
+@pytest.mark.parametrize("n_intact", [0, 5])
+def test_stream_that_ends_early_is_an_error(n_intact):
     rng = np.random.default_rng(4)
     image = rng.normal(1000, 20, (1, 576)).astype(np.int32)
     data = make_compressed_fits(image)
     hdu = scan(data).hdus[1]
     table = np.frombuffer(data, ">i4", 2, hdu.data_offset).astype(np.int64).reshape(1, 2)
-    out = np.empty((1, 576), dtype=np.int32)
+    out = np.empty((n_intact + 1, 576), dtype=np.int32)
     heap = hdu.data_offset + 8
     for length in range(int(table[0, 0])):
+        descriptors = np.array([*[table[0]] * n_intact, [length, 0]])
         status, row = rice.decode_rows(
-            rice.padded(data), np.array([[length, 0]]), heap, hdu.data_offset + hdu.data_length, out, 4, 32
+            rice.padded(data), descriptors, heap, hdu.data_offset + hdu.data_length, out, 4, 32
         )
-        assert (status, row) == (rice.BAD_STREAM, 0), length
+        assert (status, row) == (rice.BAD_STREAM, n_intact), length
 
 
 @pytest.mark.parametrize(
     "descriptor", [(-1, 0), (10, -5), (1 << 60, 0), (10, 1 << 60), (1 << 62, 1 << 62), (10, 10_000_000)]
 )
-def test_descriptor_outside_the_heap_is_an_error(descriptor):
-    out = np.empty((1, 8), dtype=np.int32)
-    status, _ = rice.decode_rows(rice.padded(bytes(1000)), np.array([descriptor]), 100, 1000, out, 4, 32)
-    assert status == rice.BAD_TABLE
+@pytest.mark.parametrize("n_intact", [0, 5])
+def test_descriptor_outside_the_heap_is_an_error(descriptor, n_intact):
+    out, descriptors = np.empty((n_intact + 1, 8), dtype=np.int32), np.array([*[(5, 0)] * n_intact, descriptor])
+    assert rice.decode_rows(rice.padded(bytes(1000)), descriptors, 100, 1000, out, 4, 32) == (rice.BAD_TABLE, n_intact)
