@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.isr.matrix import multiply
+from payloads.isr.readout import ROWS_PER_SORT
 from payloads.isr.sorting import sort_columns, sorting_network
 from payloads.isr.steps import (
     MAX_DEVIATION_ADU,
@@ -18,6 +19,7 @@ from payloads.isr.steps import (
 )
 from payloads.kernel import kernel
 from payloads.ranks import median
+from payloads.vectors import N_LANES, convert, load, store, where
 
 N_HISTOGRAMS = 4
 """Number of histograms. Neighbouring rows often have equal residuals, and counting them in one histogram would be slow
@@ -26,13 +28,13 @@ because each addition must wait for the previous one."""
 N_COLUMNS_PER_SORT = 64
 """Number of columns sorted together, few enough to fit into the first-level cache."""
 
-EXCLUDED_ROW_LEVEL = 1 << 40
-"""Used in place of a row's doubled level to exclude the row: it puts the residuals outside the histogram."""
+N_BINS = 4 * MAX_RESIDUAL_ADU + 1
+"""Number of bins for residuals. Levels are multiples of half a count, so that is the width of a bin."""
 
 _clipped_moments = kernel(clipped_moments_of_histogram)
 
 
-@kernel(allocates=False)
+@kernel(allocates=False, forceinline=True)
 def _quartile(column, first, last, quartile):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     """Return a quartile (1, 2, 3) of ascending ``column[first:last]``, linearly interpolated as numpy does."""
     position = (last - first - 1) * quartile
@@ -42,7 +44,7 @@ def _quartile(column, first, last, quartile):  # type: ignore[no-untyped-def] # 
     return below + (position / 4.0 - rank) * (above - below)
 
 
-@kernel(allocates=False)
+@kernel(allocates=False, forceinline=True)
 def _sigma_from_iqr(column, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     return SIGMA_PER_IQR * (_quartile(column, first, last, 3) - _quartile(column, first, last, 1))
 
@@ -55,6 +57,35 @@ def _clip_range(column, first, last, centre, max_distance):  # type: ignore[no-u
     while first < last and abs(column[last - 1] - centre) > max_distance:
         last -= 1
     return first, last
+
+
+@kernel
+def _measure_noise(serial: NDArray[np.int32], levels: NDArray[np.float32], y0: int, y1: int) -> float:
+    """Return the clipped scatter of one amplifier's overscan about the levels of the rows from y0 to y1."""
+    n_blocks, n, lanes = serial.shape
+    # Each histogram has one more bin, for the pixels that are not counted.
+    histograms = np.zeros(N_HISTOGRAMS * (N_BINS + 1), dtype=np.int64)
+    first_bins, offsets = np.empty(lanes, dtype=np.int64), np.empty(lanes, dtype=np.int64)
+    bins = np.empty(lanes, dtype=np.int64)
+    for block in range(n_blocks):
+        for lane in range(lanes):
+            y = block * lanes + lane
+            is_counted = y0 <= y < y1 and not np.isnan(levels[y])
+            offsets[lane] = 2 * MAX_RESIDUAL_ADU - np.int64(np.rint(2.0 * levels[y])) if is_counted else 1 << 40
+            first_bins[lane] = lane % N_HISTOGRAMS * (N_BINS + 1)
+        for x in range(n):
+            for lane in range(0, lanes, N_LANES):
+                values = convert(load(serial[block, x], lane), np.int64)
+                positions = values + values + load(offsets, lane)
+                is_inside = (positions >= 0) & (positions < N_BINS)
+                store(bins, lane, where(is_inside, positions, N_BINS) + load(first_bins, lane))
+            for lane in range(lanes):
+                histograms[np.uint64(bins[lane])] += 1
+    for other in range(1, N_HISTOGRAMS):
+        other_counts = histograms[other * (N_BINS + 1) :]
+        for bin_index in range(N_BINS):
+            histograms[bin_index] += other_counts[bin_index]
+    return float(0.5 * _clipped_moments(histograms[:N_BINS])[1])
 
 
 @kernel
@@ -74,25 +105,23 @@ def measure_serial_overscan(serial, network, y0, y1, levels, noise):  # type: ig
     noise : ndarray of shape (n_amps,), float64, ADU
         Output.
     """
-    n_amps, n_blocks, n, lanes = serial.shape
+    n_amps, n_blocks, n, _ = serial.shape
     height = levels.shape[1]
     medians = np.empty(height, dtype=np.float64)
     sigmas = np.empty(height, dtype=np.float64)
     scratch = np.empty(height, dtype=np.float64)
     neighbour_levels = np.empty(2 * N_FILL_ROWS + 1, dtype=np.float64)
-    doubled_levels = np.empty(lanes, dtype=np.int64)
-    histograms = np.empty((N_HISTOGRAMS, 4 * MAX_RESIDUAL_ADU + 1), dtype=np.int64)
     for amp in range(n_amps):
         for block in range(n_blocks):
             sort_columns(serial[amp, block], network)
         for y in range(height):
-            column = serial[amp, y // lanes, :, y % lanes]
+            column = serial[amp, y // ROWS_PER_SORT, :, y % ROWS_PER_SORT]
             medians[y] = _quartile(column, 0, n, 2)
             scratch[y] = medians[y]
             sigmas[y] = _sigma_from_iqr(column, 0, n)
         amp_level = median(scratch)
         for y in range(height):
-            column = serial[amp, y // lanes, :, y % lanes]
+            column = serial[amp, y // ROWS_PER_SORT, :, y % ROWS_PER_SORT]
             if column[0] < amp_level - MAX_DEVIATION_ADU or column[n - 1] > amp_level + MAX_DEVIATION_ADU:
                 first, last = _clip_range(column, 0, n, amp_level, MAX_DEVIATION_ADU)
                 medians[y] = _quartile(column, first, last, 2) if first < last else np.nan
@@ -104,7 +133,7 @@ def measure_serial_overscan(serial, network, y0, y1, levels, noise):  # type: ig
                 n_valid += 1
         typical_sigma = median(scratch[:n_valid]) if n_valid > 0 else np.nan
         for y in range(height):
-            column = serial[amp, y // lanes, :, y % lanes]
+            column = serial[amp, y // ROWS_PER_SORT, :, y % ROWS_PER_SORT]
             level = medians[y]
             levels[amp, y] = level
             if np.isnan(level):
@@ -124,23 +153,7 @@ def measure_serial_overscan(serial, network, y0, y1, levels, noise):  # type: ig
                         n_neighbours += 1
                 if n_neighbours > 0:
                     levels[amp, y] = median(neighbour_levels[:n_neighbours])
-        histograms[:] = 0
-        for block in range(n_blocks):
-            for lane in range(lanes):
-                y = block * lanes + lane
-                is_counted = y0 <= y < y1 and not np.isnan(levels[amp, y])
-                doubled_levels[lane] = np.int64(np.rint(2.0 * levels[amp, y])) if is_counted else EXCLUDED_ROW_LEVEL
-            for x in range(n):
-                values = serial[amp, block, x]
-                for lane in range(lanes):
-                    # Levels are multiples of a half, so twice a residual is an integer.
-                    position = 2 * np.int64(values[lane]) - doubled_levels[lane] + 2 * MAX_RESIDUAL_ADU
-                    if 0 <= position < histograms.shape[1]:
-                        histograms[lane % N_HISTOGRAMS, position] += 1
-        for other in range(1, N_HISTOGRAMS):
-            for bin_index in range(histograms.shape[1]):
-                histograms[0, bin_index] += histograms[other, bin_index]
-        noise[amp] = 0.5 * _clipped_moments(histograms[0])[1]
+        noise[amp] = _measure_noise(serial[amp], levels[amp], y0, y1)
 
 
 def make_decrosstalk_matrix(
@@ -225,9 +238,9 @@ def _find_middle(bits, network, block, middle):  # type: ignore[no-untyped-def] 
         for first in range(0, width, block.shape[1]):
             n = min(block.shape[1], width - first)
             for y in range(n_rows):
+                row, keys = bits[amp, y, first:], block[y]
                 for x in range(n):
-                    value = bits[amp, y, first + x]
-                    block[y, x] = value ^ ((value >> np.int32(31)) & np.int32(0x7FFFFFFF))
+                    keys[x] = row[x] ^ np.int32(0x7FFFFFFF) if row[x] < 0 else row[x]
             sort_columns(block, network)
             for x in range(n):
                 middle[0, amp, first + x] = block[(n_rows - 1) // 2, x]

@@ -5,11 +5,13 @@ overscan of a row this way takes a fortieth of the time of sorting it alone.
 """
 
 from functools import lru_cache
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.vectors import N_LANES, load, maximum, minimum, store
 
 
 @lru_cache(maxsize=64)
@@ -46,12 +48,15 @@ def sorting_network(n: int) -> NDArray[np.int64]:
     return network
 
 
-@kernel(allocates=False)
-def _compare_and_swap(first_row, second_row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    for x in range(first_row.shape[0]):
-        a, b = first_row[x], second_row[x]
-        first_row[x] = min(a, b)
-        second_row[x] = max(a, b)
+@kernel(allocates=False, forceinline=True)
+def _compare_and_swap(first_row: NDArray[Any], second_row: NDArray[Any]) -> None:
+    n_in_vectors = first_row.shape[0] // N_LANES * N_LANES
+    for x in range(0, n_in_vectors, N_LANES):
+        first, second = load(first_row, x), load(second_row, x)
+        store(first_row, x, minimum(second, first))
+        store(second_row, x, maximum(second, first))
+    for x in range(n_in_vectors, first_row.shape[0]):
+        first_row[x], second_row[x] = min(first_row[x], second_row[x]), max(first_row[x], second_row[x])
 
 
 @kernel(allocates=False)
@@ -61,7 +66,7 @@ def sort_columns(values, network):  # type: ignore[no-untyped-def] # noqa: ANN00
     Parameters
     ----------
     values : ndarray of shape (n, n_columns), int32 or float32
-        The position of NaN is undefined, and it may replace other values.
+        With contiguous rows. The position of NaN is undefined, and it may replace other values.
     network : ndarray of shape (n_pairs, 2), int64
         `sorting_network` for n.
     """

@@ -233,7 +233,8 @@ def parallel_levels(
     levels = np.zeros((n_amps, width), dtype=np.float32)
     bleed_threshold = (SATURATED_OVERSCAN_FRACTION * saturation)[:, None, None]
     with np.errstate(invalid="ignore"):
-        saturated = np.asarray((rows >= bleed_threshold).any(axis=1) | (last_rows >= bleed_threshold).any(axis=1))
+        highest = np.fmax.reduce(rows, axis=1)
+        saturated = np.asarray((highest >= bleed_threshold[:, 0]) | (last_rows >= bleed_threshold).any(axis=1))
         is_bad_column = _dilate(saturated, GROW_SATURATED_PX)
         is_not_finite = ~np.isfinite(rows).all(axis=1)
         is_bad_column |= is_not_finite
@@ -246,9 +247,9 @@ def parallel_levels(
                 amp_level[amp] = np.median(column_levels[amp][~is_bad_column[amp]])
         else:
             amp_level[...] = quantiles.medians(column_levels)
-        is_outlier = rows > (amp_level + PARALLEL_DEVIATION_ADU * gain).astype(rows.dtype)[:, None, None]
-        for amp, x in np.argwhere(is_outlier.any(axis=1) & ~is_bad_column):
-            valid_pixels = rows[amp, :, x][~is_outlier[amp, :, x]]
+        max_valid = (amp_level + PARALLEL_DEVIATION_ADU * gain).astype(rows.dtype)
+        for amp, x in np.argwhere((highest > max_valid[:, None]) & ~is_bad_column):
+            valid_pixels = rows[amp, :, x][rows[amp, :, x] <= max_valid[amp]]
             if len(valid_pixels):
                 column_levels[amp, x] = np.median(valid_pixels)
             else:

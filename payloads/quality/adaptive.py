@@ -4,12 +4,14 @@ The method is that of `galsim.hsm`, but without a copy of the stamp. Tests compa
 """
 
 import math
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
-from payloads.quality.kernels import cut_stamp, weighted_moments
+from payloads.quality.kernels import cut_stamp, prefetch_square, weighted_moments
+from payloads.vectors import N_LANES, broadcast, load, maximum, maximum_lane
 
 TOLERANCE = 1e-6
 """The iteration ends when the centroid [sigma] and the moments [sigma^2] change by less than this."""
@@ -132,6 +134,18 @@ def fit_adaptive_moments(
     return False, x, y, ixx, iyy, ixy
 
 
+@kernel(allocates=False)
+def _find_peak(stamp: NDArray[np.float32]) -> Any:
+    """Return the maximum of a contiguous stamp."""
+    pixels, n_in_vectors = stamp.reshape(stamp.size), stamp.size // N_LANES * N_LANES
+    peaks = broadcast(pixels[0])
+    for index in range(0, n_in_vectors, N_LANES):
+        peaks = maximum(peaks, load(pixels, index))
+    for index in range(n_in_vectors, stamp.size):
+        peaks = maximum(peaks, pixels[index])
+    return maximum_lane(peaks)
+
+
 @kernel
 def measure_stamps(
     image: NDArray[np.float32],
@@ -167,14 +181,13 @@ def measure_stamps(
     stamp = np.empty((size, size), dtype=np.float32)
     n = 0
     for star in range(x_px.shape[0]):
+        prefetch_square(image, x_px[star], y_px[star], half_size_px)
+        prefetch_square(mask, x_px[star], y_px[star], half_size_px)
         x0, y0 = int(np.rint(x_px[star])) - half_size_px, int(np.rint(y_px[star])) - half_size_px
         n_bad, background = cut_stamp(image, mask, reject_bits, x0, y0, core_px, annulus_px, stamp)
         if n_bad > 0 or not math.isfinite(background):
             continue
-        peak = stamp[0, 0]
-        for j in range(size):
-            for i in range(size):
-                peak = max(peak, stamp[j, i])
+        peak = _find_peak(stamp)
         annulus_excess = background - levels[star]
         if abs(annulus_excess) <= annulus_noise + wing_fraction * peak:
             for j in range(size):

@@ -4,6 +4,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.vectors import N_LANES, is_any, load
 
 N_BLOCKS_PER_GROUP = 64
 """Number of blocks (binned pixels) that are processed together when binning a row."""
@@ -99,6 +100,8 @@ def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, status, co
         first = 0
         while first < n_columns:
             if is_prebinned:
+                while first + N_LANES <= n_columns and not is_any(load(status[row], first) != 0):
+                    first += N_LANES
                 while first < n_columns and status[row, first] == 0:
                     first += 1
                 last = first

@@ -268,12 +268,10 @@ def detect(
     is_bright = smoothed > threshold_sigma * noise
     if relative_noise is not None:
         is_bright[1:-1, 1:-1] &= smoothed[1:-1, 1:-1] > threshold_sigma * noise * relative_noise
-    bright_pixels = cv2.findNonZero(is_bright.view(np.uint8))
-    if bright_pixels is None:
+    indices = np.flatnonzero(is_bright)
+    if not len(indices):
         empty = np.zeros(0)
         return Detections(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
-    columns, rows = bright_pixels.reshape(-1, 2).T
-    indices = rows.astype(np.int64) * stride + columns
     levels = smoothed.ravel()[indices]
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
     order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")

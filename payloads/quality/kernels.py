@@ -4,6 +4,7 @@ The tests compare each with a pure Python version. They read full-size images in
 """
 
 import math
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,6 +12,7 @@ from numpy.typing import NDArray
 from payloads.kernel import kernel
 from payloads.quality.binning import N_BLOCKS_PER_GROUP, bin_image  # noqa: F401 - offered here, too
 from payloads.ranks import mean_of_ranks, median, sort
+from payloads.vectors import N_LANES, prefetch
 
 MAD_TO_SIGMA = 1.4826
 """Ratio of a Gaussian's standard deviation to its median absolute deviation."""
@@ -25,6 +27,15 @@ def _copy_row(line, target):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN
     # An assignment of slices would also compile numba's error messages for different lengths.
     for x in range(line.shape[0]):
         target[x] = line[x]
+
+
+@kernel(allocates=False)
+def prefetch_square(plane: NDArray[Any], x: float, y: float, half_size_px: int) -> None:
+    """Begin to load the square around a position. Its rows are far apart, so the processor would wait for each in turn."""
+    height, width = plane.shape
+    for row in range(max(int(y) - half_size_px, 0), min(int(y) + half_size_px + 2, height)):
+        for column in range(int(x) - half_size_px, int(x) + half_size_px + N_LANES, N_LANES):
+            prefetch(plane, row * width + column)
 
 
 @kernel(allocates=False)
@@ -152,6 +163,16 @@ def _median_absolute_deviation(ordered, level):  # type: ignore[no-untyped-def] 
     return distance if n % 2 == 1 else 0.5 * (previous_distance + distance)
 
 
+@kernel(allocates=False, forceinline=True)
+def _is_clean(line: NDArray[np.float32], bits: NDArray[np.int32], reject_bits: int) -> bool:
+    """Return whether all pixels of a row are finite, and have none of the rejected mask bits."""
+    all_bits = np.int32(0)
+    for i in range(line.shape[0]):
+        is_finite = line[i] - line[i] == np.float32(0)
+        all_bits = np.int32(all_bits | (bits[i] & np.int32(reject_bits)) | np.int32(not is_finite))
+    return bool(all_bits == 0)
+
+
 @kernel
 def cut_stamp(
     image: NDArray[np.float32],
@@ -186,22 +207,16 @@ def cut_stamp(
     size = stamp.shape[0]
     centre = (size - 1) / 2.0
     has_mask = mask.shape[0] > 0
-    zero = np.float32(0)
+    no_bits = np.zeros(size, dtype=np.int32)
     ring = np.empty(size * size, dtype=np.float32)
     n_ring = 0
     n_bad = 0
     n_bad_core = 0
     for j in range(size):
         line = image[y0 + j, x0 : x0 + size]
-        n_bad_row = np.int32(0)
-        for i in range(size):
-            n_bad_row += np.int32(line[i] - line[i] != zero)  # NaN or infinity
-        if has_mask:
-            bits = mask[y0 + j, x0 : x0 + size]
-            for i in range(size):
-                n_bad_row += np.int32((bits[i] & reject_bits) != 0)
+        is_clean = _is_clean(line, mask[y0 + j, x0 : x0 + size] if has_mask else no_bits, reject_bits)
         half_chord_squared = ring_px * ring_px - (j - centre) ** 2
-        if n_bad_row == 0:
+        if is_clean:
             _copy_row(line, stamp[j])
             # The ring contains both ends of the row.
             n_ring_per_end = (

@@ -254,7 +254,8 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
     sky, sources, morphology, mask = quality.sky, quality.sources, quality.morphology, frame.mask
     overview = make_overview(sky, mask)
-    streaks = find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
+    # Joined strips break a line into pieces. `payloads.quality.strips` finds such a piece, and asks for all rows.
+    streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
     if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
     metrics = morphology.to_metrics(scale_arcsec) | measure_displaced_flux(quality, mask, scale_arcsec=scale_arcsec)

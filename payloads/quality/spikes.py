@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 from payloads.mask import CR
+from payloads.quality.kernels import prefetch_square
 from payloads.quality.sky import NO_MASK, SkyBackground, Sources, sky_level_at
 
 MIN_PEAK_SIGMA = 8.0
@@ -53,6 +54,8 @@ def mark_spikes(
     height, width = image.shape
     has_mask = mask.shape[0] > 0
     for source in range(x_px.shape[0]):
+        upcoming = min(source + 3, x_px.shape[0] - 1)
+        prefetch_square(image, x_px[upcoming], y_px[upcoming], search_radius_px + 1)
         column, row = int(x_px[source] + 0.5), int(y_px[source] + 0.5)
         peak, peak_x, peak_y = -np.inf, 0, 0
         for y in range(max(1, row - search_radius_px), min(height - 1, row + search_radius_px + 1)):
