@@ -20,11 +20,13 @@ Raws are removed from the page cache once they have been processed.
 
 import argparse
 import os
+import resource
 import statistics
 import tempfile
 import time
 import warnings
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from datetime import datetime
 from pathlib import Path
 
@@ -120,11 +122,16 @@ def report(system: System, exposure: StagedExposure, timing: Timing, case: str) 
     )
 
 
-def read_into_page_cache(store: CalibStore, results: ResultsStore, records: list[CalibRecord]) -> None:
-    """Read the parts of the calibs that workers use. Some virtual machines drop cached pages after a minute."""
-    cache = CalibCache(store, results)
-    for record in records:
+@contextmanager
+def keep_in_page_cache(store: CalibStore, results: ResultsStore, records: list[CalibRecord]) -> Iterator[None]:
+    """Read the parts of the calibs that workers use, and keep them mapped: some virtual machines drop unused pages."""
+    max_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
+    cache = CalibCache(store, results, max_loaded=len(records))
+    for record in records * 2:  # The first ones have been idle for a while when the last one has been read.
         cache.prepare(record)
+    yield
+    cache.release([record.calib_id for record in records])
 
 
 def run_system(
@@ -142,10 +149,10 @@ def run_system(
         for record in records:
             system.results.add_calib(lambda _, record=record: record)
         for case, exposure in zip(CASES, exposures, strict=True):
-            if case == CASES[-1]:
-                read_into_page_cache(CalibStore(calibs, system.results), system.results, records)
-            wait_until_idle(system.supervisor)
-            timing = system.deliver(exposure)
+            cached = records if case == CASES[-1] else []
+            with keep_in_page_cache(CalibStore(calibs, system.results), system.results, cached):
+                wait_until_idle(system.supervisor)
+                timing = system.deliver(exposure)
             report(system, exposure, timing, case)
             cpu_s[case] = timing.cpu_s.total()
             evict_from_page_cache(system.raws)
