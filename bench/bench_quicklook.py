@@ -36,7 +36,7 @@ from rapid.worker.registry import make_payloads
 FAULT_STEPS = {
     "charge left in the overscan": [(fused, "measure_trail_excess"), (fused, "fix_trailed_levels")],
     "saturated and dead amps": [(amp_metrics, "_mask_saturated_amps"), (amp_metrics, "_mask_dead_amps")],
-    "steep sky and noisy amps": [(sky_payload, "_median_cell_change"), (sky_payload, "_local_noise")],
+    "steep sky and noisy amps": [(sky_payload, "measure_block_scatter"), (sky_payload, "_local_noise")],
 }
 """The steps that only faulty images need, by fault."""
 FIRST_JOB_SCRIPT = """
