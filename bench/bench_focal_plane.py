@@ -14,7 +14,7 @@ Pixels and calibs are computed for a few CCDs and shared by the others, but ever
 process a sample of the raws without any system around them. They read the same calibs and apply the same corrections,
 except that they neither flag cosmic rays nor compute a variance plane.
 
-For 189 CCDs the temporary folder needs 32 GB. With 23 GB of memory, the calibs for all rows did not stay in the page cache.
+For 189 CCDs the temporary folder needs 32 GB, and the page cache needs 21 GB for the calibs.
 Raws are removed from the page cache once they have been processed.
 """
 

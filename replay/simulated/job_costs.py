@@ -17,7 +17,7 @@ BUILT_IN_COSTS = {
         source="bench/bench_calibs.py, 4k x 4k CCDs with calibs",
     ),
 }
-"""Measured on the machine that docs/howto/kubernetes.md names; other machines differ."""
+"""Measured as docs/reference/benchmarks.md describes under "Kubernetes"; other machines differ."""
 
 N_EXPOSURES = 20
 """Number of recent exposures whose jobs are measured."""
