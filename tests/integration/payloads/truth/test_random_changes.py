@@ -32,6 +32,7 @@ def outcomes(observe):
     return [observe(draw_changed_exposure(seed)) for seed in SEEDS]
 
 
+@pytest.mark.slow("its fixture simulates and judges the exposures of the whole file")
 def test_every_loss_above_a_tenth_is_reported(outcomes):
     poor = [outcome for outcome in outcomes if outcome.lost > 0.1]
     assert len(poor) > 5

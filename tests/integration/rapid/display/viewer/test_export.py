@@ -27,6 +27,7 @@ from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
 
+@pytest.mark.slow("its fixtures process five exposures and start the low-priority image process")
 def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, open_viewer):
     page, other = open_viewer(may_complain=True), open_viewer()
     page.keyboard.press("r")
