@@ -11,7 +11,10 @@ import redis
 from rapid.board.dispatch.valkey import free_port, server_binary
 from tests.support.waiting import wait_until
 
-TAKEN_FOR_DEAD_MS = 500
+FAILOVER_TIMEOUTS_MS = {"down-after-milliseconds": 500, "failover-timeout": 5000}
+"""The Sentinels' timeouts after the primary has been killed."""
+IDLE_TIMEOUT_MS = 3_600_000
+"""Both timeouts until then, so that the Sentinels neither replace a slow primary nor reconnect the replica."""
 
 
 @contextmanager
@@ -45,6 +48,7 @@ class Guarded:
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
         self._port, self._replica_port, *sentinels = [free_port() for _ in range(4)]
+        self._sentinel_ports = sentinels
         log = ("--appendonly", "yes", "--save", "")
         self._primary = stack.enter_context(run_server(folder / "primary", "--port", self._port, *log))
         follow = ("--replicaof", f"127.0.0.1 {self._port}")
@@ -56,8 +60,7 @@ class Guarded:
             settings = folder / f"sentinel{port}.conf"
             settings.write_text(
                 f"port {port}\nsentinel monitor board 127.0.0.1 {self._port} 1\n"
-                f"sentinel down-after-milliseconds board {TAKEN_FOR_DEAD_MS}\n"
-                "sentinel failover-timeout board 5000\n"
+                + "".join(f"sentinel {name} board {IDLE_TIMEOUT_MS}\n" for name in FAILOVER_TIMEOUTS_MS)
             )
             started = run_server(folder / f"sentinel{port}", settings, "--sentinel", ready=b"+monitor master board")
             stack.enter_context(started)
@@ -68,13 +71,21 @@ class Guarded:
         self.url = f"redis+sentinel://{hosts}/board"
 
     def cut_off_replica(self) -> None:
-        """Let the replica miss what is written from now on."""
+        """Let the replica miss what is written from now on.
+
+        A Sentinel does not promote a replica that lost its link long before the primary failed. ``REPLICAOF NO ONE``
+        clears the time of that loss, so the replica stays eligible however long the test takes.
+        """
         with redis.Redis(port=self._replica_port) as client:
-            client.replicaof("127.0.0.1", 1)
+            client.pipeline().replicaof("NO", "ONE").replicaof("127.0.0.1", 1).execute()
 
     def kill_primary(self) -> None:
         """Kill the primary, so that the replica takes over."""
         self._primary.kill()
+        for port in self._sentinel_ports:
+            with redis.Redis(port=port) as client:
+                for name, timeout_ms in FAILOVER_TIMEOUTS_MS.items():
+                    client.sentinel_set("board", name, timeout_ms)
 
 
 def _knows_all(sentinel: redis.Redis) -> bool:
