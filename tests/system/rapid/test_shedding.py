@@ -10,6 +10,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.models import DetectorState
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import make_plan, take_all
+from tests.support.waiting import wait_until
 from tests.system.rapid.test_small_installation import start_roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
@@ -29,7 +30,7 @@ def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(ro
         # No exposure can be finished in a millisecond, so each one is shed.
         control.change({"shedding": {"cadence_s": 0.001, "ladder": ["ccd_checkerboard"]}}, by="test", door="cli")
     (second,) = take_all(make_plan(SCIENCE, first_seq_num=2), roles.raws)
-    roles.wait_for(lambda event: event.kind is EventKind.SUMMARY_READY and event.exposure_id == second, timeout_s=100)
+    roles.wait_for(lambda event: event.kind is EventKind.SUMMARY_READY and event.exposure_id == second)
     versions = roles.results.summary_versions("SmallCam9", second)
     summary = min(versions, key=lambda version: version.version)
     assert summary.control["shed_level"] == 1
@@ -42,15 +43,20 @@ def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(ro
 
 
 def test_in_mode_waiting_the_backlog_stays_and_the_gaps_are_named(roles):
-    start_roles(roles)
+    # With a short timeout, raws that arrive slowly would give a partial summary first.
+    start_roles(roles, gather_timeout_s=600, regather_timeout_s=900, deadline_s=900)
     with open_control(roles) as control:
         control.change({"pattern": "ccd_checkerboard", "worker_mode": "waiting"}, by="test", door="cli")
     (exposure,) = take_all(make_plan(SCIENCE), roles.raws)
-    roles.wait_for(lambda event: event.kind is EventKind.SUMMARY_READY and event.exposure_id == exposure, timeout_s=100)
+    roles.wait_for(lambda event: event.kind is EventKind.SUMMARY_READY and event.exposure_id == exposure)
     (summary,) = roles.results.summary_versions("SmallCam9", exposure)
     skipped = {n for n, status in summary.detectors.items() if status.state is DetectorState.SUPERSEDED}
     assert summary.n_finished == 9 - len(skipped)
     assert 0 < len(skipped) < 9
     assert {summary.detectors[n].reason for n in skipped} == {"not in pattern ccd_checkerboard"}
-    (queue,) = [pool_queue for pool_queue in roles.board.status().queues if pool_queue.pool == "science"]
-    assert (queue.current, queue.backlog) == (0, len(skipped))
+
+    def count_jobs():
+        (queue,) = [pool_queue for pool_queue in roles.board.status().queues if pool_queue.pool == "science"]
+        return queue.current, queue.backlog
+
+    wait_until(lambda: count_jobs() == (0, len(skipped)), count_jobs)  # A skipped raw may arrive after the summary.
