@@ -52,7 +52,8 @@ def exposure(make_stage, tmp_path, monkeypatch):
 
 
 def get(address, path):
-    return httpx.get(f"{address}/api/exposures/{path}", timeout=120).raise_for_status()
+    # On a busy machine, the display allows its image process up to 240 s.
+    return httpx.get(f"{address}/api/exposures/{path}", timeout=300).raise_for_status()
 
 
 def read_states(address, exposure):
