@@ -42,21 +42,25 @@ def test_an_exposure_that_would_be_late_is_shed_and_its_gaps_are_filled_later(ro
     assert roles.results.summary_versions("SmallCam9", first)[0].control["shed_level"] == 0
 
 
+def count_jobs(roles) -> tuple[int, int]:
+    """Return the numbers of current and backlog jobs in the science queue."""
+    queues = [queue for queue in roles.board.status().queues if queue.pool == "science"]
+    return sum(queue.current for queue in queues), sum(queue.backlog for queue in queues)
+
+
 def test_in_mode_waiting_the_backlog_stays_and_the_gaps_are_named(roles):
-    # With a short timeout, raws that arrive slowly would give a partial summary first.
-    start_roles(roles, gather_timeout_s=600, regather_timeout_s=900, deadline_s=900)
+    # The timeouts are long and the worker starts last, so that no summary is made before all raws have arrived.
+    for role in ("head", "gather"):
+        roles.start(role, role, gather_timeout_s=600, regather_timeout_s=900, deadline_s=900)
     with open_control(roles) as control:
         control.change({"pattern": "ccd_checkerboard", "worker_mode": "waiting"}, by="test", door="cli")
     (exposure,) = take_all(make_plan(SCIENCE), roles.raws)
+    wait_until(lambda: sum(count_jobs(roles)) == 9, "a job for each raw")
+    roles.start("worker", "worker")
     roles.wait_for(lambda event: event.kind is EventKind.SUMMARY_READY and event.exposure_id == exposure)
     (summary,) = roles.results.summary_versions("SmallCam9", exposure)
     skipped = {n for n, status in summary.detectors.items() if status.state is DetectorState.SUPERSEDED}
     assert summary.n_finished == 9 - len(skipped)
     assert 0 < len(skipped) < 9
     assert {summary.detectors[n].reason for n in skipped} == {"not in pattern ccd_checkerboard"}
-
-    def count_jobs():
-        (queue,) = [pool_queue for pool_queue in roles.board.status().queues if pool_queue.pool == "science"]
-        return queue.current, queue.backlog
-
-    wait_until(lambda: count_jobs() == (0, len(skipped)), count_jobs)  # A skipped raw may arrive after the summary.
+    assert count_jobs(roles) == (0, len(skipped))

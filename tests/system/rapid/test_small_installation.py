@@ -16,11 +16,11 @@ from tests.support.waiting import wait_until
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
 
-def start_roles(roles, *, workers: int = 1, **settings: object) -> None:
-    roles.start("head", "head", **settings)
-    roles.start("gather", "gather", **settings)
+def start_roles(roles, *, workers: int = 1) -> None:
+    roles.start("head", "head")
+    roles.start("gather", "gather")
     for n in range(workers):
-        roles.start("worker", f"worker-{n}", **settings)
+        roles.start("worker", f"worker-{n}")
 
 
 def test_raws_in_a_directory_become_a_complete_summary(roles):
