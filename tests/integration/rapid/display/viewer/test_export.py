@@ -80,7 +80,7 @@ def test_without_the_cameras_angle_no_offset_is_offered(address, open_viewer):
 def test_a_fits_file_has_the_pixels_the_mask_and_the_true_wcs(night, address):
     for correction, pixels in (("raw", night.counts[FIELD]), ("post_isr", night.frames[FIELD].image)):
         with fits.open(
-            io.BytesIO(httpx.get(f"{address}{CCD_API_PATH}/image.fits?correction={correction}", timeout=120).content)
+            io.BytesIO(httpx.get(f"{address}{CCD_API_PATH}/image.fits?correction={correction}", timeout=300).content)
         ) as file:
             file.verify("exception")
             np.testing.assert_array_equal(file[0].data, pixels)

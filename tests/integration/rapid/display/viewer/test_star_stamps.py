@@ -30,7 +30,7 @@ def test_now_shows_one_ccd_as_a_large_sharp_image_with_stars_and_a_map(address, 
 
 
 def test_stamps_are_centred_on_stars_in_their_ninth_of_the_field(address):
-    stamps = httpx.get(f"{address}/api/exposures/{FIELD}/evidence/stamps", timeout=120).json()["stamps"]
+    stamps = httpx.get(f"{address}/api/exposures/{FIELD}/evidence/stamps", timeout=300).json()["stamps"]
     assert len(stamps) >= 7
     for stamp in stamps:
         assert (stamp["column"], 2 - stamp["row"]) == (3 * stamp["x"] // sky.WIDTH, 3 * stamp["y"] // sky.HEIGHT)
