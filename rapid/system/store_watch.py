@@ -8,6 +8,7 @@ from pathlib import Path
 
 import structlog
 
+from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import StoreProbe, ping_folder
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
@@ -97,7 +98,7 @@ class StoreMonitor:
         """Raise `StoreError`, naming the failing stores, unless Redis and all other stores respond."""
         reasons = self.reasons
         try:
-            async with asyncio.timeout(REDIS_TIMEOUT_S):
+            async with reply_timeout(REDIS_TIMEOUT_S):
                 await self._job_queue.ping()
         except (TimeoutError, StoreError) as error:
             reasons["board"] = str(error) or "no response in time"
@@ -117,6 +118,6 @@ class StoreMonitor:
             if reasons or reported:
                 # Redis may be unavailable too, or have an older ACL that does not allow this key.
                 with contextlib.suppress(StoreError, TimeoutError):
-                    async with asyncio.timeout(REDIS_TIMEOUT_S):
+                    async with reply_timeout(REDIS_TIMEOUT_S):
                         await self._job_queue.execute(report_unavailable_stores, self._process, reasons)
             reported = reasons

@@ -5,7 +5,6 @@ The server sends such events only if ``notify-keyspace-events`` has the flags ``
 each connection the listener must read the keys themselves.
 """
 
-import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator
 from dataclasses import dataclass
@@ -16,6 +15,7 @@ import structlog
 from redis.exceptions import RedisError
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.board.dispatch.address import open_client, parse_redis_url
 from rapid.errors import StoreError
 
@@ -82,7 +82,7 @@ class KeyspaceListener:
             subscription = self._client.pubsub()
             try:
                 async with contextlib.aclosing(subscription):
-                    async with asyncio.timeout(2 * READ_TIMEOUT_S):
+                    async with reply_timeout(2 * READ_TIMEOUT_S):
                         await subscription.psubscribe(self._channel_pattern)
                         connected = Connected(await self._enable_events())
                     yield connected
@@ -96,7 +96,7 @@ class KeyspaceListener:
         while True:
             message = await subscription.get_message(timeout=READ_TIMEOUT_S)
             if message is None:
-                async with asyncio.timeout(READ_TIMEOUT_S):  # a frozen server keeps the connection, but sends no pong
+                async with reply_timeout(READ_TIMEOUT_S):  # a frozen server keeps the connection, but sends no pong
                     await subscription.ping()
                     message = await subscription.get_message(timeout=None)
             if message and message["type"] == "pmessage" and message["data"] not in _IGNORED_EVENTS:

@@ -6,6 +6,7 @@ functions recognise a repeated call. The operations themselves are in `rapid.boa
 """
 
 import asyncio
+import contextlib
 import threading
 import time
 from collections.abc import Generator, Iterator
@@ -19,6 +20,7 @@ from redis.exceptions import MovedError, ReadOnlyError, RedisError
 from redis.exceptions import TimeoutError as RedisTimeoutError
 
 from rapid.base.runtime.backoff import backoff_delays
+from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.board.dispatch.address import open_client, parse_redis_url
 from rapid.board.dispatch.library import VERSION, is_loaded, library_source
 from rapid.board.dispatch.redis_errors import (
@@ -83,6 +85,7 @@ class _Connection:
 
     _redis_package: ModuleType
     _socket_timeout_s: float | None
+    _connect_timeout_s: float | None
 
     def __init__(self, url: str, *, outage_s: float) -> None:
         self._urls = parse_redis_url(url)
@@ -99,7 +102,7 @@ class _Connection:
             self._urls[self._host_index % len(self._urls)],
             protocol=2,
             socket_timeout=self._socket_timeout_s,
-            socket_connect_timeout=COMMAND_TIMEOUT_S,
+            socket_connect_timeout=self._connect_timeout_s,
         )
         client.connection_pool.connection_kwargs.update(address)
         client.response_callbacks.clear()  # keep replies raw, because the operations decode them
@@ -189,6 +192,7 @@ class BlockingConnection(_Connection):
 
     _redis_package = redis
     _socket_timeout_s = MAX_BLOCK_S + COMMAND_TIMEOUT_S
+    _connect_timeout_s = COMMAND_TIMEOUT_S
 
     def __init__(self, url: str, *, outage_s: float) -> None:
         super().__init__(url, outage_s=outage_s)
@@ -235,11 +239,12 @@ class AsyncConnection(_Connection):
     """Runs operations over an asyncio client. Tasks of one loop may share it."""
 
     _redis_package = redis.asyncio
-    _socket_timeout_s = None
-    """No socket timeout; `_execute` applies the timeout instead.
+    _socket_timeout_s = _connect_timeout_s = None
+    """No timeouts of redis-py; `_execute` and `_close_client` apply their own instead.
 
-    redis-py implements its timeout with `asyncio.wait_for`, which before Python 3.12 loses a cancellation that arrives
-    just as the command is sent. A cancelled heartbeat task could then keep running after its job has ended.
+    Those of redis-py expire if this process stalls. It also uses `asyncio.wait_for`, which before Python 3.12 loses a
+    cancellation that arrives just as the command is sent. A cancelled heartbeat task could then keep running after its
+    job has ended.
     """
 
     def __init__(self, url: str, *, outage_s: float) -> None:
@@ -249,7 +254,7 @@ class AsyncConnection(_Connection):
     async def close(self) -> None:
         """Close the connections. A call that waits for the server ends with an error."""
         self.closing.set()
-        await self._client.aclose()
+        await self._close_client(self._client)
 
     async def run(self, talk: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
@@ -276,9 +281,9 @@ class AsyncConnection(_Connection):
     async def _execute(self, step: Command | _Wait | _ReplaceClient) -> Any:
         if isinstance(step, Command):
             try:
-                async with asyncio.timeout(step.block_s + COMMAND_TIMEOUT_S) as limit:
+                async with reply_timeout(step.block_s + COMMAND_TIMEOUT_S) as timer:
                     if step.max_bytes:
-                        return await execute_truncated_async(self._client, step, limit=limit, idle_s=COMMAND_TIMEOUT_S)
+                        return await execute_truncated_async(self._client, step, timer=timer, idle_s=COMMAND_TIMEOUT_S)
                     return await self._client.execute_command(*step.args)
             except TimeoutError as error:
                 raise RedisTimeoutError("no answer in time") from error
@@ -289,5 +294,11 @@ class AsyncConnection(_Connection):
             except TimeoutError:
                 return False
         old_client, self._client = self._client, step.client
-        await old_client.aclose()
+        await self._close_client(old_client)
         return None
+
+    @staticmethod
+    async def _close_client(client: Any) -> None:
+        with contextlib.suppress(TimeoutError):  # A frozen server does not take the data that remain to be sent.
+            async with reply_timeout(COMMAND_TIMEOUT_S):
+                await client.aclose()

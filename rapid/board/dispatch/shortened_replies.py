@@ -4,7 +4,6 @@ Redis cannot return only the beginning of an entry of a stream or list, and redi
 replies are therefore parsed here, chunk by chunk, and bytes beyond the limit are dropped. The format is RESP2.
 """
 
-import asyncio
 import contextlib
 from collections.abc import Generator, Iterator
 from typing import Any, TypeVar
@@ -13,6 +12,7 @@ from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import RedisError
 from redis.exceptions import TimeoutError as RedisTimeoutError
 
+from rapid.base.runtime.reply_timeout import ReplyTimer
 from rapid.board.dispatch.redis_operation import Command
 
 T = TypeVar("T")
@@ -120,10 +120,10 @@ def execute_truncated(client: Any, command: Command) -> Any:
         client.connection_pool.release(connection)
 
 
-async def execute_truncated_async(client: Any, command: Command, *, limit: asyncio.Timeout, idle_s: float) -> Any:
+async def execute_truncated_async(client: Any, command: Command, *, timer: ReplyTimer, idle_s: float) -> Any:
     """Send a command over an asyncio redis-py client, and return its truncated reply.
 
-    Each chunk extends the caller's timeout ``limit`` by ``idle_s``, so that even a very long entry can be read past.
+    Each chunk restarts the caller's ``timer`` with ``idle_s``, so that even a very long entry can be read past.
     """
     connection = await client.connection_pool.get_connection()
     try:
@@ -131,7 +131,7 @@ async def execute_truncated_async(client: Any, command: Command, *, limit: async
         next(parser := _ReplyParser(connection, command.max_bytes).read())
         with _convert_errors():
             while chunk := await connection._reader.read(CHUNK_BYTES):
-                limit.reschedule(asyncio.get_running_loop().time() + idle_s)
+                timer.restart(idle_s)
                 parser.send(chunk)
         raise _make_closed_error()
     except StopIteration as stop:

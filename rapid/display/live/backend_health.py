@@ -9,6 +9,7 @@ from collections.abc import Awaitable
 from datetime import UTC, datetime
 from typing import TypeVar
 
+from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
@@ -90,7 +91,7 @@ class BackendMonitor:
         unavailable_stores = []
         try:
             with contextlib.suppress(StoreError):
-                async with asyncio.timeout(PROBE_TIMEOUT_S):
+                async with reply_timeout(PROBE_TIMEOUT_S):
                     unavailable_stores = await self.call(
                         REDIS_BACKEND, self._job_queue.execute(read_unavailable_stores)
                     )
