@@ -18,6 +18,7 @@ from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.season import NIGHT, fill_season
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = "the-observers-token"
 REQUEST = {"select": {"group": {"group_id": "never"}}, "deadline_s": 1800}
@@ -120,7 +121,7 @@ class Crowd:
             cpu_s = sum(display.cpu_times()[:2])
             self.roles.delay_restart("valkey", 6.0)
             psutil.Process(valkey_pid := self.roles.processes()["valkey"]).kill()
-            await asyncio.to_thread(self.roles.wait_for_process, "valkey", timeout_s=120, other_than=valkey_pid)
+            await asyncio.to_thread(self.roles.wait_for_process, "valkey", timeout_s=TIMEOUT_S, other_than=valkey_pid)
             while self.n_reloaded < n_pages:
                 await self.observe("while all reload")
             self.reload_cpu_s = sum(display.cpu_times()[:2]) - cpu_s

@@ -12,6 +12,7 @@ import psutil
 import pytest
 
 from rapid.stores.results.engine import NEWEST_REVISION
+from tests.support.waiting import TIMEOUT_S
 
 USER = "postgres" if os.geteuid() == 0 else None
 """The server refuses to run as root."""
@@ -35,7 +36,7 @@ def serve_postgres(address: str = "") -> Iterator[str]:
     def call(program: str, *arguments: str) -> None:
         # Output goes to a file, if anywhere: the server would keep a pipe open.
         command = [str(programs / program), *arguments]
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL, timeout=120, user=USER, cwd="/")
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL, timeout=TIMEOUT_S, user=USER, cwd="/")
 
     # The path must be short, because it contains the server's socket.
     with tempfile.TemporaryDirectory(prefix="pg", ignore_cleanup_errors=True) as folder:

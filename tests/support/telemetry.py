@@ -6,6 +6,7 @@ import numpy as np
 import urllib3
 
 from tests.support.influx import Influx
+from tests.support.waiting import TIMEOUT_S
 
 WIND = "lsst.sal.ESS.airFlow"
 
@@ -18,7 +19,9 @@ def write_series(influx: Influx, measurement: str, begin: datetime, time_s, **fi
         f"{round((begin.timestamp() + seconds) * 1000)}"
         for n, seconds in enumerate(time_s)
     ]
-    answer = urllib3.request("POST", f"{influx.url}/write?db=efd&precision=ms", body="\n".join(lines), timeout=120)
+    answer = urllib3.request(
+        "POST", f"{influx.url}/write?db=efd&precision=ms", body="\n".join(lines), timeout=TIMEOUT_S
+    )
     assert answer.status == 204, answer.data
 
 

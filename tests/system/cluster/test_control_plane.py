@@ -25,6 +25,7 @@ from tests.cluster.faults import Fault, FaultProxy
 from tests.cluster.hollow_node import HollowNode
 from tests.cluster.manifests import K8S, OVERLAYS, render
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.slow("a control plane starts in 20 s, and is shared by all tests here")
 
@@ -99,7 +100,7 @@ def proxy(plane: ControlPlane) -> Iterator[FaultProxy]:
 @pytest.fixture
 def node(plane: ControlPlane) -> Iterator[HollowNode]:
     with HollowNode(plane, broken=["rapid:broken"]) as started:
-        wait_until_settled(Cluster("rapid", plane.client()), NAME, timeout_s=120)
+        wait_until_settled(Cluster("rapid", plane.client()), NAME, timeout_s=TIMEOUT_S)
         yield started
 
 
@@ -163,10 +164,10 @@ def test_each_role_allows_what_its_commands_ask_for_and_nothing_else(plane: Cont
     assert list_requested(plane, OBSERVER) == list_allowed("rapid-observer")
 
     operator.scale(NAME, 4)
-    restart(operator, NAME, restarted_at="2026-11-21T00:00:00+00:00", timeout_s=120)
-    drain(operator, operator.pods()[:1], timeout_s=120, report=lambda _: None)
+    restart(operator, NAME, restarted_at="2026-11-21T00:00:00+00:00", timeout_s=TIMEOUT_S)
+    drain(operator, operator.pods()[:1], timeout_s=TIMEOUT_S, report=lambda _: None)
     operator.scale(NAME, 3)
-    wait_until_settled(operator, NAME, timeout_s=120)
+    wait_until_settled(operator, NAME, timeout_s=TIMEOUT_S)
     assert list_requested(plane, OPERATOR) == list_allowed("rapid-operator")
 
     with pytest.raises(RefusedError, match=r"403.*rapid-operator"):
@@ -196,7 +197,7 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
     assert f"{BACKLOG}: 1 -> 4: 18 jobs of backlog" in messages[0]
     # As if its node were lost.
     cluster.remove(next(pod for pod in cluster.list_stateful_pods() if pod.group == BACKLOG))
-    wait_until_settled(Cluster("rapid", plane.client()), BACKLOG, timeout_s=120)
+    wait_until_settled(Cluster("rapid", plane.client()), BACKLOG, timeout_s=TIMEOUT_S)
     assert list_requested(plane, "rapid-elastic") == list_allowed("rapid-elastic")
 
 
@@ -230,7 +231,7 @@ def test_a_good_version_goes_to_one_raft_then_to_all(
         observed.append((detectors, {pod.name: pod.image for pod in cluster.pods() if pod.group == NAME}))
         return comparison
 
-    result = roll_out(cluster, group, image, canary, observe, timeout_s=120, report=messages.append)
+    result = roll_out(cluster, group, image, canary, observe, timeout_s=TIMEOUT_S, report=messages.append)
     assert result.is_done
     [(detectors, images)] = observed
     assert set(range(180, 189)) <= detectors
@@ -253,7 +254,7 @@ def test_a_bad_version_is_rolled_back_and_never_gets_past_the_canary(
     canary = choose_canary(group, load_and_register_camera("LSSTCam"))
     image = "rapid:broken" if how == "never ready" else "rapid:bad"
     seen = len(node.images)
-    result = roll_out(cluster, group, image, canary, observe, timeout_s=120, report=lambda _: None)
+    result = roll_out(cluster, group, image, canary, observe, timeout_s=TIMEOUT_S, report=lambda _: None)
     assert not result.is_done
     assert {"worse": "12.0%", "never ready": "cannot start", "Redis down": "down"}[how] in result.reason
     assert {images.get(f"{NAME}-{n}", group.image) for images in node.images[seen:] for n in (0, 1)} == {group.image}
@@ -264,10 +265,10 @@ def test_a_failing_pod_reports_its_reason(cluster: Cluster, node: HollowNode) ->
     image = cluster.group(BACKLOG).image
     cluster.set_version(BACKLOG, image="rapid:broken")
     cluster.wait_for(
-        lambda pods, _: any(pod.reason == "ImagePullBackOff" for pod in pods), timeout_s=120, what="a failing pod"
+        lambda pods, _: any(pod.reason == "ImagePullBackOff" for pod in pods), timeout_s=TIMEOUT_S, what="a failing pod"
     )
     cluster.set_version(BACKLOG, image=image)
-    wait_until_settled(cluster, BACKLOG, timeout_s=120)
+    wait_until_settled(cluster, BACKLOG, timeout_s=TIMEOUT_S)
 
 
 def test_a_drain_continues_as_soon_as_the_budget_allows_it(
@@ -295,10 +296,10 @@ def test_a_drain_continues_as_soon_as_the_budget_allows_it(
         cluster.evict(pods[0])
     with pytest.raises(RefusedError, match=f"{pods[0].name} cannot be evicted: Cannot evict"):
         drain(cluster, pods[:1], timeout_s=1, report=lambda _: None)
-    drain(cluster, pods, timeout_s=120, report=report)
+    drain(cluster, pods, timeout_s=TIMEOUT_S, report=report)
     assert "disruption budget" in messages[0]
     assert sorted(text for text in messages if "is evicted" in text) == [f"{pod.name} is evicted" for pod in pods]
-    wait_until_settled(cluster, NAME, timeout_s=120)
+    wait_until_settled(cluster, NAME, timeout_s=TIMEOUT_S)
     allow(3)
     with pytest.raises(RefusedError, match="UID"):  # another pod has the name now
         cluster.evict(pods[0])
@@ -351,7 +352,7 @@ def test_waiting_wakes_on_a_change_and_survives_ended_and_outdated_watches(
             short_timeout.scale(BACKLOG, 2)
         return counts[-1] == 2 and len(counts) > 3
 
-    short_timeout.wait_for(condition, timeout_s=60, what="a second pod")
+    short_timeout.wait_for(condition, timeout_s=TIMEOUT_S, what="a second pod")
     with pytest.raises(StoreError, match="a miracle: not within 1 s"):
         short_timeout.wait_for(lambda *_: False, timeout_s=1.0, what="a miracle")
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.paths import ROOT
+from tests.support.waiting import TIMEOUT_S
 
 EXAMPLES = ROOT / "docs" / "examples"
 
@@ -21,7 +22,7 @@ def install(source: Path, target: Path, scratch: Path) -> None:
     command = [str(uv), "pip", "install", "--offline", "--python", sys.executable]
     result = subprocess.run(
         [*command, "--no-deps", "--no-build-isolation", "--target", str(target), str(copy)],
-        capture_output=True, text=True, timeout=200, check=False,
+        capture_output=True, text=True, timeout=TIMEOUT_S, check=False,
     )  # fmt: skip
     assert result.returncode == 0, result.stderr
 

@@ -42,9 +42,9 @@ class Roles:
             "RAPID_NAME": name,
             "RAPID_LEASE_MS": "1500",
             "RAPID_LEADER_LEASE_S": "1",
-            "RAPID_GATHER_TIMEOUT_S": "2",
-            "RAPID_REGATHER_TIMEOUT_S": "4",
-            "RAPID_DEADLINE_S": "100",
+            "RAPID_GATHER_TIMEOUT_S": "600",
+            "RAPID_REGATHER_TIMEOUT_S": "900",
+            "RAPID_DEADLINE_S": "900",
         }
         environment |= {f"RAPID_{key.upper()}": str(value) for key, value in settings.items()}
         with (self.folder / f"{name}.log").open("a") as log:
@@ -86,7 +86,7 @@ class Roles:
         self._seen, self._heard = "0", []
 
     def wait_for_summary(self, exposure_id: int, *, n_finished: int = 9, timeout_s: float = TIMEOUT_S) -> Event:
-        """Wait for a summary with ``n_finished`` detectors. On a slow machine, partial ones come before it."""
+        """Wait for a summary with ``n_finished`` detectors. Partial ones may come before it."""
         return self.wait_for(
             lambda e: (
                 e.kind is EventKind.SUMMARY_READY

@@ -38,7 +38,7 @@ def _site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def start_all(roles: Roles, *, n_workers: int = 2) -> None:
-    roles.start("head", "head0", gather_timeout_s=60, regather_timeout_s=90)
+    roles.start("head", "head0")
     roles.start("gather", "gather0")
     for k in range(n_workers):
         roles.start("worker", f"w{k}")
@@ -52,7 +52,6 @@ def wait_for_added(roles: Roles, exposure: int) -> None:
             and event.batch_id == f"prompt.{exposure}.quicklook"
             and event.data.get("n_afterburned") == 9
         ),
-        timeout_s=100.0,
     )
 
 
@@ -81,7 +80,7 @@ def test_an_afterburner_joins_the_results_once_and_again_after_everything_was_fl
             done.add(event.exposure_id)
         return done == set(exposures)
 
-    roles.wait_for(on_event, timeout_s=100.0)
+    roles.wait_for(on_event)
     for exposure in exposures:
         assert starts.index(f"prompt.{exposure}.quicklook_after") > max(
             k for k, batch in enumerate(starts) if batch == f"prompt.{exposure}.quicklook"

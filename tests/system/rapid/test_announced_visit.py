@@ -40,7 +40,7 @@ def test_calibs_are_mapped_for_an_announced_visit_before_its_first_raw(roles):
         NextVisit(groupId="g", instrument="SmallCam9", filters="r_57", startTime=1577923200.0, detector=detector)
         for detector in (90, 91)  # one message per detector, as a fan-out service sends them
     ]
-    roles.wait_for(lambda event: event.kind.value == "worker_joined", timeout_s=180.0)
+    roles.wait_for(lambda event: event.kind.value == "worker_joined")
     assert not find_mapped()
     for visit in visits:
         roles.board.execute(store.announce, visit, validity_s=600, now_ms=1)

@@ -15,7 +15,7 @@ from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 DUSK = datetime.fromisoformat("2026-11-21T01:00:00")
 HEADER = {"INSTRUME": "Small", "FILTER": "R", "XPIXSZ": 9.0, "FOCALLEN": 2000.0, "EGAIN": 1.0, "RDNOISE": 5.0}
@@ -50,7 +50,7 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
         url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
 
         def rows():
-            night = httpx.get(f"{url}/api/nights/20261120", timeout=60).json()
+            night = httpx.get(f"{url}/api/nights/20261120", timeout=TIMEOUT_S).json()
             return {row["file_name"]: row for row in night.get("exposures", ())}
 
         def sky_levels():
@@ -59,9 +59,9 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
         lights = ("light.fits", "light_binned.fits")
         # Each level is right only after the bias of its own mode has removed the offset.
         wait_until(lambda: sky_levels() == pytest.approx([400, 1600], rel=0.03))
-        night, cluster = rows(), httpx.get(f"{url}/cluster", timeout=60).text
-        binned = httpx.get(f"{url}/api/exposures/{night[lights[1]]['exposure_id']}/picture", timeout=60).json()
-        listed = httpx.get(f"{url}/api/quarantine", timeout=60).json()
+        night, cluster = rows(), httpx.get(f"{url}/cluster", timeout=TIMEOUT_S).text
+        binned = httpx.get(f"{url}/api/exposures/{night[lights[1]]['exposure_id']}/picture", timeout=TIMEOUT_S).json()
+        listed = httpx.get(f"{url}/api/quarantine", timeout=TIMEOUT_S).json()
     finally:
         system.send_signal(signal.SIGINT)
         system.wait(120)

@@ -21,7 +21,7 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 MAX_MEMORY = 1 << 30
 ZEROS = bytes(1 << 22)
@@ -90,7 +90,7 @@ def test_good_raws_between_bad_ones_are_processed_and_no_role_exits(tmp_path, mo
         for pid in started.values():  # they are still loading Python; their children inherit it
             resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY, MAX_MEMORY))
         with (
-            httpx.Client(base_url=roles.display_url, trust_env=False, timeout=120) as display,
+            httpx.Client(base_url=roles.display_url, trust_env=False, timeout=TIMEOUT_S) as display,
             JobQueue(roles.redis_url, "SmallCam9") as board,
         ):
 

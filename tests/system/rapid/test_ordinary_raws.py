@@ -79,7 +79,7 @@ class RunningHead:
 
     def claim(self, seq_num: int) -> Job:
         """Claim the job of an exposure, as a worker does. Older jobs that are offered meanwhile are completed."""
-        while (job := self.worker.claim(WorkerSpec(worker_id="w"), timeout_s=60.0)) is not None:
+        while (job := self.worker.claim(WorkerSpec(worker_id="w"), timeout_s=TIMEOUT_S)) is not None:
             if job.batch.exposure_id == 2026112000000 + seq_num:
                 return job
             self.worker.complete(job, {"sky_level_adu": 1.0})

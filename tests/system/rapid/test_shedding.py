@@ -51,7 +51,7 @@ def count_jobs(roles) -> tuple[int, int]:
 def test_in_mode_waiting_the_backlog_stays_and_the_gaps_are_named(roles):
     # The timeouts are long and the worker starts last, so that no summary is made before all raws have arrived.
     for role in ("head", "gather"):
-        roles.start(role, role, gather_timeout_s=600, regather_timeout_s=900, deadline_s=900)
+        roles.start(role, role)
     with open_control(roles) as control:
         control.change({"pattern": "ccd_checkerboard", "worker_mode": "waiting"}, by="test", door="cli")
     (exposure,) = take_all(make_plan(SCIENCE), roles.raws)

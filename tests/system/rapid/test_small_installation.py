@@ -11,13 +11,13 @@ import redis
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.night import make_plan, take_all
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
 
-def start_roles(roles, *, workers: int = 1) -> None:
-    roles.start("head", "head")
+def start_roles(roles, *, workers: int = 1, **head_settings) -> None:
+    roles.start("head", "head", **head_settings)
     roles.start("gather", "gather")
     for n in range(workers):
         roles.start("worker", f"worker-{n}")
@@ -55,7 +55,7 @@ def test_a_frozen_workers_late_completion_does_not_count(roles):
     roles.wait_for(lambda seen: seen.kind is EventKind.JOB_STARTED)
     frozen = roles.processes["worker-0"]
     # Frozen in the middle of a write, it would keep SQLite's only lock from the other worker.
-    with contextlib.closing(sqlite3.connect(roles.folder / "data/results.sqlite", timeout=60)) as writer:
+    with contextlib.closing(sqlite3.connect(roles.folder / "data/results.sqlite", timeout=TIMEOUT_S)) as writer:
         writer.execute("BEGIN IMMEDIATE")
         os.killpg(frozen.pid, signal.SIGSTOP)
         threads = Path(f"/proc/{frozen.pid}/task")
@@ -100,7 +100,7 @@ def test_a_flushed_redis_is_rebuilt_and_finished_work_is_not_redone(roles):
 
 
 def test_a_partial_read_out_is_complete_and_a_missing_raw_is_named(roles):
-    start_roles(roles)
+    start_roles(roles, gather_timeout_s=2, regather_timeout_s=4)
     blocks = [{"kind": "science", "n": 1, "physical_filter": "r_57", "missing": {0: [90, 91]}}]
     (first,) = take_all(make_plan(blocks), roles.raws)
     roles.wait_for_summary(first, n_finished=7)
@@ -112,7 +112,6 @@ def test_a_partial_read_out_is_complete_and_a_missing_raw_is_named(roles):
         lambda seen: (
             seen.exposure_id == second and seen.data.get("n_finished") == 8 and "the raws of 1 of 9" in str(seen.data)
         ),
-        timeout_s=100.0,
     )
     assert (event.data["n_finished"], event.data["n_expected"], event.data["is_complete"]) == (8, 9, False)
     newest = roles.results.summaries("SmallCam9", day_obs=20261120)[0]
@@ -129,7 +128,7 @@ def test_a_truncated_raw_is_quarantined_and_its_good_copy_completes_the_exposure
     for path in sorted(good.iterdir()):
         data = path.read_bytes()
         (folder / path.name).write_bytes(data[: len(data) // 2] if "S11" in path.name else data)
-    roles.wait_for(lambda seen: seen.kind is EventKind.RAW_QUARANTINED, timeout_s=90)
+    roles.wait_for(lambda seen: seen.kind is EventKind.RAW_QUARANTINED)
     (record,) = roles.results.quarantined("SmallCam9")
     assert record.code == "raw_truncated"
     assert record.reason.startswith(("the file ends", "HDU"))

@@ -31,7 +31,7 @@ class RunningNight:
         locations = {"raws": str(self.raws), "data": folder / "data", "results_url": results_url} | others
         settings = make_settings(camera="SmallCam9", port=0, metrics_port=self.port, drain_s=120, **locations)
         self.roles = Supervisor(settings, n_workers=1, pool_workers={})
-        self.http = httpx.Client(trust_env=False, timeout=60)
+        self.http = httpx.Client(trust_env=False, timeout=TIMEOUT_S)
 
     def get(self, path: str) -> httpx.Response:
         return self.http.get(self.roles.display_url + path)
@@ -58,7 +58,7 @@ class RunningNight:
 
 
 def read_status(*options: object) -> str:
-    process = run_rapid("status", *options, timeout=120)
+    process = run_rapid("status", *options, timeout=TIMEOUT_S)
     return process.stdout + process.stderr
 
 
@@ -93,7 +93,7 @@ def test_a_frozen_postgresql_is_named_and_does_not_delay_a_stop(tmp_path, monkey
 
 def test_a_locked_sqlite_file_and_a_frozen_redis_are_named(tmp_path, monkeypatch):
     with running_night(tmp_path, monkeypatch) as night:
-        with contextlib.closing(sqlite3.connect(tmp_path / "data/results.sqlite", timeout=60)) as other:
+        with contextlib.closing(sqlite3.connect(tmp_path / "data/results.sqlite", timeout=TIMEOUT_S)) as other:
             other.execute("BEGIN IMMEDIATE")
             exposure_id = night.take(2)
             night.wait_until_reported("results store")

@@ -13,6 +13,7 @@ from replay.playing.targets import DirectoryTarget
 from replay.recording.events import ControlEvent, FaultEvent, NoteEvent, RequestEvent
 from replay.simulated.plan import make_plan
 from replay.simulated.recording_of_plan import recording_of_plan
+from tests.support.waiting import TIMEOUT_S
 
 PLAN = {
     "camera": "TestCam205",
@@ -112,7 +113,7 @@ def test_stepping_plays_nothing_without_a_step(recording):
     try:
         for n in (1, 2, 3):
             clock.step()
-            assert delivered.acquire(timeout=60)
+            assert delivered.acquire(timeout=TIMEOUT_S)
             assert len(keys) == n
     finally:
         clock.stop()

@@ -13,6 +13,7 @@ from rapid.display.settings import DisplaySettings
 from tests.integration.rapid.display.stage import Stage, serve_display
 from tests.support.browser import PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 
 @pytest.fixture(scope="session")
@@ -25,7 +26,7 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 def browser() -> Iterator[Browser]:
     """A browser for this package only, because no asyncio test can run in a thread that has a Playwright driver."""
     # The timeout is long, because a page may be slow while other tests run in parallel.
-    expect.set_options(timeout=60_000)
+    expect.set_options(timeout=1000 * TIMEOUT_S)
     with open_browser() as browser:
         yield browser
 
@@ -84,7 +85,7 @@ def open_page(browser: Browser, serve: object) -> Iterator[Callable[..., Page]]:
 
     def make(address: str, *, may_complain: bool = False, width: int = 1600, height: int = 900, **options) -> Page:
         page = browser.new_page(viewport={"width": width, "height": height}, **options)
-        page.set_default_timeout(60_000)
+        page.set_default_timeout(1000 * TIMEOUT_S)
         opened.append((page, PageRecorder(page), may_complain))
         page.goto(address, wait_until="domcontentloaded")
         return page

@@ -16,8 +16,9 @@ from rapid.gather.role import Gatherer
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.child import ChildWorker
 from rapid.worker.messages import ChildSettings
-from tests.integration.rapid.display.stage import WAIT_S, Stage
+from tests.integration.rapid.display.stage import Stage
 from tests.support.night import make_plan, take_all
+from tests.support.waiting import TIMEOUT_S
 
 
 class RealExposure:
@@ -73,7 +74,7 @@ class RealExposure:
 
     def gather(self) -> ExposureSummary:
         """Make the summary and the mosaics as the gather does."""
-        job = self.stage.board.next_gather("gather-1", timeout_s=WAIT_S)
+        job = self.stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
         assert job is not None
         stage = self.stage
         board = AsyncJobQueue(self.settings.redis_url, self.camera.name)  # never connected: only the summary is made

@@ -7,7 +7,8 @@ from rapid.board.campaign.plan import Listing
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
-from tests.integration.rapid.display.stage import WAIT_S, Stage
+from tests.integration.rapid.display.stage import Stage
+from tests.support.waiting import TIMEOUT_S
 
 
 class RequestServerThread:
@@ -52,13 +53,13 @@ class RequestServerThread:
 
     def __enter__(self) -> "RequestServerThread":
         self._thread.start()
-        assert self._ready.wait(WAIT_S)
+        assert self._ready.wait(TIMEOUT_S)
         assert self._error is None, self._error
         return self
 
     def __exit__(self, *_: object) -> None:
         if self._loop is not None and self._task is not None and self._thread.is_alive():
             self._loop.call_soon_threadsafe(self._task.cancel)
-        self._thread.join(WAIT_S)
+        self._thread.join(TIMEOUT_S)
         assert not self._thread.is_alive()
         assert self._error is None, self._error

@@ -22,10 +22,10 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result
+from tests.support.waiting import TIMEOUT_S
 
 DAY_OBS = 20261120
 BEGIN = datetime(2026, 11, 21, 3, 0)  # noqa: DTZ001 - TAI, as headers write it
-WAIT_S = 60.0
 
 Metrics = Mapping[str, float]
 
@@ -106,7 +106,7 @@ class Stage:
     def take(self, detector: int):
         """Claim a detector's newest job."""
         worker = WorkerSpec(worker_id=f"worker-{detector}", pinned=frozenset({detector}), host="here")
-        job = self.board.claim(worker, timeout_s=WAIT_S)
+        job = self.board.claim(worker, timeout_s=TIMEOUT_S)
         assert job is not None, f"no job for detector {detector}"
         return job
 
@@ -148,7 +148,7 @@ class Stage:
 
     def gather(self, *, with_mosaic: bool = True) -> ExposureSummary:
         """Make the summary that is due."""
-        job = self.board.next_gather("gather-1", timeout_s=WAIT_S)
+        job = self.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
         assert job is not None, "no gather is due"
         summary = self.make_summary(job)
         if with_mosaic:
@@ -261,7 +261,7 @@ def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
 
     thread = threading.Thread(target=run, name="display", daemon=True)
     thread.start()
-    assert listening.wait(3 * WAIT_S), "the display does not listen"
+    assert listening.wait(TIMEOUT_S), "the display does not listen"
     if "error" in state:
         raise state["error"]  # type: ignore[misc]
     try:
@@ -269,6 +269,6 @@ def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
     finally:
         loop, task = state["stop"]  # type: ignore[misc]
         loop.call_soon_threadsafe(task.cancel)
-        thread.join(WAIT_S)
+        thread.join(TIMEOUT_S)
         assert not thread.is_alive(), "the display does not stop"
         assert state.get("cancelled"), f"the display did not end by cancellation: {state.get('error')}"

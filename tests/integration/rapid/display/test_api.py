@@ -16,8 +16,8 @@ from rapid.display import expired_products
 from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import QuarantineRecord
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, serve_display
-from tests.support.waiting import wait_until
+from tests.integration.rapid.display.stage import DAY_OBS, serve_display
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
 
@@ -31,7 +31,7 @@ class Listener:
     def next(self, kind: str) -> tuple[str, dict]:
         """Return id and data of the next message of a kind."""
         event_id, event = "", ""
-        deadline = time.monotonic() + 3 * WAIT_S
+        deadline = time.monotonic() + TIMEOUT_S
         for line in self._lines:
             # Heartbeats keep arriving, so a read timeout alone would never detect a lost message.
             assert time.monotonic() < deadline, f"no {kind} came"
@@ -52,13 +52,13 @@ class Listener:
 @contextmanager
 def listen(url: str, **headers: str) -> Iterator[Listener]:
     query = headers.pop("query", "")
-    with httpx.stream("GET", f"{url}/api/events{query}", headers=headers, timeout=WAIT_S) as response:
+    with httpx.stream("GET", f"{url}/api/events{query}", headers=headers, timeout=TIMEOUT_S) as response:
         assert response.headers["content-type"].startswith("text/event-stream")
         yield Listener(response)
 
 
 def get(url: str, path: str, **options) -> httpx.Response:
-    return httpx.get(url + path, timeout=WAIT_S, **options)
+    return httpx.get(url + path, timeout=TIMEOUT_S, **options)
 
 
 def test_the_camera_route_lists_every_detector_with_its_position(stage, url):
@@ -159,7 +159,7 @@ def test_an_error_response_is_json_with_a_code(empty_display, path, status, code
 @pytest.mark.parametrize("path", ["/", "/api/now", "/api/exposures/1", "/products/a.jpg", "/api/status"])
 @pytest.mark.parametrize("method", ["POST", "PUT", "DELETE", "PATCH"])
 def test_read_only_routes_reject_other_methods(empty_display, path, method):
-    assert httpx.request(method, empty_display + path, timeout=WAIT_S).status_code == 405
+    assert httpx.request(method, empty_display + path, timeout=TIMEOUT_S).status_code == 405
 
 
 @pytest.mark.parametrize(
@@ -175,7 +175,7 @@ def test_read_only_routes_reject_other_methods(empty_display, path, method):
     ],
 )
 def test_a_product_key_cannot_escape_the_products_store(empty_display, key):
-    with socket.create_connection(("127.0.0.1", int(empty_display.rsplit(":", 1)[1])), timeout=WAIT_S) as connection:
+    with socket.create_connection(("127.0.0.1", int(empty_display.rsplit(":", 1)[1])), timeout=TIMEOUT_S) as connection:
         # Send the request directly, because an HTTP client would normalize the path.
         connection.sendall(f"GET /products/{key} HTTP/1.0\r\nHost: x\r\n\r\n".encode())
         response = connection.makefile("rb").read()
@@ -249,18 +249,18 @@ def test_fifty_viewers_receive_the_same_events(stage, url):
     def view() -> None:
         with listen(url) as stream:
             stream.next("sources")
-            connected.wait(WAIT_S)
+            connected.wait(TIMEOUT_S)
             _, data = stream.next("exposures")
             heard.append(json.dumps(data["exposures"][0]["row"]["exposure_id"]))
 
     viewers = [threading.Thread(target=view) for _ in range(50)]
     for viewer in viewers:
         viewer.start()
-    connected.wait(WAIT_S)
+    connected.wait(TIMEOUT_S)
     assert get(url, "/api/status").json()["viewers"] == 50
     stage.post(1)
     for viewer in viewers:
-        viewer.join(WAIT_S)
+        viewer.join(TIMEOUT_S)
     assert heard == [str(EXPOSURE)] * 50
 
 
@@ -346,7 +346,7 @@ def test_urls_accept_days_and_detectors_in_every_spelling(stage, url):
 def test_a_large_body_needs_a_login(url):
     document = {f"field{n}": 0 for n in range(10_000)}
     response = httpx.post(
-        f"{url.rstrip('/')}/api/exclusion-rules/preview", json=document, trust_env=False, timeout=WAIT_S
+        f"{url.rstrip('/')}/api/exclusion-rules/preview", json=document, trust_env=False, timeout=TIMEOUT_S
     )
     assert (response.status_code, response.json()["error"]["message"]) == (413, "the body is larger than 65536 bytes")
 

@@ -4,7 +4,8 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
 FIRST = DAY_OBS * 100_000 + 1
@@ -16,7 +17,7 @@ def url(stage, serve):
 
 
 def call(url, method, path, *, headers=TOKEN, **options):
-    return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=WAIT_S, **options)
+    return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 
 def test_an_exposure_is_excluded_listed_and_included_again(url):

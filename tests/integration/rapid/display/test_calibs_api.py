@@ -7,7 +7,7 @@ import pytest
 from pydantic import SecretStr
 
 from rapid.stores.results.models import CalibRecord, CalibState
-from tests.integration.rapid.display.stage import WAIT_S
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
 
@@ -27,7 +27,7 @@ def url(stage, serve):
 
 
 def call(url, method, path, *, headers=TOKEN, **options):
-    return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=WAIT_S, **options)
+    return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 
 def test_overriding_a_failed_verification_needs_a_token_and_a_reason(url):

@@ -12,7 +12,8 @@ from pydantic import SecretStr
 from rapid.board.campaign.listings import open_listing
 from rapid.definitions.exposure.naming import raw_key
 from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, Stage
+from tests.integration.rapid.display.stage import DAY_OBS, Stage
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
@@ -45,7 +46,7 @@ def work(stage: Stage, *, n_exposures: int, scale: float = 1.0, fail: frozenset[
 def gather(stage: Stage, n: int = 1) -> None:
     """Make the summaries that are due."""
     for _ in range(n):
-        job = stage.board.next_gather("gather-1", timeout_s=WAIT_S)
+        job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
         assert job is not None, "no gather is due"
         stage.results.put_summary(stage.make_summary(job).model_copy(update={"run": job.batch.run}))
         stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
@@ -101,8 +102,10 @@ def begin(ask, url: str) -> Callable[..., dict[str, Any]]:
         assert response.status_code == 202, response.text
         actual, version = response.json(), 0
         for _ in range(20):
-            asked = {"wait_s": WAIT_S, "after_version": version}
-            request = httpx.get(f"{url}/api/requests/{actual['request_id']}", params=asked, timeout=2 * WAIT_S).json()
+            asked = {"wait_s": TIMEOUT_S, "after_version": version}
+            request = httpx.get(
+                f"{url}/api/requests/{actual['request_id']}", params=asked, timeout=BEYOND_TIMEOUT_S
+            ).json()
             if request["request"]["state"] == "running":
                 return actual
             version = request["request"]["version"]
@@ -117,7 +120,9 @@ def wait_for(url: str, ask) -> Callable[[str, str], dict[str, Any]]:
 
     def wait(run: str, state: str) -> dict[str, Any]:
         request_id = ask("GET", f"/{run}").json()["request_id"]
-        response = httpx.get(f"{url}/api/requests/{request_id}", params={"wait_s": WAIT_S}, timeout=2 * WAIT_S).json()
+        response = httpx.get(
+            f"{url}/api/requests/{request_id}", params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S
+        ).json()
         assert response["request"]["state"] == state, response
         return ask("GET", f"/{run}").json()
 
@@ -186,9 +191,9 @@ def test_missing_results_are_listed_for_a_campaign_or_a_night(ask, begin, wait_f
     wait_for("v2", "done")
     (report,) = ask("GET", "/v2/holes").json()
     assert (report["n_exposures"], report["n_raws"], report["n_missing"]) == (2, 18, 0)
-    night = httpx.get(f"{url}/api/holes/{DAY_OBS}", timeout=WAIT_S).json()
+    night = httpx.get(f"{url}/api/holes/{DAY_OBS}", timeout=TIMEOUT_S).json()
     assert (night["n_exposures"], night["n_missing"], night["holes"][0]["exposure_id"]) == (4, 9, exposure(4))
-    refused = httpx.get(f"{url}/api/holes/{DAY_OBS}", params={"run": "promt"}, timeout=WAIT_S)
+    refused = httpx.get(f"{url}/api/holes/{DAY_OBS}", params={"run": "promt"}, timeout=TIMEOUT_S)
     assert (refused.status_code, refused.json()["error"]["field"]) == (422, "run")
     assert "did you mean prompt?" in refused.json()["error"]["message"]
     assert ask("GET", "/v2/holes", params={"night": "tomorrow"}).json()["error"]["field"] == "night"

@@ -22,6 +22,7 @@ from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.viewer.page_reading import read_pixel_value
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 MISSING = [
@@ -60,7 +61,7 @@ def read_pixels(exposure: RealExposure, detector: int):
 
 
 def get(address: str, path: str):
-    return httpx.get(f"{address}{path}", timeout=60.0)
+    return httpx.get(f"{address}{path}", timeout=TIMEOUT_S)
 
 
 def test_mosaics_and_fits_come_with_the_summary_and_plots_are_added_to_the_same_version(exposure, summary):

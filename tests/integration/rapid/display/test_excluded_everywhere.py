@@ -6,7 +6,8 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -27,11 +28,11 @@ def take_with_exclusions(stage):
 
 def test_an_exposure_with_excluded_detectors_is_complete_everywhere(open_page, stage, url):
     take_with_exclusions(stage)
-    row = httpx.get(f"{url}/api/exposures/{EXPOSURE}", timeout=WAIT_S).json()["row"]
+    row = httpx.get(f"{url}/api/exposures/{EXPOSURE}", timeout=TIMEOUT_S).json()["row"]
     assert (row["state"], row["n_finished"], row["n_expected"]) == ("complete", 8, 8)
     assert (row["missing"], row["n_excluded"], row["n_excluded_amps"]) == ([], 1, 1)
     assert [(item["name"], item["reason"]) for item in row["excluded"]] == [("R22_S22", EXCLUSION_REASON)]
-    csv = httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=WAIT_S).text.splitlines()
+    csv = httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).text.splitlines()
     fields = dict(zip(csv[0].split(","), csv[1].split(","), strict=True))
     assert (fields["state"], fields["n_excluded"], fields["n_excluded_amps"]) == ("complete", "1", "1")
 

@@ -7,8 +7,9 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import BEGIN, DAY_OBS
 from tests.integration.rapid.display.test_api import listen, wait_for_rebuild
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
 
@@ -19,7 +20,7 @@ def url(stage, serve):
 
 
 def call(url, method, path="", *, headers=TOKEN, **options):
-    return httpx.request(method, f"{url}/api/exclusions{path}", headers=headers, timeout=WAIT_S, **options)
+    return httpx.request(method, f"{url}/api/exclusions{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 
 def exclude(url, *targets, **fields):

@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 from pydantic import SecretStr
 
 from rapid.stores.results.models import CalibRecord, CalibState
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
 from tests.integration.rapid.display.test_requests_page import TOKEN, RequestServerThread
 
 pytestmark = pytest.mark.browser
@@ -62,7 +62,7 @@ def test_a_master_is_certified_and_withdrawn_and_its_results_are_reprocessed(ope
         page.get_by_role("button", name=f"Results that used {CALIB}").click()
         expect(page.get_by_role("heading", name="1 result of 1 exposure used it")).to_be_visible()
         page.get_by_role("button", name="Reprocess 1 result").click()
-        page.wait_for_url(re.compile(r"/requests\?id=\d+-\d+"), timeout=1000 * WAIT_S)
+        page.wait_for_url(re.compile(r"/requests\?id=\d+-\d+"))
         expect(page.locator("main")).to_contain_text(f"redo {CALIB}")
         # It was the only bias, so there is no replacement, and the user gets an error.
         expect(page.locator("main")).to_contain_text("there is no certified bias to replace")
@@ -96,12 +96,12 @@ def test_masters_are_changed_as_a_group_and_an_invalid_request_shows_its_error(o
         page.get_by_role("button", name="Withdraw these dark calibs").click()
         page.locator("#order-reason").fill("light leak")
         page.locator("#order-go").click()
-        expect(page.locator("#masters tr.detail")).not_to_contain_text("certified", timeout=1000 * WAIT_S)
+        expect(page.locator("#masters tr.detail")).not_to_contain_text("certified")
         assert states() == ["withdrawn", "withdrawn"]
         page.get_by_role("button", name="Certify these dark calibs").click()
         page.locator("#order-reason").fill("it was the screen")
         page.locator("#order-go").click()
-        expect(page.locator("#masters tr.detail")).not_to_contain_text("withdrawn", timeout=1000 * WAIT_S)
+        expect(page.locator("#masters tr.detail")).not_to_contain_text("withdrawn")
         assert states() == ["certified", "certified"]
 
         page.locator("#build").click()
@@ -111,7 +111,7 @@ def test_masters_are_changed_as_a_group_and_an_invalid_request_shows_its_error(o
         expect(page.locator("dialog .error")).to_contain_text("build_ptc needs 8 exposures")
         page.locator("#order-exposures").fill(f"{DAY_OBS}00001-{DAY_OBS}00008")
         page.locator("#order-send").click()
-        page.wait_for_url(re.compile(r"/requests\?id=\d+-\d+"), timeout=1000 * WAIT_S)
+        page.wait_for_url(re.compile(r"/requests\?id=\d+-\d+"))
         expect(page.locator("main")).to_contain_text("build ptc")
 
 

@@ -22,7 +22,8 @@ from tests.integration.rapid.display.sample_night import (
     write_summary,
     write_sweep_point,
 )
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, Stage, serve_display
+from tests.integration.rapid.display.stage import DAY_OBS, Stage, serve_display
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -49,7 +50,7 @@ def order_runner(stage: Stage) -> Iterator[None]:
 
     async def main() -> None:
         state["stop"] = (asyncio.get_running_loop(), asyncio.current_task())
-        async with asyncio.timeout(10 * WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             board = AsyncJobQueue(stage.settings.redis_url, stage.camera.name)
             try:
                 await board.load()
@@ -68,11 +69,11 @@ def order_runner(stage: Stage) -> Iterator[None]:
             ended.set()
 
     threading.Thread(target=run, daemon=True).start()
-    assert ready.wait(WAIT_S)
+    assert ready.wait(TIMEOUT_S)
     yield
     loop, task = state["stop"]  # type: ignore[misc]
     loop.call_soon_threadsafe(task.cancel)
-    assert ended.wait(WAIT_S)
+    assert ended.wait(TIMEOUT_S)
 
 
 def open_and_wait(open_page, address: str, **options) -> Page:
@@ -106,7 +107,7 @@ def test_a_new_sweep_point_appears_without_a_reload(open_page, stage, url):
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
     key = stage.post(20, [3], image_type="focus")
     stage.finish([3])
-    job = stage.board.next_gather("gather-1", timeout_s=WAIT_S)
+    job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
     assert job is not None
     write_sweep_point(stage, 20, 0.14, has_fit=True)
     stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
@@ -167,7 +168,7 @@ def test_a_bias_that_arrives_joins_the_list(open_page, stage, url):
     expect(page.locator("#subjects tbody tr")).to_have_count(2)
     stage.post(21, [3], image_type="bias", pipeline="bias")
     stage.finish([3])
-    job = stage.board.next_gather("gather-1", timeout_s=WAIT_S)
+    job = stage.board.next_gather("gather-1", timeout_s=TIMEOUT_S)
     assert job is not None
     write_bias(stage, 21, is_bad=False)
     stage.board.complete_gather(job, {"day_obs": DAY_OBS, "products": {}})
@@ -226,7 +227,7 @@ def test_impossible_commands_are_rejected_with_their_field(stage, url, log):
         stage.camera.name, SupervisorRecord(name="vm:/d", host="vm", n_workers=2, max_workers=4, seen_at=stage.now)
     )
     head = {"Authorization": f"Bearer {TOKEN}"}
-    with httpx.Client(base_url=url, headers=head, timeout=WAIT_S) as client:
+    with httpx.Client(base_url=url, headers=head, timeout=TIMEOUT_S) as client:
 
         def order(**body: object) -> tuple[int, str | None]:
             response = client.post("/api/cluster/orders", json=body)
@@ -307,7 +308,7 @@ def test_a_comment_appears_on_the_page_of_its_exposure(open_page, stage, url, lo
 
 def test_the_log_is_exported_and_in_the_report(stage, url, log):
     log.write(stage.camera.name, DAY_OBS, author="ann", now=stage.now, text="a, b", exposure_id=EXPOSURE + 1)
-    with httpx.Client(base_url=url, timeout=WAIT_S) as client:
+    with httpx.Client(base_url=url, timeout=TIMEOUT_S) as client:
         csv = client.get(f"/api/log/{DAY_OBS}/csv")
         assert csv.headers["content-type"].startswith("text/csv")
         assert '"a, b"' in csv.text
@@ -322,7 +323,7 @@ def test_the_log_is_exported_and_in_the_report(stage, url, log):
 
 
 def test_an_invalid_entry_is_rejected_at_its_field(url):
-    with httpx.Client(base_url=url, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=WAIT_S) as client:
+    with httpx.Client(base_url=url, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S) as client:
 
         def write(**body: object) -> tuple[int, str]:
             response = client.post("/api/log", json=body)
@@ -335,7 +336,7 @@ def test_an_invalid_entry_is_rejected_at_its_field(url):
         assert write(exposure_id=EXPOSURE + 1, flag="bad") == (422, "flag")
         assert write(exposure_id=EXPOSURE + 1, text="x", replaces=99)[0] == 404
         assert client.delete("/api/log/99").status_code == 404
-    assert httpx.post(f"{url}/api/log", json={"day_obs": DAY_OBS, "text": "x"}, timeout=WAIT_S).status_code == 401
+    assert httpx.post(f"{url}/api/log", json={"day_obs": DAY_OBS, "text": "x"}, timeout=TIMEOUT_S).status_code == 401
 
 
 # ---- all of them ---------------------------------------------------------------------------------
@@ -350,7 +351,7 @@ def test_keyboard_shortcuts_switch_between_pages(open_page, url):
 
 
 def test_the_former_url_of_the_cluster_page_redirects(url):
-    response = httpx.get(f"{url}/system", timeout=WAIT_S)
+    response = httpx.get(f"{url}/system", timeout=TIMEOUT_S)
     assert (response.status_code, response.headers["location"]) == (308, "/cluster")
 
 

@@ -134,7 +134,7 @@ def test_the_download_contains_the_visible_rows(open_page, stage, serve, tmp_pat
     rows = list(csv.DictReader((tmp_path / "night.csv").read_text().splitlines()))
     assert [int(row["seq_num"]) for row in rows] == [20, 19, 18, 17, 16]
     assert rows[0]["exposure_id"] == f"{DAY_OBS}00020"
-    server = list(csv.DictReader(httpx.get(f"{address}/api/nights/{DAY_OBS}/csv").text.splitlines()))
+    server = list(csv.DictReader(httpx.get(f"{address}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).text.splitlines()))
     for row in (rows[0], server[-1]):
         assert (row["begin"], row["begin_utc"][11:19]) == ("2026-11-21T03:13:20", "03:12:43")
         assert float(row["n_stars_median"]) > 0  # Not a column of the table, but earlier releases exported it.
@@ -211,7 +211,7 @@ def test_night_log_flags_are_a_live_column_that_can_be_filtered(open_page, stage
 
 
 def test_a_night_is_found_with_dashes_and_an_invalid_day_is_rejected(url):
-    page = {"headers": {"Accept": "text/html"}}
+    page = {"headers": {"Accept": "text/html"}, "timeout": TIMEOUT_S}
     assert "2026-11-20" in httpx.get(f"{url}/night/2026-11-20", **page).text
     for wrong in ("20261301", "yesterday"):
         response = httpx.get(f"{url}/night/{wrong}", **page)

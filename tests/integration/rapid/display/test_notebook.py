@@ -11,8 +11,9 @@ from rapid.client.tables import DataError, RapidData
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_sample_night
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
 from tests.support.paths import ROOT
+from tests.support.waiting import TIMEOUT_S
 
 EXAMPLE = ROOT / "docs" / "examples" / "night_in_a_notebook.py"
 EXPOSURE = DAY_OBS * 100_000
@@ -30,7 +31,7 @@ def test_the_example_runs_unchanged(address):
         [sys.executable, str(EXAMPLE), address],
         capture_output=True,
         text=True,
-        timeout=10 * WAIT_S,
+        timeout=TIMEOUT_S,
         env={**os.environ, "PYTHONPATH": str(EXAMPLE.parents[2])},
     )
     assert done.returncode == 0, done.stderr
@@ -40,7 +41,7 @@ def test_the_example_runs_unchanged(address):
 
 
 def test_tables_match_the_stores(stage, address):
-    data = RapidData(address, timeout_s=WAIT_S)
+    data = RapidData(address, timeout_s=TIMEOUT_S)
     night = data.night(DAY_OBS)
     assert list(night["seq_num"]) == [1, 2, 3, 4, 5, 6, 7, 8, 11, 12]
     assert night["psf_fwhm_arcsec_median"].unit == u.arcsec
@@ -59,7 +60,7 @@ def test_tables_match_the_stores(stage, address):
 
 
 def test_missing_and_invalid_items_raise_distinct_errors(address):
-    data = RapidData(address, timeout_s=WAIT_S)
+    data = RapidData(address, timeout_s=TIMEOUT_S)
     with pytest.raises(NotFoundError):
         data.exposure(EXPOSURE + 99)
     with pytest.raises(NotFoundError, match="list of stars"):

@@ -11,7 +11,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, serve_display
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 SEQ_NUM_PATTERN = re.compile(r"^\d{6}$")
 POINTING = {"azimuth_deg": 119.0, "elevation_deg": 68.0, "rotator_angle_deg": 20.0}
@@ -421,6 +421,7 @@ def test_eight_tabs_of_one_browser_are_all_live_with_pictures(browser, stage, ur
     stage.finish(range(9))
     stage.gather()
     with browser.new_context() as context:
+        context.set_default_timeout(1000 * TIMEOUT_S)
         tabs = [context.new_page() for _ in range(8)]
         for tab in tabs:
             tab.goto(url, wait_until="domcontentloaded")
@@ -440,6 +441,7 @@ def test_eight_tabs_of_one_browser_are_all_live_with_pictures(browser, stage, ur
 @pytest.mark.browser
 def test_without_shared_workers_a_page_has_its_own_stream(browser, stage, url):
     with browser.new_context() as context:
+        context.set_default_timeout(1000 * TIMEOUT_S)
         context.add_init_script("delete window.SharedWorker")
         page = context.new_page()
         page.goto(url)

@@ -8,6 +8,7 @@ from pydantic import SecretStr
 from payloads.verdict.verdict import Judgement, Verdict
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import make_jpeg
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.display.test_headline import blurred
 
 
@@ -35,11 +36,11 @@ def test_one_click_overrides_a_verdict_on_every_page_and_in_the_report(open_page
     expect(page.locator("#table tbody tr[data-id]")).to_have_count(1)
     expect(page.locator("#table tbody")).to_contain_text("000002")
 
-    report = httpx.get(f"{url}/api/nights/20261120/report").json()
+    report = httpx.get(f"{url}/api/nights/20261120/report", timeout=TIMEOUT_S).json()
     assert report["verdicts"] == {"bad": 2}
-    reported = httpx.get(f"{url}/night/20261120/report").text
+    reported = httpx.get(f"{url}/night/20261120/report", timeout=TIMEOUT_S).text
     assert "satellite trail" in reported
     assert reported.count("data:image/jpeg;base64,") == 2
     assert 'href="../../exposure/2026112000002"' in reported  # also below a prefix
-    saved = httpx.get(f"{url}/night/20261120/report", params={"download": True}).text
+    saved = httpx.get(f"{url}/night/20261120/report", params={"download": True}, timeout=TIMEOUT_S).text
     assert f'href="{url}/exposure/2026112000002"' in saved

@@ -12,6 +12,7 @@ from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, make_jpeg
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 FIRST = DAY_OBS * 100_000
@@ -103,7 +104,7 @@ def test_the_timeline_shows_faults_moves_and_notes_and_zooms_to_an_exposure(open
     expect(page.locator("#seq")).to_have_text("000003")
     page.get_by_role("button", name="Zoom to all", exact=True).click()
     expect(timeline).to_have_attribute("aria-label", re.compile("^Timeline of 8 exposures"))
-    twilight = httpx.get(f"{url}/api/nights/{DAY_OBS}").json()["twilight"]
+    twilight = httpx.get(f"{url}/api/nights/{DAY_OBS}", timeout=TIMEOUT_S).json()["twilight"]
     assert [crossing["dusk"][11:15] for crossing in twilight] == ["23:2", "00:1", "00:5"]
 
 
@@ -115,7 +116,7 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
     page.locator("#exclude-amplifiers").click()
     page.get_by_role("button", name="Exclude", exact=True).click()
     expect(page.locator("#exclude-amplifiers")).to_have_text("Excluded")
-    (exclusion,) = httpx.get(f"{url}/api/exclusions").json()["exclusions"]
+    (exclusion,) = httpx.get(f"{url}/api/exclusions", timeout=TIMEOUT_S).json()["exclusions"]
     assert (exclusion["detector_name"], exclusion["amp"]) == ("R22_S11", "C00")
     for seq_num, view in ((CLOUD, "Transparency"), (1, "Checks"), (DEFOCUS, "Stars")):
         page.goto(f"{url}/?exposure={FIRST + seq_num}")
@@ -135,7 +136,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
     page.get_by_role("button", name="Save").click()
     expect(page.locator("#handover-notes")).to_contain_text("The dome is closed.")
     body, headers = {"targets": ["R22_S00"], "reason": "unstable bias"}, {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/exclusions", json=body, headers=headers, timeout=60).raise_for_status()
+    httpx.post(f"{url}/api/exclusions", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
     expect(page.locator("#handover-exclusions")).to_contain_text("R22_S00 unstable bias")
     page.locator("#nav-report").click()
     for text in (
@@ -145,7 +146,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
         "Lowest 0.40",
     ):
         expect(page.locator("#handover")).to_contain_text(text)
-    report = httpx.get(f"{url}/api/nights/{DAY_OBS}/report").json()
+    report = httpx.get(f"{url}/api/nights/{DAY_OBS}/report", timeout=TIMEOUT_S).json()
     series = {series["quantity"]: [point["value"] for point in series["points"]] for series in report["series"]}
     assert min(series["transparency_median"]) == 0.4
     assert max(series["psf_fwhm_arcsec_median"]) == 1.6
@@ -153,7 +154,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
 
 def test_an_override_replaces_the_grade_in_the_banner_and_the_table(open_page, stage, url):
     body, headers = {"exposure_id": FIRST + 2, "verdict": "usable"}, {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/log", json=body, headers=headers, timeout=60).raise_for_status()
+    httpx.post(f"{url}/api/log", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
     page = open_page(f"{url}/?exposure={FIRST + 2}")
     expect(page.locator("#verdict .word")).to_have_text("Usable (observer override)")
     page.keyboard.press("n")

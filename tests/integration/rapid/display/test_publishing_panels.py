@@ -11,8 +11,8 @@ from rapid.board.publishing.status import DestinationStatus, PublishStatus, Sent
 from rapid.board.publishing.store import put_sent, put_status
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S, sky_metrics
-from tests.support.waiting import wait_until
+from tests.integration.rapid.display.stage import DAY_OBS, sky_metrics
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 EXPOSURE = DAY_OBS * 100_000 + 1
 WHEN = datetime(2026, 11, 21, 4, 0, tzinfo=UTC)
@@ -30,7 +30,7 @@ def put_publish_status(stage, *destinations, **fields) -> None:
 
 
 def publishing(url: str) -> dict | None:
-    return httpx.get(f"{url}/api/cluster", timeout=WAIT_S).raise_for_status().json()["publish"]
+    return httpx.get(f"{url}/api/cluster", timeout=TIMEOUT_S).raise_for_status().json()["publish"]
 
 
 @pytest.mark.browser
@@ -81,7 +81,7 @@ def test_the_gantt_has_bars_for_plots_and_publishing(open_page, stage, url):
         destination="rubintv", exposure=EXPOSURE, pipeline="quicklook", version=1, begin_ms=ms + 10, end_ms=ms + 400
     )
     stage.board.connection.run(put_sent(stage.board.prefix, DAY_OBS, [row]))
-    lanes = httpx.get(f"{url}/api/exposures/{EXPOSURE}/timeline", timeout=WAIT_S).raise_for_status().json()["lanes"]
+    lanes = httpx.get(f"{url}/api/exposures/{EXPOSURE}/timeline", timeout=TIMEOUT_S).raise_for_status().json()["lanes"]
     bars = [bar for lane in lanes if lane["name"] == "gather quicklook v1" for bar in lane["bars"]]
     assert [bar["kind"] for bar in bars] == ["gather", "plots", "publish"]
     assert [bar["name"] for bar in bars][1:] == ["plots", "to rubintv"]
@@ -137,7 +137,7 @@ def test_later_work_on_an_exposure_does_not_count_towards_its_latency(open_page,
     stage.post(1, image_type="bias", pipeline="build_bias")
     stage.finish([0])
     address = f"{url}/api/exposures/{EXPOSURE}"
-    wait_until(lambda: "build_bias" in httpx.get(address, timeout=WAIT_S).json()["row"]["pipelines"])
+    wait_until(lambda: "build_bias" in httpx.get(address, timeout=TIMEOUT_S).json()["row"]["pipelines"])
     page.reload()
     expect(row).to_have_text(before)
 
@@ -169,7 +169,7 @@ def test_a_nights_csv_has_the_flags_of_its_log(stage, url):
     log.write(
         stage.camera.name, DAY_OBS, author="ann", now=WHEN, text="a satellite", exposure_id=EXPOSURE, flag=Flag.JUNK
     )
-    text = httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=WAIT_S).raise_for_status().text
+    text = httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).raise_for_status().text
     header, line = text.splitlines()
     actual = dict(zip(header.split(","), line.split(","), strict=True))
     assert (actual["flag"], actual["comments"]) == ("junk", "ann: a satellite")

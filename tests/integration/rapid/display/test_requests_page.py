@@ -9,7 +9,8 @@ from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
 from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -33,7 +34,7 @@ def ask(url) -> Callable[..., str]:
 
     def post(**spec: object) -> str:
         headers = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "script"}
-        response = httpx.post(f"{url}/api/requests", json=spec, headers=headers, timeout=WAIT_S)
+        response = httpx.post(f"{url}/api/requests", json=spec, headers=headers, timeout=TIMEOUT_S)
         assert response.status_code == 202, response.text
         return response.json()["request"]["request_id"]
 

@@ -9,8 +9,8 @@ from pydantic import SecretStr
 
 from rapid.stores.trends.search import TrendSearch
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
-from tests.integration.rapid.display.stage import WAIT_S
 from tests.support.records import make_result
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
 
@@ -27,7 +27,7 @@ def url(stage, serve):
 
 
 def get(url, path, status=200):
-    response = httpx.get(f"{url}/api/trends/{path}", timeout=WAIT_S)
+    response = httpx.get(f"{url}/api/trends/{path}", timeout=TIMEOUT_S)
     assert response.status_code == status, response.text
     return response.json()
 
@@ -49,11 +49,11 @@ def test_trends_are_read_without_a_token_and_alarms_are_acknowledged_with_one(ur
     assert drift["detectors"]["0"]["amps"][alarm["amp"]]["change"] == pytest.approx(1.0, abs=0.2)
 
     path = f"{url}/api/trends/alarms/{alarm['id']}/acknowledge"
-    assert httpx.post(path, json={"reason": "board"}, timeout=WAIT_S).status_code == 401
-    assert httpx.post(path, json={"reason": " "}, headers=TOKEN, timeout=WAIT_S).json()["error"]["field"] == "reason"
-    done = httpx.post(path, json={"reason": "board replaced"}, headers=TOKEN, timeout=WAIT_S).json()
+    assert httpx.post(path, json={"reason": "board"}, timeout=TIMEOUT_S).status_code == 401
+    assert httpx.post(path, json={"reason": " "}, headers=TOKEN, timeout=TIMEOUT_S).json()["error"]["field"] == "reason"
+    done = httpx.post(path, json={"reason": "board replaced"}, headers=TOKEN, timeout=TIMEOUT_S).json()
     assert (done["state"], done["acknowledged_by"]) == ("acknowledged", "ann (token)")
-    assert httpx.post(path, json={"reason": "again"}, headers=TOKEN, timeout=WAIT_S).status_code == 409
+    assert httpx.post(path, json={"reason": "again"}, headers=TOKEN, timeout=TIMEOUT_S).status_code == 409
     assert get(url, f"alarms/{alarm['id']}")["acknowledge_reason"] == "board replaced"
     assert alarm["id"] not in {item["id"] for item in get(url, "alarms?state=open")["alarms"]}
     assert get(url, "alarms/99999", 404)["error"]["code"] == "not_found"

@@ -8,7 +8,8 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, WAIT_S
+from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.waiting import TIMEOUT_S
 
 
 @pytest.fixture
@@ -20,7 +21,7 @@ def url(stage, serve):
 
 def read_banner(address: str) -> tuple[str, str | None]:
     """Return the banner of a page, and the query that its scripts read instead of the given one."""
-    response = httpx.get(address, timeout=WAIT_S, follow_redirects=True)
+    response = httpx.get(address, timeout=TIMEOUT_S, follow_redirects=True)
     assert response.status_code == 200, response.text[:500]
     assert 'id="nav-now"' in response.text
     banner = re.search(r'id="address"[^>]*>([^<]*)<', response.text)
@@ -51,18 +52,18 @@ def test_every_page_reports_its_invalid_url_parameters(url):
 
 def test_the_night_report_shows_the_banner_except_in_the_download(url):
     report = f"{url}/night/{DAY_OBS}/report"
-    shown = httpx.get(f"{report}?dowload=true&download=maybe", timeout=WAIT_S)
+    shown = httpx.get(f"{report}?dowload=true&download=maybe", timeout=TIMEOUT_S)
     assert "This page has no parameter 'dowload'; did you mean download?" in html.unescape(shown.text)
     assert "download: 'maybe' is neither true nor false" in html.unescape(shown.text)
     assert "content-disposition" not in shown.headers
-    saved = httpx.get(f"{report}?download=true&x=1", timeout=WAIT_S)
+    saved = httpx.get(f"{report}?download=true&x=1", timeout=TIMEOUT_S)
     assert "attachment" in saved.headers["content-disposition"]
     assert "no parameter" not in saved.text
 
 
 def test_a_day_and_a_detector_are_read_in_every_spelling(url):
     for page in ("night", "focus", "log"):
-        response = httpx.get(f"{url}/{page}?day=2026-11-20&panel=x", timeout=WAIT_S)
+        response = httpx.get(f"{url}/{page}?day=2026-11-20&panel=x", timeout=TIMEOUT_S)
         assert response.headers["location"] == f"/{page}/20261120?panel=x"
     assert read_banner(f"{url}/calibrations?day=2026-11-20&detector=R22_S11") == ("", "day=20261120&detector=4")
 

@@ -131,7 +131,7 @@ def test_a_script_reads_the_verdict_with_its_evidence(stage, serve):
     assert response["headline"]["mark"] == "bad"
     assert response["verdict"]["causes"][0]["kind"] == "focus"
     assert response["explanations"][0]["link"] == "https://site/focus"
-    assert httpx.get(f"{url}/api/exposures/2026112000002/verdict", timeout=30.0).status_code == 404
+    assert httpx.get(f"{url}/api/exposures/2026112000002/verdict", timeout=TIMEOUT_S).status_code == 404
 
 
 @pytest.mark.browser
@@ -155,7 +155,7 @@ def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
         assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Good (provisional)"
         stage.finish(range(4, 9))
         gather(stage, blurred())
-        assert client.next_verdict(2026112000001, timeout_s=30.0).word == "Bad"
+        assert client.next_verdict(2026112000001, timeout_s=TIMEOUT_S).word == "Bad"
 
 
 def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
@@ -172,7 +172,7 @@ def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
         verdict = waiting.result()
         assert (verdict.judgement, verdict.main_cause) == ("bad", "focus")
         assert verdict.exposure_id > 2026112000001
-        assert client.next_verdict(2026112000001, timeout_s=5.0).judgement == "good"
+        assert client.next_verdict(2026112000001, timeout_s=TIMEOUT_S).judgement == "good"
         with pytest.raises(TimeoutError, match="no verdict within"):
             client.next_verdict(2026112000099, timeout_s=0.1)
     fields = _read_newest_exposure(stage.board)
@@ -199,11 +199,11 @@ def test_a_report_lists_the_hours_lost_by_cause(stage, serve):
         write_summary(stage, seq_num, metrics={}, verdict=blurred())
     write_summary(stage, 3, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
     url = serve(stage.settings)
-    report = httpx.get(f"{url}/api/nights/20261120/report").json()
+    report = httpx.get(f"{url}/api/nights/20261120/report", timeout=TIMEOUT_S).json()
     assert report["verdicts"] == {"bad": 2, "good": 1}
     lost = {"cause": "focus", "text": "Defocus", "n_bad": 2, "n_usable": 0, "hours": pytest.approx(60 / 3600)}
     assert report["lost"] == [lost]
-    assert "Bad exposures" in httpx.get(f"{url}/night/20261120/report").text
+    assert "Bad exposures" in httpx.get(f"{url}/night/20261120/report", timeout=TIMEOUT_S).text
 
 
 @pytest.mark.browser
@@ -253,11 +253,11 @@ def test_one_display_serves_several_cameras(open_page, stage, serve):
     expect(page.locator("#seq")).to_have_text("000002")
     page.goto(url)  # the first page of a site with several cameras shows all of them
     expect(page.locator(".camera")).to_have_count(2)
-    assert httpx.get(f"{url}/?panel=verdict").status_code == 200
-    assert httpx.get(f"{url}/{stage.camera.name}/night/20261120").status_code == 200
-    assert httpx.get(f"{url}/LATISS/night").headers["location"] == "/LATISS/night/20261120"
-    assert httpx.get(f"{url}/LATISS/api/now").json()["camera"] == "LATISS"
-    assert "<html" in httpx.get(f"{url}/LATISS/nothing", headers={"Accept": "text/html"}).text
+    assert httpx.get(f"{url}/?panel=verdict", timeout=TIMEOUT_S).status_code == 200
+    assert httpx.get(f"{url}/{stage.camera.name}/night/20261120", timeout=TIMEOUT_S).status_code == 200
+    assert httpx.get(f"{url}/LATISS/night", timeout=TIMEOUT_S).headers["location"] == "/LATISS/night/20261120"
+    assert httpx.get(f"{url}/LATISS/api/now", timeout=TIMEOUT_S).json()["camera"] == "LATISS"
+    assert "<html" in httpx.get(f"{url}/LATISS/nothing", headers={"Accept": "text/html"}, timeout=TIMEOUT_S).text
 
 
 @pytest.mark.browser
@@ -321,7 +321,7 @@ def test_a_page_opened_before_the_night_was_loaded_catches_up(open_page, stage, 
 
     monkeypatch.setattr(EventReader, "_rebuild_night", rebuild_later)
     url = serve(stage.settings)
-    early = httpx.get(url + path, timeout=60)
+    early = httpx.get(url + path, timeout=TIMEOUT_S)
     may_read.set()
     wait_for_rebuild(url)
     page = open_page(f"{url}/cameras")

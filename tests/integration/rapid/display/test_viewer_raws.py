@@ -28,7 +28,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
 )
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = [
     pytest.mark.browser,
@@ -99,7 +99,9 @@ def test_in_an_old_night_their_raws_are_found_by_listing(exposure, valkey, serve
         assert file[0].header["DETECTOR"] == EXCLUDED
         assert abs(np.median(file[0].data)) < np.std(file[0].data)
     headers = {"Authorization": f"Bearer {TOKEN}"}
-    position = httpx.post(f"{address}/api/exposures/{ccd}/places", json={"x": 5, "y": 6}, headers=headers, timeout=60)
+    position = httpx.post(
+        f"{address}/api/exposures/{ccd}/places", json={"x": 5, "y": 6}, headers=headers, timeout=TIMEOUT_S
+    )
     assert position.json()["ra_deg"] is not None
     Path(exposure.raws[FAILED]).unlink()
     assert FAILED not in read_states(address, exposure)
@@ -251,12 +253,14 @@ def test_sky_positions_are_those_of_the_raws_own_wcs(make_stage, serve, open_pag
 
     ccd = f"{exposure.exposure_id}/detectors/0"
     (result,) = exposure.stage.results.results(exposure.exposure_id)
-    stars = httpx.get(f"{address}/products/{result.products['stars']}").json()
+    stars = httpx.get(f"{address}/products/{result.products['stars']}", timeout=TIMEOUT_S).json()
     listed = SkyCoord(stars["ra_deg"], stars["dec_deg"], unit="deg")
     assert listed.separation(truth(stars["x"], stars["y"])).arcsec.max() < 0.01
     with fits.open(io.BytesIO(get(address, f"{ccd}/image.fits").content)) as file:
         assert WCS(file[0].header, fix=False).pixel_to_world(3, 390).separation(truth(3, 390)).arcsec < 0.01
     headers = {"Authorization": f"Bearer {TOKEN}"}
-    response = httpx.post(f"{address}/api/exposures/{ccd}/places", json={"x": 450, "y": 100}, headers=headers).json()
+    response = httpx.post(
+        f"{address}/api/exposures/{ccd}/places", json={"x": 450, "y": 100}, headers=headers, timeout=TIMEOUT_S
+    ).json()
     assert SkyCoord(response["ra_deg"], response["dec_deg"], unit="deg").separation(truth(450, 100)).arcsec < 0.01
     assert [response["offset_east_arcsec"], response["offset_north_arcsec"]] == pytest.approx(offset, abs=0.01)

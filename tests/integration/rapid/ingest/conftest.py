@@ -22,12 +22,11 @@ from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.butler.repository import RepositorySettings, open_repository
 from tests.support.raws import make_raw, raw_name
 from tests.support.valkey import flush, serve_valkey
-from tests.support.waiting import async_wait_until
+from tests.support.waiting import TIMEOUT_S, async_wait_until
 
 CAMERA = load_camera("LSSTCam")
 RUN = "LSSTCam/raw/all"
 SCIENCE_DETECTOR_NAMES = [detector.name for detector in CAMERA.detectors if detector.purpose.value == "SCIENCE"]
-WAIT_S = 60.0
 QUICK_RETRIES = RetryPolicy(max_attempts=3, backoff_s=0.02, max_backoff_s=0.1)
 
 
@@ -81,7 +80,7 @@ class IngestProcess:
 
     async def end(self) -> None:
         self.stop.set()
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             await self.task
 
 

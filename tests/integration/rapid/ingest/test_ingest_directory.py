@@ -226,7 +226,7 @@ async def test_a_repository_that_cannot_be_opened_at_first_is_tried_again(stage)
 async def test_a_wait_for_an_exposure_ends_when_it_is_ingested(stage) -> None:
     await stage.start()
     expected = frozenset(CAMERA.by_name[name].id for name in SCIENCE_DETECTOR_NAMES[:2])
-    waiting = asyncio.create_task(wait_for_ingested(stage.board, exposure_id(11), expected, timeout_s=60))
+    waiting = asyncio.create_task(wait_for_ingested(stage.board, exposure_id(11), expected, timeout_s=TIMEOUT_S))
     write_raw(stage.raws, 11, SCIENCE_DETECTOR_NAMES[0])
     await stage.wait_for_announced(11, 1)
     assert not waiting.done()

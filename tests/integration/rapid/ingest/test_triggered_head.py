@@ -8,11 +8,12 @@ from rapid.errors import StoreError
 from rapid.ingest import butler_source
 from rapid.ingest.butler_source import ButlerSource
 from rapid.outside.arrival.models import RawArrived
-from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, WAIT_S, exposure_id, write_raw
+from tests.integration.rapid.ingest.conftest import CAMERA, RUN, SCIENCE_DETECTOR_NAMES, exposure_id, write_raw
+from tests.support.waiting import TIMEOUT_S
 
 
 async def next_arrival(arrivals) -> RawArrived:
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         arrival = await anext(arrivals)
     assert isinstance(arrival, RawArrived), arrival
     return arrival

@@ -9,6 +9,7 @@ import pytest
 
 from rapid.stores.products import directory
 from rapid.stores.products.directory import DirectoryStore
+from tests.support.waiting import TIMEOUT_S
 
 KILLED_BEFORE_NAMING = """
 import os, signal, sys
@@ -45,6 +46,6 @@ def test_the_permissions_of_a_product_follow_the_umask(store):
 
 @pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="this system has no files without a name")
 def test_a_writer_killed_before_the_end_leaves_nothing(tmp_path):
-    ended = subprocess.run([sys.executable, "-c", KILLED_BEFORE_NAMING, str(tmp_path)], check=False, timeout=60)
+    ended = subprocess.run([sys.executable, "-c", KILLED_BEFORE_NAMING, str(tmp_path)], check=False, timeout=TIMEOUT_S)
     assert ended.returncode == -signal.SIGKILL
     assert list((tmp_path / "a").iterdir()) == []

@@ -353,4 +353,4 @@ for module in pkgutil.walk_packages(package.__path__, package.__name__ + "."):
     importlib.import_module(module.name)
 print(sorted(set(METADATA.tables) - known))
 """
-    assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=120) == "[]\n"
+    assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=TIMEOUT_S) == "[]\n"

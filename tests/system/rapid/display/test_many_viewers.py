@@ -39,7 +39,7 @@ def count_served(port: int, n_viewers: int) -> int:
             address = ("127.0.0.1", port)
             viewers = []
             for _ in range(n_viewers - n_served):
-                viewers.append(viewer := opened.enter_context(socket.create_connection(address, timeout=120.0)))
+                viewers.append(viewer := opened.enter_context(socket.create_connection(address, timeout=TIMEOUT_S)))
                 viewer.sendall(REQUEST)
             statuses = {viewer: viewer.recv(64).decode().split(" ")[1] for viewer in viewers}
             assert set(statuses.values()) <= {"200", "503"}

@@ -15,7 +15,7 @@ from rapid.ingest import store
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.night import adopt_small_camera, make_plan, take_all
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 RUN = "SmallCam9/raw/all"
@@ -77,11 +77,11 @@ def test_raws_copied_in_are_in_the_butler_once_though_ingest_is_killed_in_the_mi
                 second = take(folder, 2)
                 wait_for_status(board, lambda status: status.n_waiting > 0)
                 os.kill(pid, signal.SIGKILL)
-                supervisor.wait_for_end("ingest", pid, timeout_s=60)
+                supervisor.wait_for_end("ingest", pid, timeout_s=TIMEOUT_S)
                 database.execute("ROLLBACK")
             database.close()
             wait_for_announced(board, second)
-            new_pid = supervisor.wait_for_process("ingest", timeout_s=60, other_than=pid)
+            new_pid = supervisor.wait_for_process("ingest", timeout_s=TIMEOUT_S, other_than=pid)
             # The same raws under second names, then a new one. Once that is ingested, the copies have been handled.
             shutil.copytree(folder / "raws" / "20261120", folder / "raws" / "copies")
             third = take(folder, 3)

@@ -115,7 +115,7 @@ def test_calibrated_images_reach_the_butler_and_the_mounts_motion_the_summary(ro
     (exposure,) = take_all(
         make_plan([{"kind": "science", "n": 1, "physical_filter": "r_57", "seeing_arcsec": 2.0}]), roles.raws
     )
-    roles.start("head", "head0", gather_timeout_s=240, regather_timeout_s=240, deadline_s=600)
+    roles.start("head", "head0")
     roles.start("gather", "gather0")
     roles.start("worker", "w0")
     telemetry = f'{{"url": "{influx.url}", "database": "efd", "retry_s": 0.2, "give_up_s": {WAIT_S}}}'

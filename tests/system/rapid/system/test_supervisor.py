@@ -17,6 +17,7 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import VALKEY, Supervisor
 from tests.support.light import use_light_pipelines
 from tests.support.night import adopt_small_camera, make_plan, take_all
+from tests.support.waiting import TIMEOUT_S
 
 SUPERVISOR_PROGRAM = """
 import json, sys
@@ -90,7 +91,7 @@ def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
         assert children
         supervisor.kill()
         supervisor.wait(10)
-    _, alive = psutil.wait_procs([*processes.values(), *children], timeout=90)
+    _, alive = psutil.wait_procs([*processes.values(), *children], timeout=TIMEOUT_S)
     assert not alive
 
 
@@ -109,10 +110,10 @@ def test_a_killed_valkey_restores_the_job_queue_and_a_killed_worker_rejoins_it(f
             wait_for_disk(supervisor.redis_url)
             before = supervisor.processes()
             os.kill(before[VALKEY], signal.SIGKILL)
-            supervisor.wait_for_process(VALKEY, timeout_s=60, other_than=before[VALKEY])
+            supervisor.wait_for_process(VALKEY, timeout_s=TIMEOUT_S, other_than=before[VALKEY])
             assert board.state(key) is not None
             os.killpg(before["worker-0"], signal.SIGKILL)
-            supervisor.wait_for_process("worker-0", timeout_s=60, other_than=before["worker-0"])
+            supervisor.wait_for_process("worker-0", timeout_s=TIMEOUT_S, other_than=before["worker-0"])
             wait_for_joined(board, n=2)
         assert ended == [(VALKEY, -signal.SIGKILL), ("worker-0", -signal.SIGKILL)]
         assert supervisor.processes()["head-0"] == before["head-0"]
@@ -138,7 +139,7 @@ def test_jobs_lost_in_a_power_cut_are_queued_again(folder):
             pid = supervisor.processes()[VALKEY]
             supervisor.delay_restart(VALKEY, 1.0)
             os.kill(pid, signal.SIGKILL)
-            supervisor.wait_for_end(VALKEY, pid, timeout_s=60)
+            supervisor.wait_for_end(VALKEY, pid, timeout_s=TIMEOUT_S)
             os.truncate(log, synced)
             wait_for_queued(board, second)
             assert {key.exposure_id for key in board.recent()} == {first, second}

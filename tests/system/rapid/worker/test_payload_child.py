@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from rapid.worker.messages import ChildSettings
+from tests.support.waiting import TIMEOUT_S
 
 
 @pytest.mark.parametrize("heard_settings", [True, False], ids=["after it was told its settings", "before"])
@@ -23,5 +24,5 @@ def test_a_child_whose_worker_is_gone_ends_quietly(tmp_path, heard_settings):
     finally:
         os.close(read_end)
         os.close(write_end)
-    out, err = child.communicate(settings.model_dump_json() + "\n" if heard_settings else "", timeout=120)
+    out, err = child.communicate(settings.model_dump_json() + "\n" if heard_settings else "", timeout=TIMEOUT_S)
     assert (child.returncode, out, err) == (0, "", "")

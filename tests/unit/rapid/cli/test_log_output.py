@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from tests.support.waiting import TIMEOUT_S
+
 pytestmark = pytest.mark.slow("starts new interpreters")
 
 FULL_DISK_SCRIPT = """
@@ -25,7 +27,7 @@ log.info("after")
 
 def test_a_role_whose_log_is_on_a_full_disk_continues_and_logs_again_when_there_is_room(tmp_path):
     with (tmp_path / "role.log").open("w") as log:
-        ended = subprocess.run([sys.executable, "-c", FULL_DISK_SCRIPT], stderr=log, timeout=120, check=False)
+        ended = subprocess.run([sys.executable, "-c", FULL_DISK_SCRIPT], stderr=log, timeout=TIMEOUT_S, check=False)
     text = (tmp_path / "role.log").read_text()
     assert ended.returncode == 0, text
     assert '"event": "before"' in text

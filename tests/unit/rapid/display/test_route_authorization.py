@@ -10,6 +10,7 @@ from pydantic import SecretStr
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.slow("builds the whole display and its OpenAPI document")
 
@@ -62,7 +63,7 @@ def test_every_change_documents_its_token_and_limits_its_body(app: Any) -> None:
 
 
 async def test_every_change_is_refused_without_a_token(app: Any) -> None:
-    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=60) as api:
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=TIMEOUT_S) as api:
         for method, path, operation in list_changing_operations(app):
             position = path
             for parameter in operation.get("parameters", []):
@@ -75,7 +76,7 @@ async def test_every_change_is_refused_without_a_token(app: Any) -> None:
 
 @pytest.mark.parametrize("exposure_id", [2**63, 10**30, 0, -1])
 async def test_an_impossible_exposure_is_rejected_with_its_field_name(app: Any, exposure_id: int) -> None:
-    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=60) as api:
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=TIMEOUT_S) as api:
         response = await api.get(f"/api/exposures/{exposure_id}")
     assert response.status_code == 422
     assert "exposure_id" in response.json()["error"]["field"]
@@ -83,7 +84,7 @@ async def test_an_impossible_exposure_is_rejected_with_its_field_name(app: Any, 
 
 async def test_an_unknown_detector_is_rejected_with_its_field_name_in_the_body(app: Any) -> None:
     body = {"exposures": [2026112000001], "detectors": [999], "reason": "light leak"}
-    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=60) as api:
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=TIMEOUT_S) as api:
         response = await api.post("/api/exposure-exclusions", json=body, headers={"Authorization": f"Bearer {TOKEN}"})
     assert response.status_code == 422
     assert response.json()["error"]["field"] == "detectors"

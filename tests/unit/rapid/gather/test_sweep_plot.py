@@ -15,6 +15,7 @@ from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, SweepPoints, add_focus_swee
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
+from tests.support.waiting import TIMEOUT_S
 
 BEST_MM, Z_MM = 0.03, (-0.05, -0.01, 0.03, 0.07, 0.11)
 
@@ -132,7 +133,9 @@ def test_a_plot_with_missing_points_raises_an_error_that_names_them(stores):
 @pytest.mark.slow("starts a new interpreter")
 def test_making_summaries_does_not_import_matplotlib():
     code = "import sys, rapid.gather.role, rapid.gather.wavefront; print('matplotlib' in sys.modules)"
-    reported = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120, check=True)
+    reported = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, timeout=TIMEOUT_S, check=True
+    )
     assert reported.stdout.strip() == "False"
 
 

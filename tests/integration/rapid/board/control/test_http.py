@@ -21,6 +21,7 @@ from schemathesis.specs.openapi.checks import (
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
+from tests.support.waiting import TIMEOUT_S
 
 TOKEN = "a-long-enough-token"
 BEARER = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
@@ -192,7 +193,7 @@ async def test_a_preview_of_an_invalid_pattern_explains_the_error(api, expressio
 
 async def test_without_redis_every_response_is_a_clear_503(tmp_path):
     app = app_on("redis://127.0.0.1:1", tmp_path)
-    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=60) as api:
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://rapid", timeout=TIMEOUT_S) as api:
         for method, path in (("GET", "/api/control"), ("PATCH", "/api/control"), ("GET", "/api/patterns")):
             answer = await api.request(
                 method, path, json={"pattern": "all"} if method == "PATCH" else None, headers=BEARER

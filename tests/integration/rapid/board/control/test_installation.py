@@ -15,7 +15,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.users import add_users, url_for_role
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 from tests.system.rapid.conftest import Roles
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
@@ -61,7 +61,7 @@ def test_roles_with_their_own_users_are_controlled_from_rubintv_and_survive_a_fl
             key = f"RUBINTV_CONTROL_{name}"
             rubintv.set(key, value)
             for _ in range(100):
-                message = page.get_message(timeout=60)
+                message = page.get_message(timeout=TIMEOUT_S)
                 if message and message["channel"] == f"__keyspace@0__:{key}_READBACK" and message["data"] == "set":
                     return rubintv.get(f"{key}_READBACK")
             pytest.fail(f"no readback of {name}: {_log(roles, 'head')[-2000:]}")

@@ -30,7 +30,7 @@ def wait_until_parked(board: JobQueue, n: int) -> None:
     """Wait until the event stream shows that n workers have joined."""
     last, joined = "0", 0
     while joined < n:
-        events = board.events(last, timeout_s=60)
+        events = board.events(last, timeout_s=TIMEOUT_S)
         assert events, "the workers did not join"
         last = events[-1].event_id
         joined += sum(event.kind.value == "worker_joined" for event in events)

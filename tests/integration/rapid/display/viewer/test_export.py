@@ -23,6 +23,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import FIELD, STAR
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
@@ -40,7 +41,7 @@ def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, open_vi
     with RapidClient(night.settings.redis_url, "OneCcd") as client, ThreadPoolExecutor(1) as pool:
         with pytest.raises(TimeoutError, match="no position was marked"):
             client.next_position(timeout_s=0.1)  # An earlier mark is ignored.
-        waiting = pool.submit(client.next_position, FIELD, timeout_s=60)
+        waiting = pool.submit(client.next_position, FIELD, timeout_s=TIMEOUT_S)
         while not wait([waiting], timeout=0.3).done:
             page.get_by_role("button", name="Send to script", exact=True).click()
         position = waiting.result()
@@ -57,7 +58,7 @@ def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, open_vi
         f"{address}{CCD_API_PATH}/places",
         json={"x": 5, "y": 1000},
         headers={"Authorization": f"Bearer {TOKEN}"},
-        timeout=60,
+        timeout=TIMEOUT_S,
     )
     assert (response.status_code, response.json()["error"]["field"]) == (422, "y")
 
@@ -73,7 +74,9 @@ def test_without_the_cameras_angle_no_offset_is_offered(address, open_viewer):
     expect(page.locator("#zoom-note")).to_contain_text("north is only assumed")
     save_screenshot(page, "no_angle")
     url = f"{address}/api/exposures/{sky.NO_ANGLE}/detectors/94/places"
-    position = httpx.post(url, json={"x": 5, "y": 6}, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=60).json()
+    position = httpx.post(
+        url, json={"x": 5, "y": 6}, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S
+    ).json()
     assert (position["x"], position["ra_deg"], position["offset_east_arcsec"]) == (5, None, None)
 
 
@@ -140,7 +143,7 @@ def test_invalid_viewer_settings_are_rejected(settings, words):
 
 
 def test_the_header_is_that_of_the_raw_and_can_be_searched(night, address, open_viewer):
-    response = httpx.get(f"{address}{CCD_API_PATH}/header", timeout=60).json()
+    response = httpx.get(f"{address}{CCD_API_PATH}/header", timeout=TIMEOUT_S).json()
     raw = night.stage.results.results(FIELD)[0].provenance.raw
     with fits.open(raw, disable_image_compression=True) as hdus:
         assert [hdu["cards"] for hdu in response["hdus"]] == [[c.image.rstrip() for c in h.header.cards] for h in hdus]

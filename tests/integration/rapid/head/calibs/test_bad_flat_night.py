@@ -27,6 +27,7 @@ from replay.simulated.night import NightSimulator, directory_sink
 from tests.integration.rapid.publish.metric_stores.conftest import Call, Recorder, recorder
 from tests.support.fork_server import run_rapid
 from tests.support.night import THREE_DETECTORS, make_plan
+from tests.support.waiting import TIMEOUT_S
 from tests.system.rapid.conftest import Roles, roles
 
 __all__ = ["recorder", "roles"]
@@ -159,7 +160,7 @@ class Night:
             )
 
         with self.heard:
-            assert self.heard.wait_for(has_arrived, timeout=120), self.lines[-3:]
+            assert self.heard.wait_for(has_arrived, timeout=TIMEOUT_S), self.lines[-3:]
             return len(self.lines)
 
     def points(self, lines: list[str]) -> dict[str, str]:

@@ -28,10 +28,10 @@ from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush, serve_valkey
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 DAY_OBS = 20261120
 WHEN = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
-WAIT_S = 60.0
 PIPELINE_BY_IMAGE_TYPE = {
     "focus": "quicklook",
     "science": "quicklook",
@@ -146,7 +146,7 @@ class RequestHarness:
 
     async def work_until(self, pipeline: str, **work) -> list[str]:
         """Run jobs until some of a pipeline have run; return the ids of these."""
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             job_ids: list[str] = []
             while not job_ids:  # each attempt waits briefly for a job
                 job_ids = [job for job in await self.work(**work) if f".{pipeline}." in job]
@@ -200,8 +200,8 @@ class RequestHarness:
 
     async def wait_for_state(self, request, state: str):
         """Wait until a request is in a state; return its record."""
-        async with asyncio.timeout(WAIT_S):
-            async for change in request.follow(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
+            async for change in request.follow(TIMEOUT_S):
                 if change.state.value == state:
                     return await request.record()
                 assert not change.state.is_final, change
@@ -224,7 +224,7 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 @pytest.fixture
 def client(valkey: EmbeddedValkey) -> Iterator[redis.Redis]:
     """A plain Redis client, which is all that an observing script has."""
-    with redis.Redis.from_url(valkey.url, decode_responses=True, socket_timeout=2 * WAIT_S) as plain_client:
+    with redis.Redis.from_url(valkey.url, decode_responses=True, socket_timeout=BEYOND_TIMEOUT_S) as plain_client:
         yield plain_client
 
 

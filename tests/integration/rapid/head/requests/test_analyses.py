@@ -16,9 +16,9 @@ from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.outside.telemetry import influx as reading
 from tests.support.influx import serve_influx
 from tests.support.telemetry import WIND, write_mount, write_series
+from tests.support.waiting import TIMEOUT_S
 
 BEGIN = datetime(2025, 11, 21, 3, tzinfo=UTC)
-WAIT_S = 100
 
 CUSTOM_ANALYSIS_SOURCE = """
 import os, threading
@@ -58,7 +58,7 @@ def lead(stage, tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(package.parent), prepend=":")
     list_entry_points.cache_clear()
 
-    async def replace_head(limit_s: float = WAIT_S, **telemetry) -> None:
+    async def replace_head(limit_s: float = TIMEOUT_S, **telemetry) -> None:
         await stage.kill()
         await stage.board.resign("head-a", stage.token)
         stores = {"results": str(tmp_path / "results.sqlite"), "products": str(tmp_path)}
@@ -72,7 +72,7 @@ async def test_a_script_gets_the_jitter_of_the_mount_without_its_slews(stage, le
     await lead(url=influx.url)
     key, value = f"{stage.camera.name}-FROM-OCS_ANALYSIS", "mount_jitter,2025-11-21T02:50,2025-11-21T00:30-03:00"
     client.lpush(key, value)
-    _, text = await asyncio.to_thread(client.blpop, f"{key}:{value}", WAIT_S)
+    _, text = await asyncio.to_thread(client.blpop, f"{key}:{value}", TIMEOUT_S)
     record = json.loads(text)
     report = record["answer"]["analysis"]
     assert report["numbers"]["worst_motion_arcsec"] == pytest.approx(0.8 / 2**0.5 * 0.5, rel=0.01)  # cos 60°
@@ -88,7 +88,7 @@ async def test_the_wind_of_one_sensor_is_extended_by_its_trend(stage, lead, infl
     series = {"measurement": WIND, "field": "speed", "where": {"salIndex": 301}}
     config = {"series": series, "wind_forecast": {"ahead_minutes": 10}}
     time = (BEGIN, BEGIN + timedelta(minutes=30))
-    answer = await (await stage.client.request(analysis="wind_forecast", time=time, config=config)).wait(WAIT_S)
+    answer = await (await stage.client.request(analysis="wind_forecast", time=time, config=config)).wait(TIMEOUT_S)
     assert answer.analysis.numbers["forecast_m_per_s"] == pytest.approx(6.0 + 0.2 * 40)
 
 
@@ -114,7 +114,7 @@ async def test_the_next_leader_finishes_a_sites_own_analysis(stage, lead, tmp_pa
     request = await stage.client.request(analysis="own", time=(BEGIN, "2025-11-21 03:10"))
     await stage.wait_for_state(request, "running")
     await lead()
-    report = (await request.wait(WAIT_S)).analysis
+    report = (await request.wait(TIMEOUT_S)).analysis
     assert report.numbers == {"n": 1, "none": None}
     assert (tmp_path / report.tables["a/b"]).read_text() == "x\n'=1\n"
 
@@ -123,18 +123,18 @@ async def test_the_next_leader_finishes_a_sites_own_analysis(stage, lead, tmp_pa
     ("fields", "limit_s", "message"),
     [
         ({"config": {"own": {"does": "hang"}}}, 1, "own: it took longer than 1 s"),
-        ({"config": {"own": {"does": "crash"}}}, WAIT_S, "own: the process ended with status 9"),
-        ({"config": {"own": {"dos": 1}}}, WAIT_S, "did you mean does?"),
-        ({"analysis": "mount_jitter"}, WAIT_S, "set RAPID_TELEMETRY"),
-        ({"analysis": "mount_jiter"}, WAIT_S, "did you mean mount_jitter?"),
-        ({"time": ("2200-01-01", "2200-01-02")}, WAIT_S, "ends in the future"),
+        ({"config": {"own": {"does": "crash"}}}, TIMEOUT_S, "own: the process ended with status 9"),
+        ({"config": {"own": {"dos": 1}}}, TIMEOUT_S, "did you mean does?"),
+        ({"analysis": "mount_jitter"}, TIMEOUT_S, "set RAPID_TELEMETRY"),
+        ({"analysis": "mount_jiter"}, TIMEOUT_S, "did you mean mount_jitter?"),
+        ({"time": ("2200-01-01", "2200-01-02")}, TIMEOUT_S, "ends in the future"),
     ],
 )
 async def test_an_analysis_fails_with_its_reason(stage, lead, fields, limit_s, message):
     await lead(limit_s)
     request = await stage.client.request(accept_s=0, **{"analysis": "own", **fields})
     with pytest.raises(RequestNotDoneError) as caught:
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
     assert message in caught.value.record.error.message
 
 
@@ -175,6 +175,6 @@ async def test_the_wind_is_that_of_the_tower_and_a_mixture_of_sensors_is_named(s
         request = await stage.client.request(
             analysis="wind_forecast", time=(begin, begin + timedelta(minutes=1)), config=config
         )
-        texts.append((await request.wait(WAIT_S)).analysis.text)
+        texts.append((await request.wait(TIMEOUT_S)).analysis.text)
     assert texts[0].startswith("The wind is 14.0 m/s, with gusts up to 21.0 m/s.")
     assert "mixes 2 sensors (salIndex 204, 301)" in texts[1]

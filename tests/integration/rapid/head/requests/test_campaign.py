@@ -16,9 +16,9 @@ from rapid.client import RequestNotDoneError
 from rapid.definitions.exposure.naming import raw_key
 from rapid.head.batch_tracker import BatchTracker
 from rapid.outside.arrival.listing import RawListing
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.support.night import make_plan, take_all
-from tests.support.waiting import async_wait_until
+from tests.support.waiting import TIMEOUT_S, async_wait_until
 
 NIGHT = {"nights": [DAY_OBS]}
 
@@ -59,7 +59,7 @@ async def start(stage, run: str = "v2", **select):
 
 async def work_until_done(stage, request) -> None:
     """Run the queued jobs and those that follow, until a request has ended."""
-    waiting = asyncio.create_task(request.wait(WAIT_S))
+    waiting = asyncio.create_task(request.wait(TIMEOUT_S))
     while not waiting.done():
         await stage.work()
     await waiting
@@ -72,7 +72,7 @@ async def test_a_night_is_processed_again_beside_the_old_results(stage, raws):
     done = await stage.work()
     assert len(done) == 27
     assert all(job.startswith("v2.") for job in done)
-    campaign = (await request.wait(WAIT_S)).campaign
+    campaign = (await request.wait(TIMEOUT_S)).campaign
     assert (campaign.n_exposures, campaign.n_done, campaign.n_results, campaign.n_failed) == (3, 3, 27, 0)
     assert campaign.nights == (DAY_OBS,)
     record = await request.record()
@@ -89,7 +89,7 @@ async def test_a_campaign_never_delays_the_current_night(stage, raws):
     done = await stage.work()
     # One that was handed to a worker before the exposure came is not taken back.
     assert [job.partition(".")[0] for job in done[:10]].count("prompt") == 9
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ async def test_a_campaign_processes_only_the_selected_exposures(stage, raws, sel
     request = await start(stage, **select)
     await stage.wait_for_state(request, "running")
     await stage.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     processed = {s.exposure for s in stage.results.summaries(stage.camera.name, run="v2")}
     assert processed == {exposure(seq_num) for seq_num in seq_nums}
 
@@ -127,7 +127,7 @@ async def test_a_campaign_processes_only_the_selected_exposures(stage, raws, sel
 async def test_an_empty_campaign_is_refused_with_the_reason(stage, raws, select, field, words):
     await night(stage, raws)
     with pytest.raises(RequestNotDoneError) as refused:
-        await (await start(stage, **select)).wait(WAIT_S)
+        await (await start(stage, **select)).wait(TIMEOUT_S)
     error = refused.value.record.error
     assert refused.value.record.state is RequestState.REFUSED
     assert error.field == field
@@ -150,7 +150,7 @@ async def test_failures_are_reported_and_retried_once_on_resume(stage, raws):
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     await stage.work(fail={91: "cosmic weather"})
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert not answer.is_complete
     assert (answer.campaign.n_done, answer.campaign.n_failed) == (0, 3)
     assert "cosmic weather" in answer.campaign.not_done[f"{exposure(1)} quicklook"]
@@ -158,7 +158,7 @@ async def test_failures_are_reported_and_retried_once_on_resume(stage, raws):
     await stage.wait_for_state(again, "running")
     done = await stage.work()
     assert sorted(job.rpartition(".")[2] for job in done) == ["091"] * 3
-    answer = await again.wait(WAIT_S)
+    answer = await again.wait(TIMEOUT_S)
     assert answer.is_complete
     assert (answer.campaign.n_done, answer.campaign.n_results) == (3, 27)
 
@@ -169,7 +169,7 @@ async def test_a_campaign_is_resumed_while_the_gather_of_its_last_summary_is_end
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     await stage.work(fail={91: "cosmic weather"})
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     redo, refused = BatchTracker.redo, set()
 
     async def refuse_once(self, key, *arguments, **options):
@@ -187,7 +187,7 @@ async def test_a_campaign_is_resumed_while_the_gather_of_its_last_summary_is_end
         return len(done) == 3
 
     await async_wait_until(has_done_all)
-    assert (await again.wait(WAIT_S)).campaign.n_results == 27
+    assert (await again.wait(TIMEOUT_S)).campaign.n_results == 27
 
 
 async def test_a_campaign_can_be_resumed_after_redis_has_lost_it(stage, raws, client):
@@ -195,14 +195,14 @@ async def test_a_campaign_can_be_resumed_after_redis_has_lost_it(stage, raws, cl
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     await stage.work(fail={91: "cosmic weather"})
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     await stage.kill()
     client.flushall()
     await stage.become_leader(listing=RawListing(str(raws), stage.camera))
     again = await start(stage, resume=True)
     await stage.wait_for_state(again, "running")
     assert len(await stage.work()) == 3
-    assert (await again.wait(WAIT_S)).campaign.n_results == 27
+    assert (await again.wait(TIMEOUT_S)).campaign.n_results == 27
 
 
 async def test_resuming_a_finished_campaign_does_nothing_and_a_running_one_is_refused(stage, raws):
@@ -210,17 +210,17 @@ async def test_resuming_a_finished_campaign_does_nothing_and_a_running_one_is_re
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     with pytest.raises(RequestNotDoneError, match="still running"):
-        await (await start(stage, resume=True)).wait(WAIT_S)
+        await (await start(stage, resume=True)).wait(TIMEOUT_S)
     with pytest.raises(RequestNotDoneError, match="to continue it, use resume"):
-        await (await start(stage)).wait(WAIT_S)
+        await (await start(stage)).wait(TIMEOUT_S)
     await stage.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     for _ in range(2):
-        again = await (await start(stage, resume=True)).wait(WAIT_S)
+        again = await (await start(stage, resume=True)).wait(TIMEOUT_S)
         assert (again.campaign.n_before, again.campaign.n_done) == (3, 3)
     assert await stage.work() == []
     with pytest.raises(RequestNotDoneError, match="is different from the start"):
-        await (await start(stage, resume=True, exclude=[exposure(1)])).wait(WAIT_S)
+        await (await start(stage, resume=True, exclude=[exposure(1)])).wait(TIMEOUT_S)
 
 
 async def test_a_cancelled_campaign_resumes_where_it_stopped(stage, raws):
@@ -228,7 +228,7 @@ async def test_a_cancelled_campaign_resumes_where_it_stopped(stage, raws):
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     assert len(await stage.work(9)) == 9  # the newest exposure
-    async for change in request.follow(WAIT_S):
+    async for change in request.follow(TIMEOUT_S):
         if change.progress.exposures_done == 1:
             break
     await request.cancel()
@@ -239,7 +239,7 @@ async def test_a_cancelled_campaign_resumes_where_it_stopped(stage, raws):
     again = await start(stage, resume=True)
     await stage.wait_for_state(again, "running")
     assert len(await stage.work()) == 18
-    assert (await again.wait(WAIT_S)).campaign.n_results == 27
+    assert (await again.wait(TIMEOUT_S)).campaign.n_results == 27
 
 
 async def test_the_next_leader_continues_a_campaign_and_repeats_nothing(stage, raws):
@@ -252,7 +252,7 @@ async def test_the_next_leader_continues_a_campaign_and_repeats_nothing(stage, r
     await stage.wait_for_state(request, "running")
     done += await stage.work()
     assert len(done) == len(set(done)) == 27
-    assert (await request.wait(WAIT_S)).campaign.n_results == 27
+    assert (await request.wait(TIMEOUT_S)).campaign.n_results == 27
 
 
 async def test_a_catch_up_processes_only_detectors_without_a_result(stage, raws):
@@ -269,7 +269,7 @@ async def test_a_catch_up_processes_only_detectors_without_a_result(stage, raws)
     request = await start(stage, run="catchup", holes=True, image_types=["science"])
     await stage.wait_for_state(request, "running")
     done = await stage.work()
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert answer.is_complete
     assert set(done) == {
         *(f"catchup.{exposure(1)}.quicklook.{d:03d}" for d in stage.camera.science_ids - done_before),
@@ -284,7 +284,7 @@ async def test_the_guiders_pipeline_is_run_on_the_guiders_files(stage, raws):
     request = await start(stage, exposures=[exposure(1)], fields={"pipeline": "guider"})
     await stage.wait_for_state(request, "running")
     assert await stage.work() == [f"v2.{exposure(1)}.guider.091"]
-    assert (await request.wait(WAIT_S)).campaign.n_results == 1
+    assert (await request.wait(TIMEOUT_S)).campaign.n_results == 1
 
 
 async def test_deleted_raws_are_reported(stage, raws):
@@ -294,7 +294,7 @@ async def test_deleted_raws_are_reported(stage, raws):
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     assert len(await stage.work()) == 8
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert not answer.is_complete
     assert answer.campaign.n_failed == 10
     assert answer.campaign.not_done[f"{exposure(1)}"] == "raws are gone: R22_S11"
@@ -312,7 +312,7 @@ async def test_an_unavailable_raw_folder_is_not_taken_for_an_empty_night(stage, 
     raws.with_name("elsewhere").rename(raws)  # it is mounted again, and the head retries
     await stage.wait_for_state(request, "running")
     await stage.work()
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 # Missing results, and comparisons
@@ -341,7 +341,7 @@ async def test_missing_results_of_a_campaign_cover_only_its_exposures(stage, raw
     request = await start(stage, where="seq_num < 3")
     await stage.wait_for_state(request, "running")
     await stage.work(fail={91: "cosmic weather"})
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     listing = RawListing(str(raws), stage.camera)
     report = find_missing_results(DAY_OBS, results=stage.results, camera=stage.camera, listing=listing, run="v2")
     assert (report.n_exposures, report.n_results, report.n_missing) == (2, 16, 2)
@@ -359,7 +359,7 @@ async def test_two_runs_are_compared(stage, raws, tmp_path):
     request = await start(stage)
     await stage.wait_for_state(request, "running")
     await stage.work(metrics=lambda job: {"psf_fwhm_arcsec": 0.5 + 0.1001 * (job.batch.exposure_id % 10)})
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     same = await asyncio.to_thread(run_cli, stage, "compare", "prompt", "v2")
     assert same.exit_code == 0, same.output
     strict = tmp_path / "strict.yaml"

@@ -15,7 +15,8 @@ from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.head.services.afterburners import AfterburnerScheduler
 from rapid.stores.products.directory import DirectoryStore
-from tests.integration.rapid.head.requests.conftest import DAY_OBS, WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
+from tests.support.waiting import TIMEOUT_S
 
 SITE = """
 pipelines:
@@ -93,7 +94,7 @@ class AfterburnerHarness:
         """Wait until a number of afterburner batches were posted since the start, and return their ids."""
         batch_ids: list[str] = []
         last = self._last
-        async with asyncio.timeout(WAIT_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while len(batch_ids) < n:
                 for event in await self.stage.board.events(last, timeout_s=5.0):
                     last = event.event_id
@@ -131,7 +132,7 @@ async def test_a_campaign_gets_its_afterburner_with_its_own_settings(stage, head
     await stage.wait_for_state(request, "running")
     await head.start()
     await head.work()
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
     posted = await head.until_posted(2)
     assert set(posted) == {f"{run}.{exposure(1)}.quicklook_after" for run in ("prompt", "v2")}
     await head.work()
@@ -167,13 +168,13 @@ async def test_an_afterburner_for_the_regular_run_only_does_not_follow_a_campaig
     await stage.become_leader()
     await process_night(stage, head, 1)
     with pytest.raises(RequestNotDoneError, match="no such payload") as refused:
-        await (await campaign(stage, "v3", config={"encircled_energy": {"n_max_stars": 7}})).wait(WAIT_S)
+        await (await campaign(stage, "v3", config={"encircled_energy": {"n_max_stars": 7}})).wait(TIMEOUT_S)
     assert refused.value.record.error.field == "config.encircled_energy"
     request = await campaign(stage)
     await stage.wait_for_state(request, "running")
     await head.start()
     await head.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     assert await head.until_posted(1) == [f"prompt.{exposure(1)}.quicklook_after"]
     await stage.take(2)
     await head.work()
@@ -185,7 +186,7 @@ async def test_an_afterburner_for_the_regular_run_only_does_not_follow_a_campaig
 
 async def test_an_afterburner_cannot_be_requested_by_name(stage):
     with pytest.raises(RequestNotDoneError, match="runs automatically after quicklook") as refused:
-        await (await campaign(stage, pipeline="quicklook_after")).wait(WAIT_S)
+        await (await campaign(stage, pipeline="quicklook_after")).wait(TIMEOUT_S)
     assert refused.value.record.error.field == "pipeline"
 
 
@@ -194,7 +195,7 @@ async def test_the_next_leader_posts_missing_afterburners_of_a_campaign_a_few_at
     request = await campaign(stage)
     await stage.wait_for_state(request, "running")
     await head.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     for seq_num in (1, 2, 3):  # the night's own are done already
         summary = read_summary(stage, seq_num, "prompt")
         stage.results.put_summary(summary.model_copy(update={"n_afterburned": 9}))
@@ -213,7 +214,7 @@ async def test_cancelling_a_campaign_cancels_its_afterburners_and_resuming_resto
     request = await campaign(stage, exposures=[exposure(2)])
     await stage.wait_for_state(request, "running")
     await head.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     other = await campaign(stage, "v3")
     await stage.wait_for_state(other, "running")
     await head.work(9)  # one exposure of it
@@ -222,7 +223,7 @@ async def test_cancelling_a_campaign_cancels_its_afterburners_and_resuming_resto
     key = BatchKey.parse(f"v3.{exposure(2)}.quicklook_after")
     last = await stage.board.last_event_id()
     await other.cancel()
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while not all("called off" in (s.reason or "") for s in (await stage.board.state(key)).detectors.values()):
             for event in await stage.board.events(last, timeout_s=0.2):
                 last = event.event_id
@@ -231,7 +232,7 @@ async def test_cancelling_a_campaign_cancels_its_afterburners_and_resuming_resto
     assert [job for job in done if job.startswith("v2.")], "another campaign's go on"
     assert read_summary(stage, 2, "v3").n_afterburned == 0
     again = await campaign(stage, "v3", resume=True)
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while not (await again.record()).state.is_final or read_summary(stage, 2, "v3").n_afterburned < 9:
             await head.work()
     assert read_summary(stage, 2, "v3").n_afterburned == 9
@@ -243,7 +244,7 @@ async def test_a_recomputed_result_of_a_campaign_gets_its_afterburner_again(stag
     await stage.wait_for_state(request, "running")
     await head.start()
     await head.work()
-    await request.wait(WAIT_S)
+    await request.wait(TIMEOUT_S)
     await head.until_posted(2)
     await head.work()
     assert read_summary(stage, 1).n_afterburned == 9
@@ -259,7 +260,7 @@ async def test_a_recomputed_result_of_a_campaign_gets_its_afterburner_again(stag
     key = BatchKey.parse(f"v2.{exposure(1)}.quicklook")
     stage.results.put_summary(summary.model_copy(update={"version": 2, "n_afterburned": 8}))
     await stage.board.publish(EventKind.SUMMARY_READY, batch=key, data={"version": 2})
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while not (done := await head.work()):
             pass
     assert done == [f"v2.{exposure(1)}.quicklook_after.094"]

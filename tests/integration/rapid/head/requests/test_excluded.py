@@ -7,7 +7,8 @@ import pytest
 from rapid.client import RequestNotDoneError
 from rapid.stores.exclusions.decide import parse_targets
 from rapid.stores.exclusions.store import ExclusionStore
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.waiting import TIMEOUT_S
 
 LONG_AGO = datetime(2026, 1, 1, tzinfo=UTC)
 
@@ -26,7 +27,7 @@ async def test_an_excluded_detector_leaves_the_answer_complete_and_is_named(stag
     await stage.wait_for_state(request, "running")
     done = await stage.work()
     assert sorted(int(job.rpartition(".")[2]) for job in done) == [90, 91, 92, 93, 95, 96, 97, 98]
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     (outcome,) = answer.exposures
     assert (outcome.n_finished, outcome.n_expected, outcome.is_complete, answer.is_complete) == (8, 8, True, True)
     assert (outcome.excluded, outcome.not_finished) == ({"R22_S11": off.description}, {})
@@ -42,5 +43,5 @@ async def test_a_request_for_excluded_detectors_alone_fails_with_the_reason(stag
     await stage.wait_for_state(request, "running")
     await stage.work()
     with pytest.raises(RequestNotDoneError) as caught:
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
     assert off.description in caught.value.record.error.message

@@ -9,8 +9,9 @@ from rapid.board.requests.errors import BadRequestError
 from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
 from rapid.outside.arrival.models import RawHeader
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record, push_as_the_ocs_does
+from tests.support.waiting import TIMEOUT_S
 
 GROUP = {"group_id": "pair-1", "group_size": 3}
 WITHOUT_REUSE = {"reuse": False, "run": "together"}
@@ -35,7 +36,7 @@ async def pass_time(stage, seconds: float) -> None:
 async def wait_until_missing(stage, request, words: str):
     """Wait until a request reports that something is missing."""
     seen = ""
-    async for change in request.follow(WAIT_S):
+    async for change in request.follow(TIMEOUT_S):
         seen = change.progress.lacks
         if words in seen:
             return await request.record()
@@ -64,7 +65,7 @@ async def test_nothing_starts_before_all_exposures_have_arrived(stage, select):
     await stage.take(3, **GROUP, group_index=3)
     await stage.wait_for_state(request, "running")
     await stage.work()
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert sorted(outcome.exposure_id for outcome in answer.exposures) == [exposure(1), exposure(2), exposure(3)]
     assert answer.is_complete
     assert answer.lacking is None
@@ -80,7 +81,7 @@ async def test_a_repeated_exposure_does_not_stand_in_for_a_missing_one(stage):
     await stage.take(4, **GROUP, group_index=3)
     await stage.wait_for_state(request, "running")
     await stage.work()
-    assert len((await request.wait(WAIT_S)).exposures) == 4
+    assert len((await request.wait(TIMEOUT_S)).exposures) == 4
 
 
 async def test_a_raw_that_has_not_come_holds_its_group_back(stage):
@@ -92,7 +93,7 @@ async def test_a_raw_that_has_not_come_holds_its_group_back(stage):
     await stage.take(1, dispatch=False)
     await stage.wait_for_state(request, "running")
     await stage.work()
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 async def test_the_answer_lists_what_is_missing_at_the_timeout(stage):
@@ -103,7 +104,7 @@ async def test_the_answer_lists_what_is_missing_at_the_timeout(stage):
     await wait_until_missing(stage, request, "8 raws")
     await pass_time(stage, 61)
     with pytest.raises(RequestNotDoneError) as failed:
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
     record = failed.value.record
     assert (record.state, record.error.code) == (RequestState.EXPIRED, "incomplete")
     assert "CURINDEX 2" in record.error.message
@@ -138,7 +139,7 @@ async def test_what_has_arrived_by_the_timeout_is_processed_on_request(stage, di
         await stage.take(3)
     await stage.take(2)  # too late: the members are already fixed
     await stage.work()
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert [outcome.exposure_id for outcome in answer.exposures] == [exposure(1), exposure(3)]
     assert answer.missing == (exposure(2),)
     assert answer.lacking.n_exposures == 1
@@ -166,7 +167,7 @@ async def test_unannounced_missing_raws_do_not_keep_a_request_from_ending(stage)
     assert len(await stage.work()) == 5
     await pass_time(stage, 130)
     await stage.gather()
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert not answer.is_complete
     [outcome] = answer.exposures
     assert (outcome.n_finished, len(outcome.not_finished)) == (5, 4)
@@ -183,7 +184,7 @@ async def test_the_next_leader_continues_to_wait_for_a_group(stage):
         await stage.take(index, **GROUP, group_index=index)
     await stage.wait_for_state(request, "running")
     await stage.work()
-    assert len((await request.wait(WAIT_S)).exposures) == 3
+    assert len((await request.wait(TIMEOUT_S)).exposures) == 3
 
 
 async def test_a_group_that_is_cancelled_while_it_is_waited_for_never_begins(stage):
@@ -208,7 +209,7 @@ async def test_exposures_that_arrived_before_the_request_or_twice_count_once(sta
     ids = [exposure(3), exposure(1), exposure(2), exposure(1)]
     by_list = await stage.client.request(exposures=ids, when_whole=True, **WITHOUT_REUSE)
     by_group = await stage.client.request(group="pair-1", when_whole=True)
-    assert [outcome.n_finished for outcome in (await by_group.wait(WAIT_S)).exposures] == [
+    assert [outcome.n_finished for outcome in (await by_group.wait(TIMEOUT_S)).exposures] == [
         9,
         9,
         9,
@@ -216,7 +217,7 @@ async def test_exposures_that_arrived_before_the_request_or_twice_count_once(sta
     await stage.wait_for_state(by_list, "running")
     done = [job for job in await stage.work() if job.startswith("together")]
     assert len(done) == len(set(done)) == 27
-    assert sorted(outcome.exposure_id for outcome in (await by_list.wait(WAIT_S)).exposures) == sorted(set(ids))
+    assert sorted(outcome.exposure_id for outcome in (await by_list.wait(TIMEOUT_S)).exposures) == sorted(set(ids))
 
 
 async def test_the_deadline_error_names_what_was_missing(stage):
@@ -226,7 +227,7 @@ async def test_the_deadline_error_names_what_was_missing(stage):
     await wait_until_missing(stage, request, "1 exposure")
     await pass_time(stage, 31)
     with pytest.raises(RequestNotDoneError, match="not arrived: 1 exposure"):
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)
 
 
 @pytest.mark.parametrize(
@@ -245,7 +246,7 @@ async def test_a_script_pushes_a_group(stage, client, key, value, members):
     for index in (1, 2):
         await stage.take(index, group_id="pair-1", group_size=2, group_index=index)
     await stage.work()
-    assert len((await stage.client.find(record.request_id).wait(WAIT_S)).exposures) == members
+    assert len((await stage.client.find(record.request_id).wait(TIMEOUT_S)).exposures) == members
 
 
 @pytest.mark.parametrize(("key", "value"), [("GROUP", ""), ("GROUP", "{"), ("EXPOSURES", "1,x"), ("GROUP", "{}")])

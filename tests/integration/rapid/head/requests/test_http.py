@@ -9,7 +9,8 @@ from pydantic import SecretStr
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 TOKEN = "correct-horse-battery"
 AUTH = {"Authorization": f"Bearer {TOKEN}"}
@@ -17,7 +18,7 @@ AUTH = {"Authorization": f"Bearer {TOKEN}"}
 
 @pytest.fixture
 async def web(stage, tmp_path, monkeypatch):
-    monkeypatch.setattr("rapid.board.requests.http.ACCEPT_S", WAIT_S)  # the head is on the same busy machine
+    monkeypatch.setattr("rapid.board.requests.http.ACCEPT_S", TIMEOUT_S)  # the head is on the same busy machine
     settings = DisplaySettings(
         camera="SmallCam9",
         redis_url=stage.url,
@@ -42,7 +43,7 @@ async def test_a_post_returns_its_location_and_the_answer_when_it_is_done(stage,
     assert posted.headers["Location"] == document["self_url"]
     assert document["request"]["state"] in {"accepted", "running", "waiting"}
     assert document["request"]["asked_by"] == "token"
-    waiting = asyncio.create_task(web.get(document["self_url"], params={"wait_s": WAIT_S}, timeout=2 * WAIT_S))
+    waiting = asyncio.create_task(web.get(document["self_url"], params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S))
     await stage.work()
     answer = (await waiting).json()["request"]
     assert answer["state"] == "done"
@@ -146,7 +147,7 @@ async def test_a_request_that_the_route_refuses_is_counted_and_listed(stage, web
         b'{"select": {"exposures": ["../x"]}}',
     ):
         assert (await web.post("/api/requests", content=body, headers=AUTH)).status_code in {400, 422}
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while len(refused := (await web.get("/api/requests", params={"state": "refused"})).json()["requests"]) < 3:
             await stage.board.now_ms()
     assert {item["request"]["source"] for item in refused} == {"http"}
@@ -207,7 +208,7 @@ class OcpsClient:
         return job
 
     async def get(self, job_id: str, **parameters: float) -> dict:
-        answer = await self.web.get(f"/job/{job_id}", params=parameters, timeout=2 * WAIT_S)
+        answer = await self.web.get(f"/job/{job_id}", params=parameters, timeout=BEYOND_TIMEOUT_S)
         answer.raise_for_status()
         return answer.json()
 
@@ -240,7 +241,7 @@ async def test_ocps_follows_a_job_to_its_end(stage, web):
     assert job["ownerId"] == "ocps (token)"
     assert {one["name"]: one["value"] for one in job["parameters"]["environment"]}["IMAGE_TAG"] == "w_2026_47"
     assert job["errorSummary"] is None
-    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=WAIT_S))
+    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=TIMEOUT_S))
     await stage.wait_for_state(stage.client.find(job["jobId"]), "running")
     done = await stage.work()
     assert sorted(int(item.rpartition(".")[2]) for item in done) == [90, 91, 92]
@@ -275,7 +276,7 @@ async def test_ocps_has_gains_measured_by_a_part_of_a_pipeline(stage, web):
         "r5", PIPELINE_URL="${CP_PIPE_DIR}/pipelines/cpPtc.yaml#cpPtcGainFromFlatPairs",
         DATA_QUERY=f"exposure IN ({ids}) AND detector=90",
     )  # fmt: skip
-    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=WAIT_S))
+    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=TIMEOUT_S))
     (built,) = await stage.work_until("build_gains", amps={"C00": {"gain_pair_electron_per_adu": 1.5}, "C01": {}})
     assert built.endswith("build_gains.090")
     ended = await waiting
@@ -355,7 +356,9 @@ async def test_jobs_of_other_workers_are_not_found(stage, web):
 async def test_hundreds_of_waiting_clients_do_not_delay_others_and_are_woken_at_the_end(stage, web):
     posted = await web.post("/api/requests", json={"select": {"exposures": [exposure(1)]}}, headers=AUTH)
     url = posted.json()["self_url"]
-    calls = [asyncio.create_task(web.get(url, params={"wait_s": WAIT_S}, timeout=2 * WAIT_S)) for _ in range(300)]
+    calls = [
+        asyncio.create_task(web.get(url, params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S)) for _ in range(300)
+    ]
     changed = await web.patch("/api/control", json={"pattern": "all"}, headers=AUTH)
     assert changed.status_code == 200
     assert (await web.get("/api/status")).status_code == 200

@@ -10,13 +10,13 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.night import NightSimulator, directory_sink
 from tests.support.night import adopt_small_camera, make_plan
+from tests.support.waiting import TIMEOUT_S
 
 BLOCKS = [
     {"kind": "bias", "n": 4},
     {"kind": "focus_sweep", "positions_mm": [-0.9, -0.5, -0.1, 0.3, 0.7], "physical_filter": "r_57"},
     {"kind": "science", "n": 1, "physical_filter": "r_57"},
 ]
-WAIT_S = 120.0
 """Generous, for a busy machine. Each step takes seconds."""
 
 
@@ -43,7 +43,7 @@ async def observe(camera: Camera, rapid: AsyncRapidClient) -> dict[str, object]:
         next={"n": 4, "image_type": "bias"}, combine="build_bias", label="afternoon biases", accept_s=30
     )
     await camera.take(4)
-    bias = (await biases.wait(WAIT_S)).calib
+    bias = (await biases.wait(TIMEOUT_S)).calib
     answers["bias"] = bias
     if not bias.passed:
         return answers
@@ -51,12 +51,12 @@ async def observe(camera: Camera, rapid: AsyncRapidClient) -> dict[str, object]:
     # A focus sweep; ask for best focus while it is being taken.
     sweep = await rapid.request(next={"n": 5, "image_type": "focus"}, combine="focus_sweep")
     await camera.take(5)
-    answers["focus"] = (await sweep.wait(WAIT_S)).focus
+    answers["focus"] = (await sweep.wait(TIMEOUT_S)).focus
 
     # A science exposure, to be processed on all detectors regardless of the current pattern.
-    science = await rapid.request(next=1, guaranteed=True, deadline_s=WAIT_S)
+    science = await rapid.request(next=1, guaranteed=True, deadline_s=TIMEOUT_S)
     answers["taken"] = await camera.take(1)
-    answers["science"] = await science.wait(WAIT_S)
+    answers["science"] = await science.wait(TIMEOUT_S)
 
     # A reprocessing that turns out not to be needed.
     redo = await rapid.request(
@@ -68,7 +68,7 @@ async def observe(camera: Camera, rapid: AsyncRapidClient) -> dict[str, object]:
     )
     await redo.cancel()
     try:
-        await redo.wait(WAIT_S)
+        await redo.wait(TIMEOUT_S)
     except RequestNotDoneError as ended:
         answers["redo"] = ended.record
     return answers

@@ -12,8 +12,8 @@ from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.store import follow, get_announced
 from rapid.board.requests.store import RequestQueue
 from rapid.errors import StoreError
-from tests.integration.rapid.head.requests.conftest import WAIT_S
 from tests.integration.rapid.head.requests.test_pushed import next_record
+from tests.support.waiting import TIMEOUT_S
 
 PREFIX = "rapid:{SmallCam9}:"
 INBOX = f"{PREFIX}requests"
@@ -84,7 +84,7 @@ async def test_an_oversized_announcement_counts_as_none(stage, client):
     client.eval(f"redis.call('SET', KEYS[1], {OVERSIZED_LUA_STRING})", 1, f"{PREFIX}visit:g")
     client.zadd(f"{PREFIX}visits_recent", {"g": 1})
     with in_little_memory():
-        (news,) = await stage.board.connection.run(follow(PREFIX, "0", timeout_s=WAIT_S))
+        (news,) = await stage.board.connection.run(follow(PREFIX, "0", timeout_s=TIMEOUT_S))
         assert await stage.board.connection.run(get_announced(PREFIX)) == []
     assert (news.group_id, news.visit) == ("g", None)
 

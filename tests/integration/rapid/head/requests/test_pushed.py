@@ -10,14 +10,14 @@ from rapid.board.requests.checks import check_spec
 from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
-from tests.support.waiting import wait_until
+from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 
 async def next_record(stage, n: int = 1):
     """Wait until ``n`` requests are known, and return them, newest first."""
     last = "$" if not (records := await stage.client.recent()) else "0"
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while len(records := [*await stage.client.recent(), *await stage.client.recent(refused=True)]) < n:
             events = await stage.board.events(last, timeout_s=1.0)
             last = events[-1].event_id if events else last
@@ -40,7 +40,7 @@ async def test_a_pushed_focus_sweep_gives_best_focus(stage, client):
     await stage.work(
         metrics=lambda job: {"psf_fwhm_arcsec": (0.5 + 0.1 * (job.batch.exposure_id % 10 - 3) ** 2) ** 0.5}
     )
-    answer = await stage.client.find(record.request_id).wait(WAIT_S)
+    answer = await stage.client.find(record.request_id).wait(TIMEOUT_S)
     assert answer.focus["best_focus_mm"] == pytest.approx(0.1, abs=0.01)
     assert answer.focus["best_focus_error_mm"] > 0 or answer.focus["best_focus_error_mm"] < 1e-6
 
@@ -53,7 +53,7 @@ async def test_a_sweep_of_three_is_answered_beside_its_list_however_the_camera_i
     for seq_num in (1, 2, 3):
         await stage.take(seq_num, "focus", focus_z_mm=0.1 * (seq_num - 2))
     key = f"smallcam9-FROM-OCS_FOCUSSWEEP:{value}"
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while (reply := client.lindex(key, 0)) is None:  # a gather may become due after an attempt
             await stage.work(
                 metrics=lambda job: {
@@ -94,7 +94,7 @@ async def test_the_request_of_the_active_optics_runs_the_pipeline_that_the_opera
 async def test_a_script_receives_the_reason_why_its_push_was_refused(client, stage):
     push_as_the_ocs_does(client, {"SmallCam9-FROM-OCS_FOCUSSWEEP": "1,2"})
     key = "SmallCam9-FROM-OCS_FOCUSSWEEP:1,2"
-    answer = json.loads(await asyncio.to_thread(client.blmove, key, key, int(WAIT_S)))
+    answer = json.loads(await asyncio.to_thread(client.blmove, key, key, int(TIMEOUT_S)))
     assert answer["state"] == "refused"
     assert "needs 3 exposures" in answer["error"]["message"]
     await asyncio.to_thread(wait_until, lambda: 0 < client.ttl(key) <= 86_400)

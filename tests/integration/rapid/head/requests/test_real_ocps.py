@@ -9,10 +9,11 @@ from pydantic import SecretStr
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, make_script, start_ocps
 from tests.integration.rapid.head.requests.test_pushed import next_record
 from tests.support.neighbours import needs, serve_app
+from tests.support.waiting import BEYOND_TIMEOUT_S
 
 pytestmark = needs("OCPS_CHECKOUT", "EXTERNALSCRIPTS_CHECKOUT")
 
@@ -21,7 +22,7 @@ TOKEN = "correct-horse-battery"
 
 def in_own_loop(commands) -> asyncio.Task:
     """Run commands of the OCPS in a thread, because its HTTP calls block."""
-    return asyncio.create_task(asyncio.to_thread(asyncio.run, asyncio.wait_for(commands, 2 * WAIT_S)))
+    return asyncio.create_task(asyncio.to_thread(asyncio.run, asyncio.wait_for(commands, BEYOND_TIMEOUT_S)))
 
 
 @pytest.fixture

@@ -6,7 +6,8 @@ import pytest
 
 from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
-from tests.integration.rapid.head.requests.conftest import WAIT_S, exposure
+from tests.integration.rapid.head.requests.conftest import exposure
+from tests.support.waiting import TIMEOUT_S
 
 
 async def test_the_next_leader_continues_a_request_and_repeats_nothing(stage):
@@ -19,7 +20,7 @@ async def test_the_next_leader_continues_a_request_and_repeats_nothing(stage):
     await stage.become_leader()
     await stage.wait_for_state(request, "running")
     assert len(await stage.work()) == 5
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 async def test_posts_made_without_a_leader_are_accepted_by_the_next(stage):
@@ -29,14 +30,14 @@ async def test_posts_made_without_a_leader_are_accepted_by_the_next(stage):
     request = await stage.client.request(exposures=[exposure(1)], accept_s=0)
     assert (await request.record()).state is RequestState.POSTED
     await stage.become_leader()
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 async def test_requests_are_restored_after_a_flush_of_redis(stage, client):
     await stage.take(1)
     await stage.work()
     ended = await stage.client.request(exposures=[exposure(1)])
-    await ended.wait(WAIT_S)
+    await ended.wait(TIMEOUT_S)
     request = await stage.client.request(exposures=[exposure(1), exposure(2)], client_key="k", run="anew", reuse=False)
     await stage.wait_for_state(request, "running")
     await stage.work(4)
@@ -50,7 +51,7 @@ async def test_requests_are_restored_after_a_flush_of_redis(stage, client):
     await stage.take(1)
     await stage.take(2)
     await stage.work()
-    answer = await request.wait(WAIT_S)
+    answer = await request.wait(TIMEOUT_S)
     assert [(outcome.run, outcome.n_finished) for outcome in answer.exposures] == [("anew", 9), ("anew", 9)]
 
 
@@ -59,7 +60,7 @@ async def test_a_flush_under_a_running_head_loses_no_new_request(stage, client):
     await stage.take(1)
     await stage.work()
     request = await stage.client.request(exposures=[exposure(1)], accept_s=10)
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
 
 
 async def test_a_post_that_was_stored_but_not_answered_is_answered_once(stage, monkeypatch):
@@ -76,11 +77,11 @@ async def test_a_post_that_was_stored_but_not_answered_is_answered_once(stage, m
     await stage.take(1)
     await stage.work()
     request = await stage.client.request(exposures=[exposure(1)], accept_s=0)
-    async with asyncio.timeout(WAIT_S):
+    async with asyncio.timeout(TIMEOUT_S):
         await died.wait()
     await stage.kill()
     await stage.become_leader()
-    assert (await request.wait(WAIT_S)).is_complete
+    assert (await request.wait(TIMEOUT_S)).is_complete
     assert len(await stage.client.recent()) == 1
 
 
@@ -105,4 +106,4 @@ async def test_a_request_whose_pipeline_was_removed_fails_with_the_reason(stage)
     await stage.server._requests.put(gone, lead_token=stage.token)
     await stage.become_leader()
     with pytest.raises(RequestNotDoneError, match="no pipeline named gone"):
-        await request.wait(WAIT_S)
+        await request.wait(TIMEOUT_S)

@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from rapid.board.dispatch.valkey import free_port
+from tests.support.waiting import TIMEOUT_S
 
 
 @dataclass
@@ -140,7 +141,7 @@ class Mailbox:
 @contextlib.contextmanager
 def serve_mail(**options) -> Iterator[Mailbox]:
     mailbox = Mailbox()
-    server = Controller(mailbox, hostname="127.0.0.1", port=free_port(), ready_timeout=60, **options)
+    server = Controller(mailbox, hostname="127.0.0.1", port=free_port(), ready_timeout=TIMEOUT_S, **options)
     mailbox.address = f"127.0.0.1:{server.port}"
     server.start()
     try:

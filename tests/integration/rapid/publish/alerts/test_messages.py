@@ -17,6 +17,7 @@ from rapid.stores.products.store import open_products
 from tests.integration.rapid.publish.alerts.conftest import make_judged_summary, make_verdict
 from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
 from tests.integration.rapid.publish.alerts.site import Site
+from tests.support.waiting import TIMEOUT_S
 
 BAD = AlertCondition(
     key="exposures", rule="bad_exposure", severity="warning", text="Bad: 1.6″ <!here>", exposure_id=2025112000003
@@ -53,7 +54,7 @@ async def test_a_running_sender_repeats_a_message_until_it_is_delivered(results,
     with serve_web(answer) as web:
         (sender,) = start_publisher(f"{{webhook: '{web.url}'}}").senders
         async with background_tasks(sender.catch_up()):
-            first, second = [await asyncio.to_thread(heard.get, timeout=60) for _ in range(2)]
+            first, second = [await asyncio.to_thread(heard.get, timeout=TIMEOUT_S) for _ in range(2)]
     assert (first, sender.status.n_sent) == (second, 1)
 
 

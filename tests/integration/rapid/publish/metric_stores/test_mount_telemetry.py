@@ -59,7 +59,7 @@ def write(influx: Influx, *, begin: datetime = BEGIN, seconds: float = 34.0, axe
             )
     body = "\n".join(lines).encode()
     request = urllib.request.Request(f"{influx.url}/write?db=efd&precision=ns", data=body)  # noqa: S310 - our own server
-    with urllib.request.urlopen(request, timeout=60) as answer:  # noqa: S310 - our own server
+    with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:  # noqa: S310 - our own server
         assert answer.status == 204
 
 

@@ -15,6 +15,7 @@ from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
 from rapid.board.requests.waiters import TooManyWaitersError, WaitingClients
 from rapid.display.live.single_flight import SingleFlightCache
+from tests.support.waiting import TIMEOUT_S
 
 LOGIN_HEADERS = {"Authorization": "yes"}
 LARGE_SIZE_BYTES = 30 << 20
@@ -25,7 +26,7 @@ class SlowApplication:
 
     def __init__(self) -> None:
         self.port = free_port()
-        self.client = httpx.AsyncClient(base_url=f"http://127.0.0.1:{self.port}", trust_env=False, timeout=60)
+        self.client = httpx.AsyncClient(base_url=f"http://127.0.0.1:{self.port}", trust_env=False, timeout=TIMEOUT_S)
         self.started: asyncio.Queue[int] = asyncio.Queue()
         self.may_end = asyncio.Event()
         self.app = app = FastAPI()
@@ -152,7 +153,7 @@ async def test_a_client_that_sends_all_of_a_refused_body_before_it_reads_learns_
     head = f"POST /body HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {LARGE_SIZE_BYTES}\r\n\r\n"
 
     def post() -> bytes:
-        with socket.create_connection(("127.0.0.1", served.port), timeout=60) as client:
+        with socket.create_connection(("127.0.0.1", served.port), timeout=TIMEOUT_S) as client:
             client.sendall(head.encode() + bytes(LARGE_SIZE_BYTES))
             with client.makefile("rb") as answer:
                 return answer.read()

@@ -7,6 +7,7 @@ import pytest
 
 from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.base.http.test_access import make_app
 
 FORWARDED_HEADERS = {"X-Forwarded-User": "ann", "X-Forwarded-For": "10.0.3.7"}
@@ -23,7 +24,7 @@ async def test_the_peers_own_address_decides_who_is_the_proxy(trusted, status):
     server = HttpServer(app, host="127.0.0.1", port=port, log_level="error", lifespan="off", ready=ready.set)
     serving = asyncio.create_task(server.serve())
     await asyncio.wait_for(ready.wait(), 60)
-    async with httpx.AsyncClient(trust_env=False, timeout=60) as client:
+    async with httpx.AsyncClient(trust_env=False, timeout=TIMEOUT_S) as client:
         answer = await client.post(f"http://127.0.0.1:{port}/change", headers=FORWARDED_HEADERS)
     server.should_exit = True
     await serving

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.usefixtures("cold_start")
 
@@ -52,7 +53,7 @@ async def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
     monkeypatch.setenv("OMP_NUM_THREADS", "7")
     monkeypatch.setenv("RAPID_TOKEN", "not-for-payloads")
     monkeypatch.setattr("rapid.base.runtime.line_process.MAX_LINE_BYTES", 1 << 20)
-    process = LineProcess("echoing_program", timeout_s=60.0)
+    process = LineProcess("echoing_program", timeout_s=TIMEOUT_S)
     yield process
     await process.end()
 
@@ -109,7 +110,7 @@ async def test_a_request_times_out(program: LineProcess) -> None:
 
 
 async def test_a_missing_module_raises_an_error() -> None:
-    process = LineProcess("no_such_module_of_anybody", timeout_s=60.0)
+    process = LineProcess("no_such_module_of_anybody", timeout_s=TIMEOUT_S)
 
     with pytest.raises(ChildProcessFailedError, match="ended with status 1"):
         await send_request(process, "anything")
