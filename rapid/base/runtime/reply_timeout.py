@@ -8,6 +8,8 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator
 
+from rapid.base.runtime.tasks import keep_cancellation
+
 N_STEPS = 8
 """Number of steps in which a timeout is counted. A stall of any length counts as one step."""
 
@@ -41,15 +43,18 @@ class ReplyTimer:
 async def reply_timeout(timeout_s: float) -> AsyncIterator[ReplyTimer]:
     """Limit the wait for a server like `asyncio.timeout`, but without the time that the event loop is stalled.
 
+    A cancellation that the server's client library loses is raised at the end of the block.
+
     Raises
     ------
     TimeoutError
         Raised if the block has not ended in time.
     """
-    async with asyncio.timeout(None) as timeout:
-        timer = ReplyTimer(timeout)
-        timer.restart(timeout_s)
-        try:
-            yield timer
-        finally:
-            timer.stop()
+    with keep_cancellation():
+        async with asyncio.timeout(None) as timeout:
+            timer = ReplyTimer(timeout)
+            timer.restart(timeout_s)
+            try:
+                yield timer
+            finally:
+                timer.stop()

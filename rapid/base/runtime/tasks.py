@@ -6,18 +6,62 @@ exception group, because callers distinguish outages from other errors by class.
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Coroutine, Iterator
 from typing import Any, TypeVar
+
+import structlog
+
+log = structlog.get_logger()
 
 T = TypeVar("T")
 
+CANCEL_RETRY_S = 15.0
+"""Time after which a cancelled task that still runs is cancelled again [s]. It exceeds any regular cleanup."""
+
+
+@contextlib.contextmanager
+def keep_cancellation() -> Iterator[None]:
+    """Raise `asyncio.CancelledError` at the end of the block if the current task was cancelled during it.
+
+    Libraries can lose a cancellation. For example, redis-py uses `asyncio.wait_for`, which before Python 3.12 drops one
+    that coincides with the result.
+    """
+    task = asyncio.current_task()
+    assert task is not None  # noqa: S101 - every coroutine runs in a task
+    n_cancellations = task.cancelling()
+    try:
+        yield
+    except Exception as error:
+        if task.cancelling() > n_cancellations:
+            raise asyncio.CancelledError from error
+        raise
+    if task.cancelling() > n_cancellations:
+        raise asyncio.CancelledError
+
 
 async def cancel(*tasks: asyncio.Task[Any] | None) -> None:
-    """Cancel tasks and wait until they have ended, with or without an error."""
+    """Cancel tasks and wait until they have ended, with or without an error.
+
+    A task that has lost its cancellation is cancelled again, because the caller would otherwise wait forever.
+    """
     started = [task for task in tasks if task is not None]
+    loop = asyncio.get_running_loop()
+    retry: asyncio.TimerHandle
+
+    def cancel_again() -> None:
+        nonlocal retry
+        for task in started:
+            if task.cancel():
+                log.warning("a cancelled task is still running, and is cancelled again", task=repr(task.get_coro()))
+        retry = loop.call_later(CANCEL_RETRY_S, cancel_again)
+
     for task in started:
         task.cancel()
-    await asyncio.gather(*started, return_exceptions=True)
+    retry = loop.call_later(CANCEL_RETRY_S, cancel_again)
+    try:
+        await asyncio.gather(*started, return_exceptions=True)
+    finally:
+        retry.cancel()
 
 
 @contextlib.asynccontextmanager

@@ -16,7 +16,7 @@ from redis.exceptions import RedisError
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.dispatch.address import open_client, parse_redis_url
+from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
 from rapid.errors import StoreError
 
 log = structlog.get_logger()
@@ -73,7 +73,8 @@ class KeyspaceListener:
 
     async def close(self) -> None:
         """Close the connections."""
-        await self._client.aclose()
+        for client in list_clients(self._client):
+            await client.aclose()
 
     async def listen(self) -> AsyncGenerator[Connected | KeySet, None]:
         """Yield events without end: `Connected` at first and after each lost connection, then the keys that are set."""
@@ -94,7 +95,8 @@ class KeyspaceListener:
 
     async def _read_keys(self, subscription: Any) -> AsyncIterator[str]:
         while True:
-            message = await subscription.get_message(timeout=READ_TIMEOUT_S)
+            async with reply_timeout(2 * READ_TIMEOUT_S):  # it reconnects by itself
+                message = await subscription.get_message(timeout=READ_TIMEOUT_S)
             if message is None:
                 async with reply_timeout(READ_TIMEOUT_S):  # a frozen server keeps the connection, but sends no pong
                     await subscription.ping()

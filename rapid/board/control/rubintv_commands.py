@@ -12,7 +12,7 @@ from collections.abc import Awaitable
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel, wait_for_first
+from rapid.base.runtime.tasks import cancel, run_until_first_ends
 from rapid.board.control.keyspace import CONFIGURATION_HINT, Connected, KeyspaceListener
 from rapid.board.control.models import ControlDocument
 from rapid.board.control.rubintv_protocol import (
@@ -43,7 +43,6 @@ PROBE_TIMEOUT_S = 5.0
 """Time within which the first readbacks must cause keyspace events. Otherwise the server does not send any."""
 
 POLL_INTERVAL_S = 60.0
-CANCEL_RETRY_S = 1.0
 
 LISTENERS_KEY = f"{PREFIX}HEARD_BY_STATE"
 """Key of the hash with the last heartbeat [s] of each camera whose head listens.
@@ -86,21 +85,12 @@ class RubinTVCommands:
                 await asyncio.Event().wait()
         self._restart_requested.clear()
         self._event_received.clear()
-        tasks = [
-            asyncio.create_task(self._listen()),
-            asyncio.create_task(self._write_readbacks_on_change()),
-            asyncio.create_task(self._warn_of_other_cameras()),
-            asyncio.create_task(self._restart_requested.wait()),
-        ]
-        try:
-            await wait_for_first(*tasks)
-        finally:
-            pending = set(tasks)
-            while pending:
-                # The client can lose a cancellation that coincides with a reply, so cancel until the tasks have ended.
-                for task in pending:
-                    task.cancel()
-                _, pending = await asyncio.wait(pending, timeout=CANCEL_RETRY_S)
+        await run_until_first_ends(
+            self._listen(),
+            self._write_readbacks_on_change(),
+            self._warn_of_other_cameras(),
+            self._restart_requested.wait(),
+        )
 
     # Commands
 

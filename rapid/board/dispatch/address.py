@@ -87,6 +87,12 @@ def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
     )
 
 
+def list_clients(client: Any) -> list[Any]:
+    """Return a client from `open_client` and those of its Sentinels, which redis-py does not close with it."""
+    manager = getattr(client.connection_pool, "sentinel_manager", None)
+    return [client, *(manager.sentinels if manager else ())]
+
+
 def _parse_sentinel_url(parts: SplitResult) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     """Return the Sentinels of a URL, the name of their service, and the connection options for its server."""
     credentials, at_sign, hosts = parts.netloc.rpartition("@")

@@ -21,7 +21,7 @@ from redis.exceptions import TimeoutError as RedisTimeoutError
 
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.dispatch.address import open_client, parse_redis_url
+from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
 from rapid.board.dispatch.library import VERSION, is_loaded, library_source
 from rapid.board.dispatch.redis_errors import (
     FAILOVER_ERRORS,
@@ -201,7 +201,7 @@ class BlockingConnection(_Connection):
     def close(self) -> None:
         """Close the connections. A call that waits for the server ends with an error."""
         self._closing.set()
-        self._client.close()
+        self._close_client(self._client)
 
     def run(self, talk: RedisOperation[T]) -> T:
         """Run an operation and return its result."""
@@ -231,8 +231,13 @@ class BlockingConnection(_Connection):
         if isinstance(step, _Wait):
             return self._closing.wait(step.seconds)
         old_client, self._client = self._client, step.client
-        old_client.close()
+        self._close_client(old_client)
         return None
+
+    @staticmethod
+    def _close_client(client: Any) -> None:
+        for part in list_clients(client):
+            part.close()
 
 
 class AsyncConnection(_Connection):
@@ -301,4 +306,5 @@ class AsyncConnection(_Connection):
     async def _close_client(client: Any) -> None:
         with contextlib.suppress(TimeoutError):  # A frozen server does not take the data that remain to be sent.
             async with reply_timeout(COMMAND_TIMEOUT_S):
-                await client.aclose()
+                for part in list_clients(client):
+                    await part.aclose()

@@ -1,10 +1,12 @@
 """Coroutines that run concurrently end together."""
 
 import asyncio
+import contextlib
 
 import pytest
 
-from rapid.base.runtime.tasks import run_unless_set, run_until_first_ends
+from rapid.base.runtime import tasks
+from rapid.base.runtime.tasks import cancel, keep_cancellation, run_unless_set, run_until_first_ends
 from rapid.errors import StoreError
 
 
@@ -34,3 +36,56 @@ async def test_a_stop_ends_waiting_work_but_loses_no_result():
     assert await run_unless_set(asyncio.Event(), stop, work=wait_forever(ended)) is None
     assert ended
     assert await run_unless_set(stop, work=claim()) == "job"
+
+
+async def lose_cancellation(started):
+    with contextlib.suppress(asyncio.CancelledError):
+        started.set()
+        await asyncio.Event().wait()
+
+
+async def test_a_task_that_loses_cancellations_is_cancelled_again(monkeypatch):
+    async def work():
+        for _ in range(3):
+            await lose_cancellation(started)
+        await wait_forever(ended)
+
+    monkeypatch.setattr(tasks, "CANCEL_RETRY_S", 0.01)
+    started, ended = asyncio.Event(), []
+    task = asyncio.create_task(work())
+    await started.wait()
+    await cancel(task)
+    assert task.cancelled()
+    assert ended
+
+
+@pytest.mark.parametrize("error", [None, StoreError("away")])
+async def test_a_lost_cancellation_is_raised_instead_of_a_result_or_error(error):
+    async def work():
+        with keep_cancellation():
+            await lose_cancellation(started)
+            if error:
+                raise error
+
+    started = asyncio.Event()
+    task = asyncio.create_task(work())
+    await started.wait()
+    await cancel(task)
+    assert task.cancelled()
+
+
+async def test_the_cleanup_of_a_cancelled_task_is_not_interrupted():
+    async def work():
+        try:
+            started.set()
+            await asyncio.Event().wait()
+        finally:
+            with keep_cancellation():
+                await started.wait()
+            ended.append(True)
+
+    started, ended = asyncio.Event(), []
+    task = asyncio.create_task(work())
+    await started.wait()
+    await cancel(task)
+    assert ended
