@@ -9,10 +9,6 @@ import contextlib
 from collections.abc import AsyncIterator, Coroutine, Iterator
 from typing import Any, TypeVar
 
-import structlog
-
-log = structlog.get_logger()
-
 T = TypeVar("T")
 
 CANCEL_RETRY_S = 15.0
@@ -52,7 +48,9 @@ async def cancel(*tasks: asyncio.Task[Any] | None) -> None:
         nonlocal retry
         for task in started:
             if task.cancel():
-                log.warning("a cancelled task is still running, and is cancelled again", task=repr(task.get_coro()))
+                loop.call_exception_handler(
+                    {"message": "A cancelled task still runs, and is cancelled again", "task": task}
+                )
         retry = loop.call_later(CANCEL_RETRY_S, cancel_again)
 
     for task in started:
