@@ -74,7 +74,8 @@ def lose_a_job(board) -> None:
     assert board.claim(worker()) is not None
     board.advance_clock(60_000)
     board.tick()
-    assert [letter.job_id for letter in board.dead_letters()] == [JOB]
+    # The dead letter may be gone already, because a running recorder retries a job whose result is stored.
+    assert [event.kind for event in board.events("0", timeout_s=0)].count(EventKind.JOB_FAILED) == 1
 
 
 async def test_a_job_whose_worker_stopped_responding_is_recorded_as_failed(board, valkey, results):
