@@ -37,7 +37,8 @@ async def find_expired(store: ProductsStore, keys: Iterable[str | None]) -> set[
         return {key for folder, listed in keys_by_folder.items() for key in listed.difference(store.list(f"{folder}/"))}
 
     try:
-        return await asyncio.wait_for(asyncio.to_thread(list_missing), LISTING_TIMEOUT_S) if keys_by_folder else set()
+        async with asyncio.timeout(LISTING_TIMEOUT_S):
+            return await asyncio.to_thread(list_missing) if keys_by_folder else set()
     except (RapidError, OSError, TimeoutError):
         return set()
 

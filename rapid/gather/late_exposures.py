@@ -141,7 +141,8 @@ class LaterVerdictUpdater:
             async with asyncio.timeout(60 * DEBOUNCE_S):
                 while True:
                     self._new_summary.clear()
-                    await asyncio.wait_for(self._new_summary.wait(), DEBOUNCE_S)
+                    async with asyncio.timeout(DEBOUNCE_S):
+                        await self._new_summary.wait()
         self._new_summary.clear()
 
     async def _recompute(self, late_summary: ExposureSummary) -> None:

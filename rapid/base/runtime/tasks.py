@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 T = TypeVar("T")
 
 CANCEL_RETRY_S = 15.0
-"""Time after which a cancelled task that still runs is cancelled again [s]. It exceeds any regular cleanup."""
+"""Time after which a cancelled task that still runs is cancelled again [s]. Cleanups must have shorter timeouts."""
 
 
 @contextlib.contextmanager

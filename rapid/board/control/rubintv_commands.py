@@ -126,7 +126,8 @@ class RubinTVCommands:
 
     async def _check_keyspace_events(self) -> None:
         try:
-            await asyncio.wait_for(self._event_received.wait(), PROBE_TIMEOUT_S)
+            async with asyncio.timeout(PROBE_TIMEOUT_S):
+                await self._event_received.wait()
         except TimeoutError:
             log.error(
                 "commands of RubinTV's admin page will not be received: the server sends no keyspace events",

@@ -151,7 +151,8 @@ def _redirect_to_day(settings: DisplaySettings, page: str) -> Response | None:
 async def _read_non_raw_files(archive: NightArchive) -> list[QuarantineRecord]:
     """Return the quarantined files that are not raws of the camera; none during an outage, so that the page still opens."""
     try:
-        return await asyncio.wait_for(archive.other_files(), 1.0)
+        async with asyncio.timeout(1.0):
+            return await archive.other_files()
     except (RapidError, TimeoutError):
         return []
 
