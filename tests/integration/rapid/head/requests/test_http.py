@@ -356,11 +356,11 @@ async def test_jobs_of_other_workers_are_not_found(stage, web):
 async def test_hundreds_of_waiting_clients_do_not_delay_others_and_are_woken_at_the_end(stage, web):
     posted = await web.post("/api/requests", json={"select": {"exposures": [exposure(1)]}}, headers=AUTH)
     url = posted.json()["self_url"]
-    calls = [
-        asyncio.create_task(web.get(url, params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S)) for _ in range(300)
-    ]
+    calls = [asyncio.create_task(web.get(url, params={"wait_s": BEYOND_TIMEOUT_S})) for _ in range(300)]
     changed = await web.patch("/api/control", json={"pattern": "all"}, headers=AUTH)
     assert changed.status_code == 200
     assert (await web.get("/api/status")).status_code == 200
     await web.delete(url, headers=AUTH)
-    assert {answer.json()["request"]["state"] for answer in await asyncio.gather(*calls)} == {"cancelled"}
+    async with asyncio.timeout(TIMEOUT_S):  # The calls would not end by themselves in this time.
+        answers = await asyncio.gather(*calls)
+    assert {answer.json()["request"]["state"] for answer in answers} == {"cancelled"}
