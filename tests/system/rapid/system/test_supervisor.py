@@ -90,7 +90,7 @@ def test_roles_and_valkey_end_when_their_supervisor_is_killed(folder):
         children = processes["worker-0"].children(recursive=True)
         assert children
         supervisor.kill()
-        supervisor.wait(10)
+        supervisor.wait(TIMEOUT_S)
     _, alive = psutil.wait_procs([*processes.values(), *children], timeout=TIMEOUT_S)
     assert not alive
 
