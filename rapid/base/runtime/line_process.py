@@ -17,6 +17,7 @@ from contextlib import AbstractContextManager
 
 from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
 from rapid.base.runtime.process_start import end_startup
+from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.errors import RapidError, Retry
 
 SINGLE_THREAD_ENV = dict.fromkeys(
@@ -117,9 +118,11 @@ class LineProcess:
         raise failure
 
     async def _read_line(self, pid: int) -> bytes:
-        if self._has_low_priority and self.timeout_s is not None:
+        if self.timeout_s is None:
+            return await self._replies.readline()
+        if self._has_low_priority:
             return await wait_allowing_for_load(self._replies.readline, pid=pid, timeout_s=self.timeout_s)
-        async with asyncio.timeout(self.timeout_s):
+        async with reply_timeout(self.timeout_s):
             return await self._replies.readline()
 
     async def end(self) -> None:

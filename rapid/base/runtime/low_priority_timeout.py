@@ -4,10 +4,11 @@ While the workers keep all cores busy, such a process gets only a few percent of
 killed and started again for every request, and would never finish one.
 """
 
-import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
+
+from rapid.base.runtime.reply_timeout import reply_timeout
 
 PROC = Path("/proc")
 MAX_EXTENSION = 3.0
@@ -35,7 +36,7 @@ async def wait_allowing_for_load(read: Callable[[], Awaitable[bytes]], *, pid: i
     deadline, queued_before_s, remaining_s = time.monotonic() + timeout_s, read_queued_s(pid), timeout_s
     while True:
         try:
-            async with asyncio.timeout(remaining_s):
+            async with reply_timeout(remaining_s):
                 return await read()
         except TimeoutError:
             extension_s = min(read_queued_s(pid) - queued_before_s, MAX_EXTENSION * timeout_s)

@@ -1,4 +1,4 @@
-"""A timeout for a server's reply, which does not count the time that this process is stalled.
+"""A timeout for the reply of a server or child process, which does not count the time that this process is stalled.
 
 An event loop stalls when its process is suspended, swapped out or short of CPU time. Afterwards, `asyncio.timeout` expires
 before the reply that has arrived in the meantime is read, so a healthy server would be reported as unavailable.

@@ -4,6 +4,7 @@ import asyncio
 import os
 import subprocess
 import sys
+import threading
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -59,7 +60,7 @@ async def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
 
 
 async def send_request(process: LineProcess, word: str) -> list[str]:
-    async with asyncio.timeout(90):
+    async with asyncio.timeout(TIMEOUT_S):
         return (await process.request(word)).decode().split()
 
 
@@ -123,6 +124,20 @@ async def test_reported_delays_do_not_count_towards_the_time_limit(program: Line
     assert (await send_request(program, "compile"))[0] == "compile"
 
 
+@pytest.mark.slow("the stall must be longer than the time limit")
+@pytest.mark.parametrize("has_low_priority", [False, True])
+@pytest.mark.usefixtures("program")
+async def test_a_reply_that_arrives_while_the_parent_is_stalled_is_in_time(has_low_priority: bool) -> None:
+    process = LineProcess("echoing_program", timeout_s=TIMEOUT_S, has_low_priority=has_low_priority)
+    try:
+        _, pid, *_ = await send_request(process, "ready")
+        process.timeout_s = 2.5
+        asyncio.get_running_loop().call_soon(threading.Event().wait, 3.0)
+        assert (await send_request(process, "again"))[:2] == ["again", pid]
+    finally:
+        await process.end()
+
+
 async def test_a_child_does_not_see_the_token(program: LineProcess) -> None:
     assert await send_request(program, "token") == ["none"]
 
@@ -136,7 +151,7 @@ def test_a_busy_child_ends_with_its_parent() -> None:
         assert os.read(read_end, 100)
         os.close(read_end)
         try:
-            assert child.wait(60) == 0
+            assert child.wait(TIMEOUT_S) == 0
         finally:
             child.kill()
 
