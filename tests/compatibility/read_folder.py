@@ -12,7 +12,6 @@ import re
 import shutil
 import sys
 import tempfile
-import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -25,6 +24,7 @@ from tests.compatibility.installation import CAMERA, Installation
 from tests.compatibility.offer import read_line, read_text
 from tests.compatibility.offers import KEPT
 from tests.support.light import PIPELINES
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 DAY_OBS = 20261120
 SKY = DAY_OBS * 100_000 + 11
@@ -93,7 +93,7 @@ def numbers_of(document: Any) -> Any:
 def read_display(url: str) -> dict[str, Any]:
     """Return what the display answers, by address."""
     found = {}
-    with httpx.Client(base_url=url, timeout=60) as client:
+    with httpx.Client(base_url=url, timeout=TIMEOUT_S) as client:
         for path in dict.fromkeys([*list_urls(), *_list_products(client)]):
             answer = client.get(path, follow_redirects=True)
             is_json = answer.headers["content-type"] == "application/json" and not STATUS_ALONE.fullmatch(path)
@@ -151,9 +151,7 @@ def open_copy(source: Path, folder: Path) -> Installation:
 
 def wait_until_ready(url: str) -> None:
     """Wait until a display has read the night in."""
-    waiting = threading.Event()
-    while not httpx.get(f"{url}readyz").is_success:
-        waiting.wait(0.1)
+    wait_until(lambda: httpx.get(f"{url}readyz", timeout=TIMEOUT_S).is_success, "the display is ready")
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ import httpx
 import redis
 
 from tests.compatibility.installation import CAMERA, TOKEN, Installation
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 DAY_OBS = 20261120
 CAMERA_YAML = f"""\
@@ -79,7 +79,7 @@ def take(system: Installation, blocks: str, folder: Path) -> None:
 
 def post(url: str, document: dict) -> None:
     """Post JSON as somebody who has the token."""
-    httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}).raise_for_status()
+    httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S).raise_for_status()
 
 
 def cut_off(folder: Path, exposure_id: int) -> None:

@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from rapid.base.http.http_server import HttpServer
+from tests.support.waiting import TIMEOUT_S
 
 
 def needs(*variables: str) -> pytest.MarkDecorator:
@@ -26,7 +27,7 @@ async def serve_app(app) -> AsyncIterator[str]:
     server = HttpServer(app, ready=ready.set, host="127.0.0.1", port=0, log_config=None)
     serving = asyncio.create_task(server.serve())
     try:
-        await asyncio.wait_for(ready.wait(), 120)
+        await asyncio.wait_for(ready.wait(), TIMEOUT_S)
         yield f"127.0.0.1:{server.servers[0].sockets[0].getsockname()[1]}"
     finally:
         server.should_exit = True

@@ -82,7 +82,7 @@ def plane(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
         started.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(kinds))
         for name in ("rapid", "trial"):
             started.kubectl("create", "namespace", name)
-        started.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=60s")
+        started.kubectl("wait", "--for=condition=Established", "crd", "--all", f"--timeout={TIMEOUT_S:g}s")
         started.kubectl(
             "apply", "--server-side", "--validate=strict", "-f", "-", text=yaml.safe_dump_all(render_summit())
         )
@@ -283,7 +283,9 @@ def test_a_drain_continues_as_soon_as_the_budget_allows_it(
         # A hollow pod can be replaced before the budget sees it leave. The old budget would miss it for two minutes.
         budget["spec"]["maxUnavailable"] = n
         plane.kubectl("replace", "--force", "-f", "-", text=yaml.safe_dump(budget))
-        plane.kubectl("wait", f"--for=jsonpath={{.status.disruptionsAllowed}}={n}", f"pdb/{NAME}", "--timeout=60s")
+        plane.kubectl(
+            "wait", f"--for=jsonpath={{.status.disruptionsAllowed}}={n}", f"pdb/{NAME}", f"--timeout={TIMEOUT_S:g}s"
+        )
 
     def report(text: str) -> None:
         messages.append(text)

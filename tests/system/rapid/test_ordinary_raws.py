@@ -110,6 +110,7 @@ def head(tmp_path_factory) -> Iterator[RunningHead]:
             head.close()
 
 
+@pytest.mark.slow("its fixture writes the raws of this module, and starts a head")
 def test_small_files_that_expand_to_much_are_quarantined_and_do_not_kill_the_head(head):
     names = {f"MC_O_20261120_{number:06d}_R22_S11.fits.gz" for number in EXPANDING_SEQ_NUMS}
     head.wait(lambda: names <= head.list_quarantined().keys())

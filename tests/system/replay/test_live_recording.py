@@ -47,12 +47,12 @@ async def test_arrivals_and_queue_events_are_recorded_until_stopped(valkey, mini
         running = asyncio.create_task(recorder.run(stop))
         player = Player(night, DirectoryTarget(tmp_path / "raws"), NightClock(math.inf))
         await asyncio.to_thread(player.run)
-        await asyncio.wait_for(all_arrived.wait(), 120)
-        async with asyncio.timeout(60):
+        await asyncio.wait_for(all_arrived.wait(), TIMEOUT_S)
+        async with asyncio.timeout(TIMEOUT_S):
             while not recorder.notes.notes:
                 await board.events("0", timeout_s=1.0)
         stop.set()
-        notes = await asyncio.wait_for(running, 60)
+        notes = await asyncio.wait_for(running, TIMEOUT_S)
     results = open_results(str(tmp_path / "results.sqlite"))
     recording = Recorder(mini_camera, results).record(notes)
     results.close()
@@ -67,7 +67,7 @@ async def test_a_night_is_over_when_nothing_arrives_any_more(mini_camera, tmp_pa
     night = make_night([{"kind": "bias", "n": 1}])
     Player(night, DirectoryTarget(tmp_path / "raws"), NightClock(math.inf)).run()
     recorder = LiveRecorder(mini_camera, str(tmp_path / "raws"), None, idle_s=3.0)
-    notes = await asyncio.wait_for(recorder.run(asyncio.Event()), 120)
+    notes = await asyncio.wait_for(recorder.run(asyncio.Event()), TIMEOUT_S)
     assert {raw.exposure for raw in notes.raws} == set(night.exposures)
 
 
@@ -99,7 +99,7 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
 
             target = DirectoryTarget(tmp_path / "raws")
             await asyncio.to_thread(Player(night, target, NightClock(math.inf), before_exposure=cancel_between).run)
-            notes = await asyncio.wait_for(running, 120)
+            notes = await asyncio.wait_for(running, TIMEOUT_S)
     results = open_results(str(tmp_path / "results.sqlite"))
     recording = Recorder(mini_camera, results).record(notes)
     results.close()

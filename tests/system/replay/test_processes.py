@@ -10,6 +10,7 @@ import psutil
 import pytest
 
 from replay.playing import processes
+from tests.support.waiting import TIMEOUT_S
 
 WRITER = """
 import sys
@@ -38,7 +39,7 @@ def writer():
     with contextlib.suppress(BrokenPipeError):
         process.stdin.close()
     process.stdout.close()
-    process.wait(60)
+    process.wait(TIMEOUT_S)
 
 
 def write(process, path):
@@ -61,14 +62,14 @@ def test_a_frozen_process_is_stopped_until_it_thaws(writer, tmp_path):
     assert write(writer, tmp_path / "one") == ["written"]
     thaw = processes.freeze(writer.pid, 0.5)
     assert write(writer, tmp_path / "two") == ["written"]  # only after the thaw: until then nobody answers
-    thaw.join(60)
+    thaw.join(TIMEOUT_S)
     assert psutil.Process(writer.pid).status() != psutil.STATUS_STOPPED
 
 
 def test_a_slowed_process_makes_progress_and_recovers(writer, tmp_path):
     slowed = processes.slow_down(writer.pid, 0.3, 0.6)
     assert write(writer, tmp_path / "one") == ["written"]
-    slowed.join(60)
+    slowed.join(TIMEOUT_S)
     assert not slowed.is_alive()
     assert write(writer, tmp_path / "two") == ["written"]
 
@@ -78,15 +79,15 @@ def test_a_slowed_process_is_stopped_repeatedly(writer):
     for _ in range(2):
         assert os.waitid(os.P_PID, writer.pid, os.WSTOPPED).si_status == signal.SIGSTOP
         assert os.waitid(os.P_PID, writer.pid, os.WCONTINUED).si_status == signal.SIGCONT
-    slowed.join(60)
+    slowed.join(TIMEOUT_S)
 
 
 def test_faults_of_an_ended_process_do_nothing(writer):
     writer.kill()
-    writer.wait(60)
+    writer.wait(TIMEOUT_S)
     processes.signal_process(writer.pid, signal.SIGKILL)
     processes.signal_group(writer.pid, signal.SIGKILL)
-    processes.fill_disk(writer.pid, 0.01).join(60)
+    processes.fill_disk(writer.pid, 0.01).join(TIMEOUT_S)
     assert processes.list_children(writer.pid) == []
 
 

@@ -17,6 +17,7 @@ from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.player import Player
 from replay.playing.targets import BucketTarget
 from tests.support.s3 import serve_s3
+from tests.support.waiting import TIMEOUT_S
 from tests.system.replay.conftest import make_night
 
 BIAS = [{"kind": "bias", "n": 2}]
@@ -47,15 +48,15 @@ async def test_the_head_is_notified_of_every_object_put_into_a_bucket(s3, mini_c
     server = uvicorn.Server(uvicorn.Config(app, port=0, log_level="error", lifespan="off"))
     serving = asyncio.create_task(server.serve())
     try:
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(TIMEOUT_S):
             while not server.started:
                 await asyncio.wait({serving}, timeout=0.05)
         (port,) = (listener.getsockname()[1] for listener in server.servers[0].sockets)
         target = BucketTarget(url, notify_url=f"http://127.0.0.1:{port}/notify")
         player = await asyncio.to_thread(play, make_night(BIAS), target)
-        received = [await asyncio.wait_for(first, 120)]
+        received = [await asyncio.wait_for(first, TIMEOUT_S)]
         while len(received) < 2 * (9 + 1):
-            received.append(await asyncio.wait_for(anext(arrivals), 120))
+            received.append(await asyncio.wait_for(anext(arrivals), TIMEOUT_S))
     finally:
         await arrivals.aclose()
         server.should_exit = True
@@ -81,9 +82,9 @@ async def test_the_direct_source_yields_each_raw_once_and_quarantines_invalid_on
     arrivals = source.arrivals()
     key = "MiniCam9/20261120/MN_O_20261120_000009/MN_O_20261120_000009_R22_S11.fits"
     try:
-        received = [await asyncio.wait_for(anext(arrivals), 60) for _ in range(20)]
+        received = [await asyncio.wait_for(anext(arrivals), TIMEOUT_S) for _ in range(20)]
         await asyncio.to_thread(source.put, key, b"no FITS file" * 500)
-        quarantined = await asyncio.wait_for(anext(arrivals), 60)
+        quarantined = await asyncio.wait_for(anext(arrivals), TIMEOUT_S)
     finally:
         await arrivals.aclose()
     assert {arrival.exposure_id for arrival in received if isinstance(arrival, ExpectedSensors)} == set(night.exposures)
@@ -94,7 +95,7 @@ async def test_the_direct_source_yields_each_raw_once_and_quarantines_invalid_on
     assert quarantined.exposure_id == 2026112000009
     again = source.arrivals()  # for a head that becomes the leader
     try:
-        assert await asyncio.wait_for(anext(again), 60)
+        assert await asyncio.wait_for(anext(again), TIMEOUT_S)
     finally:
         await again.aclose()
 

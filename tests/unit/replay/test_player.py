@@ -117,7 +117,7 @@ def test_stepping_plays_nothing_without_a_step(recording):
             assert len(keys) == n
     finally:
         clock.stop()
-        thread.join(60)
+        thread.join(TIMEOUT_S)
     assert len(keys) == 3
 
 
@@ -181,9 +181,9 @@ def test_the_queue_clock_resumes_when_a_paused_night_is_stopped(recording, rate,
     thread = threading.Thread(target=player.run)
     thread.start()
     clock.step(2)
-    assert delivered.wait(60)
+    assert delivered.wait(TIMEOUT_S)
     clock.stop()
-    thread.join(60)
+    thread.join(TIMEOUT_S)
     assert 0.0 in system_target.calls
     assert system_target.calls[-1] == final_rate
 

@@ -102,10 +102,8 @@ def begin(ask, url: str) -> Callable[..., dict[str, Any]]:
         assert response.status_code == 202, response.text
         actual, version = response.json(), 0
         for _ in range(20):
-            asked = {"wait_s": TIMEOUT_S, "after_version": version}
-            request = httpx.get(
-                f"{url}/api/requests/{actual['request_id']}", params=asked, timeout=BEYOND_TIMEOUT_S
-            ).json()
+            asked = {"wait_s": BEYOND_TIMEOUT_S, "after_version": version}
+            request = httpx.get(f"{url}/api/requests/{actual['request_id']}", params=asked, timeout=TIMEOUT_S).json()
             if request["request"]["state"] == "running":
                 return actual
             version = request["request"]["version"]
@@ -121,7 +119,7 @@ def wait_for(url: str, ask) -> Callable[[str, str], dict[str, Any]]:
     def wait(run: str, state: str) -> dict[str, Any]:
         request_id = ask("GET", f"/{run}").json()["request_id"]
         response = httpx.get(
-            f"{url}/api/requests/{request_id}", params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S
+            f"{url}/api/requests/{request_id}", params={"wait_s": BEYOND_TIMEOUT_S}, timeout=TIMEOUT_S
         ).json()
         assert response["request"]["state"] == state, response
         return ask("GET", f"/{run}").json()

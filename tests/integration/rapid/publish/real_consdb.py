@@ -19,6 +19,7 @@ import psycopg
 from rapid.board.dispatch.valkey import free_port
 from rapid.publish.consdb_rows import ccd_id
 from tests.support.postgres import serve_postgres
+from tests.support.waiting import TIMEOUT_S
 
 CONSDB, SCHEMAS, PYTHON = "CONSDB_CHECKOUT", "SDM_SCHEMAS_CHECKOUT", "CONSDB_PYTHON"
 INSTRUMENTS = ("latiss", "lsstcam", "lsstcomcam")
@@ -69,7 +70,8 @@ class RealConsDB:
 
     def complaints(self, camera: str, day_obs: int) -> list[str]:
         """Return what the server's own check finds wrong in a night."""
-        with urllib.request.urlopen(f"{self.url}/table_consistency/{camera.lower()}/{day_obs}", timeout=60) as answer:  # noqa: S310 - our own server
+        url = f"{self.url}/table_consistency/{camera.lower()}/{day_obs}"
+        with urllib.request.urlopen(url, timeout=TIMEOUT_S) as answer:  # noqa: S310 - our own server
             return [f"{problem['rule']} {problem['seq_num']}: {problem['detail']}" for problem in json.load(answer)]
 
 

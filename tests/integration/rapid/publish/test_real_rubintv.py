@@ -36,7 +36,7 @@ from tests.support.paths import ROOT
 from tests.support.records import make_summary
 from tests.support.s3 import serve_s3
 from tests.support.valkey import serve_valkey
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.skipif(
     find_skip_reason(with_pages=False) is not None, reason=str(find_skip_reason(with_pages=False))
@@ -134,7 +134,7 @@ def summit(tmp_path_factory):
             assert asyncio.run(publish_nights(settings, [20251120], timeout_s=200))["is_complete"]
         with (
             serving(folder, s3.endpoint_url, valkey.url, site="SUMMIT", profile="summit-data-summit") as url,
-            httpx.Client(base_url=f"{url}/api/summit", timeout=60) as web,
+            httpx.Client(base_url=f"{url}/api/summit", timeout=TIMEOUT_S) as web,
         ):
             wait_until(lambda: web.get("auxtel/metadata/2025-11-20").is_success)
             yield web

@@ -119,7 +119,7 @@ def test_simultaneous_additions_to_a_summary_are_all_kept(results):
     for side in sides:
         side.start()
     for side in sides:
-        side.join(60)
+        side.join(TIMEOUT_S)
     summary = results.latest_summary("LSSTCam", 2026112000001)
     assert summary.products == {"mosaic": "m.jpg", "fwhm_map": "f.png"}
     assert summary.metrics == {"psf_fwhm_arcsec_median": 0.8, "ee80_radius_arcsec_median": 0.9}

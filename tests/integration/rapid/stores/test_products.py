@@ -11,6 +11,7 @@ from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.s3 import S3Location, S3Store, parse_object_uri, parse_store_url
 from rapid.stores.products.store import open_products
+from tests.support.waiting import TIMEOUT_S
 
 KEY = "LSSTCam/20261120/000001/prompt/quicklook/R22_S11.binned.fits"
 
@@ -119,7 +120,7 @@ def test_a_reader_sees_an_old_or_a_new_product_never_a_part(products):
             products.put(KEY, bytes([48 + round_ % 10]) * sizes[round_ % 2], content_type="text/plain")
         stop.set()
         for reader in readers:
-            reader.result(60)
+            reader.result(TIMEOUT_S)
     assert seen <= {(size, 1) for size in sizes}
 
 

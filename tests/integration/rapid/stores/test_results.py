@@ -302,7 +302,7 @@ def test_readers_go_on_while_a_writer_is_in_a_transaction(results):
         with results.engine.begin() as connection:
             connection.execute(schema.failure.delete())
             inside.set()
-            leave.wait(60)
+            leave.wait(TIMEOUT_S)
 
     holder = threading.Thread(target=hold)
     holder.start()

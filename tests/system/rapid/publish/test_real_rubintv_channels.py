@@ -19,7 +19,7 @@ from tests.integration.rapid.publish.test_real_rubintv import SUMMIT_PAGES
 from tests.support.influx import serve_influx
 from tests.support.s3 import S3Server, serve_s3
 from tests.support.valkey import serve_valkey
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 from tests.system.examples.conftest import EXAMPLES, install
 from tests.system.rapid.publish import summit_nights
 
@@ -95,7 +95,7 @@ def rubintv(folder, s3) -> Iterator[httpx.Client]:
     with (
         serve_valkey(folder / "valkey") as valkey,
         serving(folder, s3.endpoint_url, valkey.url, site="SUMMIT", profile="summit-data-summit") as url,
-        httpx.Client(base_url=f"{url}/", timeout=60) as web,
+        httpx.Client(base_url=f"{url}/", timeout=TIMEOUT_S) as web,
     ):
         wait_until(lambda: web.get(f"api/summit/auxtel/metadata/{DATE}").is_success, interval_s=1.0)
         yield web

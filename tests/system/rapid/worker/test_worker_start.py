@@ -18,7 +18,7 @@ def test_a_worker_stopped_while_its_payloads_load_exits_at_once_and_leaves_no_pr
     child.suspend()  # it will not become ready
     worker.send_signal(signal.SIGTERM)
     try:
-        assert worker.wait(60) == 0
+        assert worker.wait(TIMEOUT_S) == 0
         _, alive = psutil.wait_procs([child], timeout=TIMEOUT_S)
     finally:
         if child.is_running():

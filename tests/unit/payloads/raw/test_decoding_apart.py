@@ -13,6 +13,7 @@ from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import decode_image, image_shape
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import CorruptRawError
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.slow("starts decoder processes")
 
@@ -84,7 +85,7 @@ def test_a_crashed_decoder_is_restarted_and_a_slow_one_is_killed():
         np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
         assert decoder._process is not None
         decoder._process.kill()
-        decoder._process.wait(60)
+        decoder._process.wait(TIMEOUT_S)
         np.testing.assert_array_equal(decoder.decode(intact), IMAGE)
         os.kill(decoder._process.pid, signal.SIGSTOP)
         with pytest.raises(CorruptRawError, match=r"not decoded within 0\.2 s"):

@@ -16,6 +16,7 @@ from rapid.stores.results.store import open_results
 from rapid.stores.results.verdicts import judge_summary
 from tests.support.features import make_features
 from tests.support.records import make_summary
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 
@@ -79,7 +80,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
         add_result_and_judge(results, summary, result)
         later.record_summary(summary)
     task = asyncio.create_task(later.run())
-    changed = [await asyncio.wait_for(announced.get(), 60) for _ in range(2)]
+    changed = [await asyncio.wait_for(announced.get(), TIMEOUT_S) for _ in range(2)]
     task.cancel()
     assert [(summary.seq_num, summary.verdict.main_cause) for summary in changed] == [(2, "clouds"), (3, "clouds")]
 

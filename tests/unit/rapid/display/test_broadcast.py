@@ -119,7 +119,7 @@ async def test_anonymous_viewers_do_not_delay_logged_in_viewers_or_other_request
         await yield_to_event_loop()
     assert heard[0] == "observer"
     assert len(heard) <= 1 + 10 * WAKEUPS_PER_ITERATION
-    await asyncio.wait_for(viewers, 60)
+    await asyncio.wait_for(viewers, TIMEOUT_S)
     assert len(heard) == 1001
 
 

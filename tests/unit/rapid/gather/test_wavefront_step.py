@@ -20,6 +20,7 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
+from tests.support.waiting import TIMEOUT_S
 
 LSSTCAM = load_camera("LSSTCam")
 TRUTH_UM = np.zeros(len(NOLL_INDICES))
@@ -229,7 +230,7 @@ def test_a_stop_kills_the_fit_and_releases_the_gather(night, tmp_path, monkeypat
     thread.start()
     assert started.read_text() == "\n"  # The fit is running.
     step.stop()
-    thread.join(60)
+    thread.join(TIMEOUT_S)
     assert not thread.is_alive()
     assert len(failures) == 1
     with pytest.raises(PayloadRetryError, match="before its wavefront"):

@@ -21,7 +21,10 @@ RATES = [pytest.param(1.0, id="at its own pace"), pytest.param(10.0, id="ten tim
 
 def pass_time(seconds: float, board: JobQueue) -> None:
     """Advance the job queue's clock by a number of seconds."""
-    threading.Event().wait(seconds / board.time().rate)
+    if rate := board.time().rate:
+        threading.Event().wait(seconds / rate)
+    else:
+        board.advance_clock(round(1000 * seconds))
 
 
 def server_ms(valkey) -> int:
@@ -151,7 +154,7 @@ async def shed_levels(
     return levels
 
 
-@pytest.mark.parametrize("rate", RATES)
+@pytest.mark.parametrize("rate", [*RATES, pytest.param(0.0, id="advanced by hand")])
 async def test_load_is_shed_alike_at_every_rate(board, valkey, rate):
     # One worker cannot process 189 detectors of 0.5 s each in 0.8 s at any clock rate. The cadence is unknown before
     # the third exposure. Level 1, which measures only a part of the rows, is not enough either.
@@ -160,7 +163,7 @@ async def test_load_is_shed_alike_at_every_rate(board, valkey, rate):
 
 async def test_detectors_that_are_not_read_out_cause_no_shedding(board, valkey):
     few = frozenset({0, 1})  # as the camera said before the first raw
-    assert await shed_levels(board, valkey, rate=1.0, job_s=0.2, expected=few) == [0, 0, 0, 0]
+    assert await shed_levels(board, valkey, rate=0.0, job_s=0.2, expected=few) == [0, 0, 0, 0]
 
 
 def test_posting_a_job_keeps_the_clock_rate(board):

@@ -56,16 +56,16 @@ def server(tmp_path, monkeypatch):
 
 def test_a_summary_is_due_in_time_when_the_clock_is_set_back(server):
     server.set_ahead(HOUR_S)
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
     board.load()
     board.run_timers(timeout_s=0)
+    begin = time.monotonic()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
     first, second = board.claim(worker("w1")), board.claim(worker("w2"))
     board.complete(first, {"n": 1})
-    begin = time.monotonic()
     server.set_ahead(0)
     with ThreadPoolExecutor(1) as pool:
-        due = pool.submit(board.next_gather, "g0", timeout_s=20)
+        due = pool.submit(board.next_gather, "g0", timeout_s=TIMEOUT_S)
         board.run_timers(timeout_s=2)
         assert due.result().finished == {first.detector}
     assert time.monotonic() - begin > 1.0, "the summary came before its time"
@@ -76,7 +76,7 @@ def test_a_summary_is_due_in_time_when_the_clock_is_set_back(server):
 
 
 def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=int(1000 * TIMEOUT_S))
     board.load()
     board.tick()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=1_500))
@@ -92,18 +92,21 @@ def test_nothing_is_lost_when_the_clock_is_set_ahead(server):
 
 
 def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back_under_a_head(server):
-    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=60_000)
+    gather_timeout_ms = int(1000 * TIMEOUT_S)
+    lease_ms = 3 * gather_timeout_ms  # Both are far below the step of an hour.
+    board = JobQueue(server.valkey.url, "LSSTCam", lease_ms=lease_ms)
     board.load()
-    board.acquire_leadership("h", ttl_ms=10_000)
-    board.post(make_spec(1, [0, 1], gather_timeout_ms=3_000))
+    board.acquire_leadership("h", ttl_ms=lease_ms)
+    board.post(make_spec(1, [0, 1], gather_timeout_ms=gather_timeout_ms))
     first, second = board.claim(worker("w1")), board.claim(worker("w2"))
     board.complete(first, {"n": 1})
     for ahead_s in (HOUR_S, 0):
         server.set_ahead(ahead_s)
         board.tick()
         assert board.next_gather("g0", timeout_s=0.1) is None, "the summary came before its time"
-        assert board.acquire_leadership("h", ttl_ms=10_000)[0]
-    assert board.next_gather("g0", timeout_s=TIMEOUT_S).finished == {first.detector}
+        assert board.acquire_leadership("h", ttl_ms=lease_ms)[0]
+    board.advance_clock(gather_timeout_ms)
+    assert board.next_gather("g0", timeout_s=0).finished == {first.detector}
     board.complete(second, {"n": 1})  # its lease holds
     counters = board.status().counters
     assert counters["clock_steps"] == 2

@@ -81,10 +81,11 @@ def test_a_job_queue_that_migrates_to_another_node_is_waited_for_and_followed(cl
 
 def test_a_replica_takes_over_from_a_node_that_dies(cluster: Cluster):
     owner = cluster.owner("rapid:{LSSTCam}:workers")
-    with ThreadPoolExecutor() as pool, JobQueue(cluster.url(owner, (owner + 1) % 3), "LSSTCam") as board:
+    url, timeout_ms = cluster.url(owner, (owner + 1) % 3), int(1000 * TIMEOUT_S)
+    with ThreadPoolExecutor() as pool, JobQueue(url, "LSSTCam", lease_ms=timeout_ms) as board:
         board.post(make_spec(9, range(3), arrived=[0]))
         job = board.claim(worker("w0"))
-        cluster.nodes[owner].execute_command("WAIT", 1, 5000)
+        cluster.nodes[owner].execute_command("WAIT", 1, timeout_ms)
         before = board.server_id()
         waiting = pool.submit(board.claim, worker("w1"), timeout_s=BEYOND_TIMEOUT_S)
         wait_until(lambda: cluster.nodes[owner].info("clients")["blocked_clients"])

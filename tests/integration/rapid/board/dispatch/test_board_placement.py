@@ -9,7 +9,7 @@ import pytest
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Order, Priority, WorkerMode
 from tests.integration.rapid.board.dispatch.conftest import expect_wake_up, make_key, make_spec, worker
-from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 
 GRACE_MS = 1_500
 
@@ -283,14 +283,16 @@ def test_concurrent_workers_lose_and_duplicate_no_job(make_board: Callable[..., 
 
     def work(name: str) -> None:
         own = make_board()
-        job = own.claim(worker(name), timeout_s=10)
-        while job is not None:
-            with lock:
-                done.append(job.job_id)
-                is_last = len(done) == n_exposures * 40
-            job = own.complete(job, {}, claim_next=not is_last)
-            if job is None and len(done) < n_exposures * 40:
-                job = own.claim(worker(name), timeout_s=0.5)
+
+        def work_until_idle() -> bool:
+            job = own.claim(worker(name), timeout_s=0.1)
+            while job is not None:
+                with lock:
+                    done.append(job.job_id)
+                job = own.complete(job, {}, claim_next=True)
+            return len(done) >= n_exposures * 40
+
+        wait_until(work_until_idle, "all jobs are done", interval_s=0)
 
     with ThreadPoolExecutor(len(names)) as pool:
         futures = [pool.submit(work, name) for name in names]

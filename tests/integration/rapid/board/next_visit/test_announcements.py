@@ -26,6 +26,7 @@ from rapid.errors import ConfigurationError
 from rapid.worker.messages import Preload
 from rapid.worker.preload import Preloader
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 GROUP = "2026-11-20T03:04:05.678"
 SUMMIT_MESSAGE = {
@@ -158,7 +159,7 @@ async def test_visits_are_read_from_the_stream_of_the_fan_out_service(board, val
     ]
     stop = asyncio.Event()
     reading = asyncio.create_task(VisitStream(f"{valkey.url}?stream=instrument:lsstcam", desk).run(stop))
-    async with redis.asyncio.Redis.from_url(valkey.url) as client, asyncio.timeout(60.0):
+    async with redis.asyncio.Redis.from_url(valkey.url) as client, asyncio.timeout(TIMEOUT_S):
         for message in messages:
             fields = message | {"position": str(message["position"])}  # as NextVisitModelKeda does
             await client.xadd("instrument:lsstcam", fields)
@@ -214,7 +215,7 @@ async def test_a_worker_preloads_every_detector_of_a_fanned_out_visit_once_and_r
     await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE | {"detector": 3}))
     work = asyncio.create_task(preloader.run())
     try:
-        async with asyncio.timeout(60.0):
+        async with asyncio.timeout(TIMEOUT_S):
             assert (await child.told.get()).detector == 3
             for number in (94, 3, 5):
                 await desk.announce(NextVisit.model_validate(SUMMIT_MESSAGE | {"detector": number}))

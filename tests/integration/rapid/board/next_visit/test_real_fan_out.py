@@ -22,6 +22,7 @@ from rapid.board.next_visit.stream import VisitStream
 from tests.integration.rapid.board.next_visit.test_announcements import GROUP, SUMMIT_MESSAGE, TOKEN
 from tests.support.neighbours import needs, serve_app
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = needs("FAN_OUT_CHECKOUT", "FAN_OUT_PYTHON")
 
@@ -76,7 +77,7 @@ async def test_the_messages_for_all_detectors_become_one_visit(platform, tmp_pat
             await board.load()
             visits, app, stop = VisitAnnouncements("LSSTCam", board), FastAPI(), asyncio.Event()
             app.include_router(visit_router(visits, Access(AccessSettings(token=TOKEN))))
-            async with serve_app(app) as address, asyncio.timeout(120), asyncio.TaskGroup() as tasks:
+            async with serve_app(app) as address, asyncio.timeout(TIMEOUT_S), asyncio.TaskGroup() as tasks:
                 tasks.create_task(VisitStream(f"{valkey.url}?stream=instrument:lsstcam", visits).run(stop))
                 service = await asyncio.create_subprocess_exec(
                     os.environ["FAN_OUT_PYTHON"], "-c", WITHOUT_KAFKA, str(valkey.port), cwd=source,

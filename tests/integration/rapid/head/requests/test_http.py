@@ -19,6 +19,7 @@ AUTH = {"Authorization": f"Bearer {TOKEN}"}
 @pytest.fixture
 async def web(stage, tmp_path, monkeypatch):
     monkeypatch.setattr("rapid.board.requests.http.ACCEPT_S", TIMEOUT_S)  # the head is on the same busy machine
+    monkeypatch.setattr("rapid.base.http.fair_queue.MAX_WAIT_S", TIMEOUT_S)
     settings = DisplaySettings(
         camera="SmallCam9",
         redis_url=stage.url,
@@ -35,6 +36,12 @@ async def web(stage, tmp_path, monkeypatch):
         yield client
 
 
+async def woken(call):
+    """Return the result of a long poll, and fail before the poll would end by itself."""
+    async with asyncio.timeout(TIMEOUT_S):
+        return await call
+
+
 async def test_a_post_returns_its_location_and_the_answer_when_it_is_done(stage, web):
     await stage.take(1)
     posted = await web.post("/api/requests", json={"select": {"exposures": [exposure(1)]}}, headers=AUTH)
@@ -43,9 +50,9 @@ async def test_a_post_returns_its_location_and_the_answer_when_it_is_done(stage,
     assert posted.headers["Location"] == document["self_url"]
     assert document["request"]["state"] in {"accepted", "running", "waiting"}
     assert document["request"]["asked_by"] == "token"
-    waiting = asyncio.create_task(web.get(document["self_url"], params={"wait_s": TIMEOUT_S}, timeout=BEYOND_TIMEOUT_S))
+    waiting = asyncio.create_task(web.get(document["self_url"], params={"wait_s": BEYOND_TIMEOUT_S}))
     await stage.work()
-    answer = (await waiting).json()["request"]
+    answer = (await woken(waiting)).json()["request"]
     assert answer["state"] == "done"
     assert answer["answer"]["exposures"][0]["metrics"]["psf_fwhm_arcsec_median"] == 0.8
     listed = (await web.get("/api/requests", params={"state": "done"})).json()["requests"]
@@ -208,7 +215,7 @@ class OcpsClient:
         return job
 
     async def get(self, job_id: str, **parameters: float) -> dict:
-        answer = await self.web.get(f"/job/{job_id}", params=parameters, timeout=BEYOND_TIMEOUT_S)
+        answer = await self.web.get(f"/job/{job_id}", params=parameters)
         answer.raise_for_status()
         return answer.json()
 
@@ -241,11 +248,11 @@ async def test_ocps_follows_a_job_to_its_end(stage, web):
     assert job["ownerId"] == "ocps (token)"
     assert {one["name"]: one["value"] for one in job["parameters"]["environment"]}["IMAGE_TAG"] == "w_2026_47"
     assert job["errorSummary"] is None
-    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=TIMEOUT_S))
+    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=BEYOND_TIMEOUT_S))
     await stage.wait_for_state(stage.client.find(job["jobId"]), "running")
     done = await stage.work()
     assert sorted(int(item.rpartition(".")[2]) for item in done) == [90, 91, 92]
-    ended = await waiting
+    ended = await woken(waiting)
     assert ended["phase"] in ocps.DONE
     assert ended["phase"] == "completed"
     assert ended["results"][0]["id"] == "answer"
@@ -276,10 +283,10 @@ async def test_ocps_has_gains_measured_by_a_part_of_a_pipeline(stage, web):
         "r5", PIPELINE_URL="${CP_PIPE_DIR}/pipelines/cpPtc.yaml#cpPtcGainFromFlatPairs",
         DATA_QUERY=f"exposure IN ({ids}) AND detector=90",
     )  # fmt: skip
-    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=TIMEOUT_S))
+    waiting = asyncio.create_task(ocps.get(job["jobId"], WAIT=BEYOND_TIMEOUT_S))
     (built,) = await stage.work_until("build_gains", amps={"C00": {"gain_pair_electron_per_adu": 1.5}, "C01": {}})
     assert built.endswith("build_gains.090")
-    ended = await waiting
+    ended = await woken(waiting)
     assert ended["phase"] == "completed", ended["errorSummary"]
     answer = (await web.get(ended["results"][0]["uri"])).json()["request"]["answer"]
     assert answer["gains"] == {"R22_S00": {"C00": 1.5}}
@@ -361,6 +368,5 @@ async def test_hundreds_of_waiting_clients_do_not_delay_others_and_are_woken_at_
     assert changed.status_code == 200
     assert (await web.get("/api/status")).status_code == 200
     await web.delete(url, headers=AUTH)
-    async with asyncio.timeout(TIMEOUT_S):  # The calls would not end by themselves in this time.
-        answers = await asyncio.gather(*calls)
+    answers = await woken(asyncio.gather(*calls))
     assert {answer.json()["request"]["state"] for answer in answers} == {"cancelled"}

@@ -48,9 +48,9 @@ class ArrivalCollector:
             raise TimeoutError(f"in {timeout_s} s only: {self.messages}")
         return list(self.messages)
 
-    async def count(self, n: int, timeout_s: float = TIMEOUT_S) -> list[Arrival]:
+    async def count(self, n: int) -> list[Arrival]:
         """Wait for a number of arrivals."""
-        return await self.wait_for(lambda messages: len(messages) >= n, timeout_s)
+        return await self.wait_for(lambda messages: len(messages) >= n, TIMEOUT_S)
 
     async def nothing_more(self, for_s: float = 0.5) -> None:
         """Check that nothing arrives for a while."""

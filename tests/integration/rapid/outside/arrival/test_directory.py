@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -19,12 +20,12 @@ from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_source, read_raw
 from tests.support.raws import make_raw, raw_name
-from tests.support.waiting import TIMEOUT_S, async_wait_until
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, async_wait_until
 
 # watchdog's own thread; see rapid.outside.arrival.directory.
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
 
-SHORT_SETTLE_TIMES = SettleTimes(settle_s=0.2, closed_s=0.4, open_s=1.5)
+SHORT_SETTLE_TIMES = SettleTimes(settle_s=0.2, closed_s=0.4, open_s=BEYOND_TIMEOUT_S)
 DAY = 20261120 * 100_000
 
 
@@ -191,11 +192,14 @@ async def test_a_preallocated_raw_is_not_taken_for_complete(root, watched):
     await watched.nothing_more()
 
 
-async def test_a_raw_that_is_appended_to_after_a_close_arrives_when_it_is_complete(root, watched):
+async def test_a_raw_that_is_appended_to_after_a_close_arrives_when_it_is_complete(root, watch, lsstcam):
+    patient = replace(SHORT_SETTLE_TIMES, closed_s=BEYOND_TIMEOUT_S)
+    watched = watch(DirectorySource(root, camera=lsstcam, settle_times=patient))
+    await async_wait_until(lambda: is_watched(root), "a watch on the directory")
     data = make_raw(1)
     path = root / raw_name(1)
     path.write_bytes(data[:20_000])
-    await wait_s(0.2)
+    await watched.nothing_more()
     with path.open("ab") as file:
         file.write(data[20_000:])
     await watched.count(1)
@@ -251,13 +255,15 @@ async def test_a_quarantined_raw_that_is_sent_again_whole_arrives(root, watched)
 
 
 def begin_to_write(path: Path) -> subprocess.Popen[bytes]:
-    script = f"exec 3>>{path}; head -c 30000 /dev/zero >&3; read x"
-    return subprocess.Popen(["sh", "-c", script], stdin=subprocess.PIPE)
+    """Start a writer that keeps the file open from its creation on, however long the writer takes to start."""
+    with path.open("wb") as file:
+        file.write(bytes(30_000))
+        file.flush()
+        return subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=file)
 
 
 async def test_a_raw_whose_writer_died_in_the_middle_is_quarantined(root, watched):
     path = root / raw_name(1)
-    path.touch()
     writer = begin_to_write(path)
     try:
         await watched.nothing_more(0.8)  # the writer is alive, so the file may grow
@@ -433,7 +439,14 @@ async def test_raws_in_a_folder_behind_a_link_are_found_by_listing(root, watch, 
     await item.count(1)
     for seq_num in (2, 3):
         (tmp_path / "elsewhere" / raw_name(seq_num)).write_bytes(make_raw(seq_num))
-        await item.count(seq_num, 5.0)
+        await item.count(seq_num)
+
+
+def open_without_full_listings(root: Path, camera) -> DirectorySource:
+    """Return a source that lists the whole directory only at its start."""
+    return DirectorySource(
+        root, camera=camera, settle_times=SHORT_SETTLE_TIMES, full_listing_interval_s=BEYOND_TIMEOUT_S
+    )
 
 
 @pytest.mark.parametrize("linked", ["the raw", "its folder"])
@@ -448,12 +461,12 @@ async def test_a_disk_that_links_lead_to_may_be_mounted_long_after_they_were_mad
     else:
         (night / "disk").symlink_to(disk)
     os.utime(night, (1e9, 1e9))
-    item = watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES))
+    item = watch(open_without_full_listings(root, lsstcam))
     (root / raw_name(2)).write_bytes(make_raw(2))
     await item.count(1)
     disk.mkdir()
     (disk / raw_name(1)).write_bytes(make_raw(1))
-    await item.count(2, 10.0)
+    await item.count(2)
 
 
 async def test_a_disk_that_is_mounted_while_its_link_is_checked_is_noticed(root, watch, lsstcam, tmp_path, monkeypatch):
@@ -470,7 +483,7 @@ async def test_a_disk_that_is_mounted_while_its_link_is_checked_is_noticed(root,
     night.mkdir()
     (night / raw_name(1)).symlink_to(disk / raw_name(1))
     os.utime(night, (1e9, 1e9))
-    await watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES)).count(1, 10.0)
+    await watch(open_without_full_listings(root, lsstcam)).count(1)
 
 
 async def test_a_cyclic_link_is_followed_once(root, watch, lsstcam):

@@ -26,7 +26,7 @@ class Broker:
         for value in values:
             data = value if isinstance(value, bytes | None) else json.dumps(value).encode()
             producer.produce(topic, data, partition=partition)
-        assert producer.flush(60) == 0
+        assert producer.flush(TIMEOUT_S) == 0
 
     def config(self, **fields: Any) -> KafkaConfig:
         return KafkaConfig(servers=self.servers, options=SHORT_TIMEOUTS, **fields)

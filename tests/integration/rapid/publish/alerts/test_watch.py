@@ -28,6 +28,7 @@ from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
 from tests.support.telemetry import WIND, write_series
 from tests.support.valkey import serve_valkey
+from tests.support.waiting import TIMEOUT_S
 
 
 def make_alarm(now: datetime) -> Alarm:
@@ -64,7 +65,7 @@ class AlertHarness:
         await self.board.publish(EventKind.SUMMARY_READY, batch=key)
 
     async def wait_for_alert(self, rule: str, status: str = "trigger"):
-        async with asyncio.timeout(90):
+        async with asyncio.timeout(TIMEOUT_S):
             while not (
                 news := [data for data in self._heard if (data.get("rule"), data.get("status")) == (rule, status)]
             ):

@@ -57,7 +57,7 @@ class SlowApplication:
 
     async def start(self, path: str, **given: object) -> asyncio.Task[httpx.Response]:
         call = asyncio.create_task(self.client.get(path, **given))
-        await asyncio.wait_for(self.started.get(), 60)
+        await asyncio.wait_for(self.started.get(), TIMEOUT_S)
         return call
 
     async def send(self, data: bytes) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
@@ -79,7 +79,7 @@ async def served() -> AsyncIterator[SlowApplication]:
         timeout_keep_alive=120,
     )
     serving = asyncio.create_task(server.serve())
-    await asyncio.wait_for(ready.wait(), 60)
+    await asyncio.wait_for(ready.wait(), TIMEOUT_S)
     yield application
     application.may_end.set()
     await application.client.aclose()
@@ -117,7 +117,7 @@ async def test_an_incomplete_request_is_refused_but_a_complete_one_may_wait(serv
     waiting = await served.start("/slow/1")
     monkeypatch.setattr(connection_limits, "REQUEST_TIMEOUT_S", 0.2)
     reader, writer = await served.send(sent)
-    answer = await asyncio.wait_for(reader.read(), 60)
+    answer = await asyncio.wait_for(reader.read(), TIMEOUT_S)
     writer.close()
     assert answer.startswith(b"HTTP/1.1 408")
     assert answer.endswith(b"within 0.2 s")
@@ -130,7 +130,7 @@ async def test_a_client_that_does_not_read_makes_room_for_one_that_does(served, 
     reader, writer = await served.send(b"GET /bytes/%d HTTP/1.1\r\nHost: x\r\n\r\n" % LARGE_SIZE_BYTES)
     await reader.readline()
     assert len((await served.client.get(f"/bytes/{LARGE_SIZE_BYTES}")).content) == LARGE_SIZE_BYTES
-    assert len(await asyncio.wait_for(reader.read(), 60)) < LARGE_SIZE_BYTES
+    assert len(await asyncio.wait_for(reader.read(), TIMEOUT_S)) < LARGE_SIZE_BYTES
     writer.close()
 
 

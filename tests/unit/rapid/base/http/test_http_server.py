@@ -23,7 +23,7 @@ async def test_the_peers_own_address_decides_who_is_the_proxy(trusted, status):
     port, ready = free_port(), asyncio.Event()
     server = HttpServer(app, host="127.0.0.1", port=port, log_level="error", lifespan="off", ready=ready.set)
     serving = asyncio.create_task(server.serve())
-    await asyncio.wait_for(ready.wait(), 60)
+    await asyncio.wait_for(ready.wait(), TIMEOUT_S)
     async with httpx.AsyncClient(trust_env=False, timeout=TIMEOUT_S) as client:
         answer = await client.post(f"http://127.0.0.1:{port}/change", headers=FORWARDED_HEADERS)
     server.should_exit = True
