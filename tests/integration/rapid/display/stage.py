@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from statistics import median, pstdev
 
+import httpx
 from PIL import Image
 
 from rapid.board.dispatch.board import JobQueue
@@ -22,7 +23,7 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 DAY_OBS = 20261120
 BEGIN = datetime(2026, 11, 21, 3, 0)  # noqa: DTZ001 - TAI, as headers write it
@@ -234,6 +235,12 @@ def make_jpeg(version: int) -> bytes:
     return out.getvalue()
 
 
+def has_started(url: str) -> bool:
+    """Return whether a display has loaded its night, or has found that a store is unavailable."""
+    response = httpx.get(f"{url}/readyz", timeout=TIMEOUT_S)
+    return response.status_code != 503 or any(not source["is_up"] for source in response.json()["sources"])
+
+
 @contextmanager
 def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
     """Serve a display from another thread during a ``with`` block, and yield its URL without a trailing slash."""
@@ -265,6 +272,8 @@ def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
     if "error" in state:
         raise state["error"]  # type: ignore[misc]
     try:
+        # A display listens before it has loaded its night, and a page opened then is for today's date.
+        wait_until(lambda: has_started(state["url"]), "the display has loaded its night", interval_s=0.01)
         yield str(state["url"])
     finally:
         loop, task = state["stop"]  # type: ignore[misc]
