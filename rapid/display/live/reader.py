@@ -265,7 +265,7 @@ class EventReader:
         self.last_event_id = newest_event_id
         self._broadcaster.start_at(newest_event_id)
         self._is_night_loaded = True
-        self._broadcaster.publish(ServerSentEvent.make("reset", {"reason": "rebuilt"}))
+        self._publish_reset("rebuilt")
         self.on_request(None)
         log.info("night rebuilt", day_obs=night.day_obs, n_exposures=len(night.exposures))
 
@@ -281,6 +281,12 @@ class EventReader:
             await asyncio.to_thread(lambda: [night.put_summary(summary) for summary in summaries])
         return night
 
+    def _publish_reset(self, reason: str) -> None:
+        """Tell the browsers to load their data again."""
+        last_image = self.last_image
+        data = {"reason": reason, "last": None if last_image is None else last_image.model_dump(mode="json")}
+        self._broadcaster.publish(ServerSentEvent.make("reset", data))
+
     def _set_current_night(self, night: LiveNight) -> None:
         night.available_roles = self._available_roles
         self.night = night
@@ -293,7 +299,7 @@ class EventReader:
             # A page that was loaded while the night was still empty, and connects only now, must reload its data.
             self.last_event_id = EVENT_ID_STORE_ONLY
             self._broadcaster.start_at(EVENT_ID_STORE_ONLY)
-            self._broadcaster.publish(ServerSentEvent.make("reset", {"reason": "stored results only"}))
+            self._publish_reset("stored results only")
             log.info("stored night shown while Redis is unavailable", day_obs=self.night.day_obs)
 
     async def _load_metrics(self) -> None:

@@ -193,6 +193,7 @@ class PageRenderer:
             Further data for the page's scripts, which is embedded in the page as JSON (the template variable ``boot``).
         """
         initial_state = initial_state or self._archive.now()
+        is_for_one_night = day_obs is not None
         day_obs = day_obs or initial_state.day_obs
         return render_page(
             f"{name}.html",
@@ -201,6 +202,7 @@ class PageRenderer:
             camera=self._archive.camera.name,
             day_obs=day_obs,
             day=format_day(day_obs),
+            is_for_one_night=is_for_one_night,
             is_single_ccd=len(self._archive.camera.detectors) == 1,
             boot=encode_page_data(
                 camera=self._archive.camera_view,

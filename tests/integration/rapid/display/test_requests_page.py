@@ -10,7 +10,7 @@ from pydantic import SecretStr
 
 from tests.integration.rapid.display.request_server_thread import RequestServerThread
 from tests.integration.rapid.display.stage import DAY_OBS
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.browser
 
@@ -172,6 +172,25 @@ def test_sequence_numbers_below_those_of_the_night_are_rejected(stage, serve, op
     page.locator("#send").click()
     expect(page.locator('[data-field="select.exposures"] .error')).to_contain_text("numbers 056791 to 056792")
     expect(page.locator("#requests tr[data-id]")).to_have_count(0)
+
+
+def test_a_page_that_stays_open_follows_the_next_night(stage, serve, open_page):
+    stage.put_night(1, day_obs=DAY_OBS - 1)
+    url = serve(stage.settings)
+    page = open_page(f"{url}/requests")
+    numbers = page.locator("#q-select-exposures")
+    numbers.fill("7")
+    expect(page.locator("#body")).to_contain_text(f"{DAY_OBS - 1}00007")
+
+    take(stage, 1)
+
+    def shows_the_new_night() -> bool:
+        numbers.fill("7")
+        return str(exposure(7)) in page.locator("#body").text_content()
+
+    wait_until(shows_the_new_night, "the form uses the new night")
+    page.locator("#nav-night").click()
+    expect(page).to_have_url(f"{url}/night/{DAY_OBS}")
 
 
 def test_without_a_head_a_request_is_shown_as_waiting(open_requests):

@@ -1,4 +1,4 @@
-// Short exposure numbers in forms: "20-24" means exposures 20 to 24 of the page's night.
+// Short exposure numbers in forms: "20-24" means exposures 20 to 24 of one night.
 
 import { getJSON } from "./dom.js";
 import { seq } from "./format.js";

@@ -1,5 +1,6 @@
 // The live connection: server-sent events, resumed after a loss, with its state shown on the page.
 
+import { updateCurrentNight } from "./current_night.js";
 import { $, below, setText } from "./dom.js";
 import { clock } from "./format.js";
 import { learnLast } from "../widgets/imageage.js";
@@ -67,6 +68,7 @@ export class LiveStream {
         const data = JSON.parse(event.data);
         if (kind === "heartbeat") this.offsetMs = Date.parse(data.server_time) - Date.now();
         learnLast(data.last);
+        updateCurrentNight(data.last);
         if (kind === "alerts" || kind === "reset") document.dispatchEvent(new Event("alertschange"));
         this.handlers[kind]?.(data);
       });

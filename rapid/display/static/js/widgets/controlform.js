@@ -3,6 +3,7 @@
 import { clearErrors, showError } from "../shared/access.js";
 import { $, el, setText } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
+import { getCurrentNight } from "../shared/current_night.js";
 import { expandExposureNumbers } from "../shared/exposure_numbers.js";
 import { imageTypeTitle, pipelineTitle } from "../shared/titles.js";
 
@@ -118,7 +119,7 @@ export class ControlForm {
         this.add("shedding.ladder", "patterns to fall back to, in order", ladder, { read: () => list(ladder.value), write: (value) => { ladder.value = (value ?? []).join(", "); } })),
       el("details", {}, el("summary", {}, "Guaranteed exposures and the witness CCD"),
         el("p", { class: "dim" }, "Guaranteed exposures are processed on every CCD, regardless of the pattern. List them, or name a header keyword that marks them. The witness CCD is a sample CCD whose image is also published on its own."),
-        this.text("guaranteed", "exposure ids", { read: (text) => idList(expandExposureNumbers(text, this.facts.day_obs)), write: (value) => (value ?? []).join(" "), placeholder: "12 13, or 2026112000012" }),
+        this.text("guaranteed", "exposure ids", { read: (text) => idList(expandExposureNumbers(text, getCurrentNight())), write: (value) => (value ?? []).join(" "), placeholder: "12 13, or 2026112000012" }),
         el("div", { class: "fields" },
           this.text("guaranteed_header", "header keyword", { class: "short", maxlength: 8 }),
           this.number("witness_detector", "witness CCD", { placeholder: String(this.facts.camera.witness_detector) }))),

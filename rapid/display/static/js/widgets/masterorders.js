@@ -1,14 +1,15 @@
 // Requests about masters: build, verify, certify, reject, withdraw, and make results again that used a bad one.
 
 import { change } from "../shared/access.js";
-import { boot, el, getJSON, go, setText } from "../shared/dom.js";
+import { el, getJSON, go, setText } from "../shared/dom.js";
 import { ask } from "../shared/orders.js";
+import { getCurrentNight } from "../shared/current_night.js";
 import { expandExposureNumbers } from "../shared/exposure_numbers.js";
 
 /** Image types of the sequences that are not named after one. */
 const TYPES = { ramp: ["flat"], darks_and_flats: ["dark", "flat"] };
 const follow = (answer) => go(`/requests?id=${encodeURIComponent(answer.request.request_id)}`);
-const withIds = (text) => expandExposureNumbers(text, Number(new URLSearchParams(location.search).get("day")) || boot().day_obs);
+const withIds = (text) => expandExposureNumbers(text, Number(new URLSearchParams(location.search).get("day")) || getCurrentNight());
 const items = (text) => text.split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item));
 
 /** Show a form in a dialog. `send` gets the fields' texts by name, and the dialog shows its errors. */

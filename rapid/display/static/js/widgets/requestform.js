@@ -1,6 +1,7 @@
 // The form of a new request. It also shows its contents as JSON for scripts.
 
 import { change, clearErrors, showError } from "../shared/access.js";
+import { getCurrentNight } from "../shared/current_night.js";
 import { $, el, setText } from "../shared/dom.js";
 import { checkExposureNumbers, expandExposureNumbers } from "../shared/exposure_numbers.js";
 import { combinationTitle, imageTypeTitle, pipelineTitle, priorityTitle } from "../shared/titles.js";
@@ -34,9 +35,10 @@ export class RequestForm {
 
   build() {
     this.inputs = new Map();
-    const { image_types: types, pipelines, combines, priorities, analyses, day_obs: dayObs } = this.facts;
+    const { image_types: types, pipelines, combines, priorities, analyses } = this.facts;
     const text = (attributes) => el("input", { autocomplete: "off", spellcheck: "false", ...attributes });
     const way = el("div", { class: "segments", role: "radiogroup", "aria-label": "Which exposures" }, WAYS.map(([value, title], at) => el("label", {}, el("input", { type: "radio", name: "way", value, checked: !at }), el("span", {}, title))));
+    const dayObs = getCurrentNight();
     const example = dayObs ? `20-24, or ${dayObs}00020` : "2026112000012-2026112000020";
     this.ways = {
       exposures: this.field("select.exposures", "exposures", text({ placeholder: example })),
@@ -87,10 +89,10 @@ export class RequestForm {
     const value = (path) => this.inputs.get(path).value.trim();
     const way = this.way();
     const select = {
-      exposures: () => ({ exposures: expandExposureNumbers(value("select.exposures"), this.facts.day_obs).split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item)) }),
+      exposures: () => ({ exposures: expandExposureNumbers(value("select.exposures"), getCurrentNight()).split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item)) }),
       group: () => ({ group: { group_id: value("select.group.group_id"), n: this.number("select.group.n") } }),
       next: () => ({ next: { n: this.number("select.next.n"), image_type: value("select.next.image_type") || undefined } }),
-      sequence: () => ({ sequence: { of: this.number("select.sequence.of", expandExposureNumbers(value("select.sequence.of"), this.facts.day_obs)) } }),
+      sequence: () => ({ sequence: { of: this.number("select.sequence.of", expandExposureNumbers(value("select.sequence.of"), getCurrentNight())) } }),
       time: () => ({ time: [value("select.time.0"), value("select.time.1")] }),
     }[way]();
     const spec = { version: 1, select };
@@ -136,7 +138,7 @@ export class RequestForm {
     const button = $("#send", this.root);
     button.disabled = true;
     try {
-      if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, this.facts.day_obs, "select.exposures");
+      if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, getCurrentNight(), "select.exposures");
       const { request } = await change("POST", "/api/requests", this.spec());
       setText(this.note, request.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `The request is ${request.state}. Its progress is in the list.`);
       this.onSent(request);
