@@ -54,10 +54,10 @@ def stage(make_stage: Callable[[str], Stage]) -> Stage:
 
 
 @pytest.fixture
-def serve(make_stage: Callable[[str], Stage]) -> Iterator[Callable[[DisplaySettings], str]]:
+def serve(make_stage: Callable[[str], Stage]) -> Iterator[Callable[..., str]]:
     """Return a function that starts a display. Displays stop after the pages have closed."""
     with ExitStack() as running:
-        yield lambda settings: running.enter_context(serve_display(settings))
+        yield lambda settings, **options: running.enter_context(serve_display(settings, **options))
 
 
 @pytest.fixture

@@ -54,7 +54,6 @@ class Stage:
             redis_url=redis_url,
             results_url=f"sqlite:///{folder / 'results.sqlite'}",
             products_url=str(folder / "products"),
-            heartbeat_s=1.0,
         )
         self.board = JobQueue(redis_url, camera.name)
         self.results = open_results(self.settings.results_url)
@@ -235,15 +234,22 @@ def make_jpeg(version: int) -> bytes:
     return out.getvalue()
 
 
-def has_started(url: str) -> bool:
-    """Return whether a display has loaded its night, or has found that a store is unavailable."""
-    response = httpx.get(f"{url}/readyz", timeout=TIMEOUT_S)
-    return response.status_code != 503 or any(not source["is_up"] for source in response.json()["sources"])
+def wait_until_started(url: str) -> None:
+    """Wait until a display has loaded its night, or has found that a store is unavailable."""
+
+    def has_started() -> bool:
+        response = httpx.get(f"{url}/readyz", timeout=TIMEOUT_S)
+        return response.status_code != 503 or any(not source["is_up"] for source in response.json()["sources"])
+
+    wait_until(has_started, "the display has loaded its night", interval_s=0.01)
 
 
 @contextmanager
-def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
-    """Serve a display from another thread during a ``with`` block, and yield its URL without a trailing slash."""
+def serve_display(settings: DisplaySettings, *, port: int = 0, wait_for_night: bool = True) -> Iterator[str]:
+    """Serve a display from another thread during a ``with`` block, and yield its URL without a trailing slash.
+
+    A display listens before it has loaded its night. Set ``wait_for_night`` to false to get its URL at that point.
+    """
     listening = threading.Event()
     state: dict[str, object] = {}
 
@@ -272,8 +278,8 @@ def serve_display(settings: DisplaySettings, *, port: int = 0) -> Iterator[str]:
     if "error" in state:
         raise state["error"]  # type: ignore[misc]
     try:
-        # A display listens before it has loaded its night, and a page opened then is for today's date.
-        wait_until(lambda: has_started(state["url"]), "the display has loaded its night", interval_s=0.01)
+        if wait_for_night:
+            wait_until_started(state["url"])
         yield str(state["url"])
     finally:
         loop, task = state["stop"]  # type: ignore[misc]

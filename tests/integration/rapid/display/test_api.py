@@ -69,7 +69,6 @@ def test_the_camera_route_lists_every_detector_with_its_position(stage, url):
 
 
 def test_an_exposure_says_which_detectors_are_missing_and_why(stage, url):
-    wait_for_rebuild(url)
     stage.post(1, gather_timeout_ms=1)
     stage.finish(range(8))
     stage.fail(8, "no overscan")
@@ -95,10 +94,8 @@ def test_a_restarted_display_restores_the_night(stage):
     stage.post(2)
     stage.finish([3])
     with serve_display(stage.settings) as url:
-        wait_for_rebuild(url)
         before = get(url, f"/api/nights/{DAY_OBS}").json()
     with serve_display(stage.settings) as url:
-        wait_for_rebuild(url)
         after = get(url, f"/api/nights/{DAY_OBS}").json()
     fields = ("exposure_id", "state", "n_finished", "n_expected", "metrics", "version")
     assert [[row[fact] for fact in fields] for row in before["exposures"]] == [
@@ -115,22 +112,6 @@ def test_a_past_night_lists_exposures_without_any_readable_file(stage, url):
     rows = get(url, "/api/nights/20261101").json()["exposures"]
     assert (rows[0]["seq_num"], rows[0]["headline"]["word"]) == (2, "Not processed")
     assert [row["n_expected"] for row in rows] == [1, 9]
-
-
-def wait_for_rebuild(url: str) -> None:
-    """Wait until the display has loaded the night, after which it sends changes as they happen."""
-    with listen(url) as stream:
-        stream.next("heartbeat")
-        if get(url, "/readyz").status_code != 200:
-            assert stream.next("reset")[1]["reason"] == "rebuilt"
-    assert get(url, "/readyz").status_code == 200
-
-
-@pytest.fixture
-def url(stage, serve) -> str:
-    served = serve(stage.settings)
-    wait_for_rebuild(served)
-    return served
 
 
 def test_a_night_without_exposures_is_empty_not_an_error(empty_display):
@@ -227,7 +208,6 @@ def test_a_viewer_resumes_after_the_last_message_it_saw(stage, url):
 def test_a_viewer_whose_events_have_expired_is_told_to_reload(stage):
     settings = stage.settings.model_copy(update={"history": 2})
     with serve_display(settings) as url:
-        wait_for_rebuild(url)
         with listen(url, query="?after=0-0") as stream:
             for seq_num in (1, 2, 3, 4):
                 stage.post(seq_num)
@@ -242,7 +222,6 @@ def test_an_idle_stream_sends_heartbeats_with_the_server_time(url):
 
 
 def test_fifty_viewers_receive_the_same_events(stage, url):
-    wait_for_rebuild(url)
     heard: list[str] = []
     connected = threading.Barrier(51)
 
@@ -279,7 +258,6 @@ def test_the_display_is_alive_but_not_ready_without_redis(make_stage):
 def test_a_night_can_be_downloaded_as_csv(stage):
     stage.put_night(3)
     with serve_display(stage.settings) as url:
-        wait_for_rebuild(url)
         lines = get(url, f"/api/nights/{DAY_OBS}/csv").text.splitlines()
     assert len(lines) == 4
     assert lines[1].startswith(f"{EXPOSURE},{DAY_OBS},1,science,r_57,DEEP_F12")

@@ -8,7 +8,7 @@ import pytest
 from pydantic import SecretStr
 
 from tests.integration.rapid.display.stage import BEGIN, DAY_OBS
-from tests.integration.rapid.display.test_api import listen, wait_for_rebuild
+from tests.integration.rapid.display.test_api import listen
 from tests.support.waiting import TIMEOUT_S
 
 TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
@@ -66,7 +66,6 @@ def test_an_undone_exclusion_applies_to_no_exposure(url):
 
 
 def test_an_exclusion_applies_from_the_next_exposure(stage, url):
-    wait_for_rebuild(url)
     with listen(url) as viewer:
         stage.post(1)
         viewer.next("exposures")

@@ -18,8 +18,7 @@ from rapid.display.live.reader import EventReader
 from rapid.display.settings import CameraLocations
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import make_jpeg, sky_metrics
-from tests.integration.rapid.display.test_api import wait_for_rebuild
+from tests.integration.rapid.display.stage import make_jpeg, sky_metrics, wait_until_started
 from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.display.test_headline import blurred
 
@@ -316,14 +315,15 @@ def test_a_page_opened_before_the_night_was_loaded_catches_up(open_page, stage, 
     may_read, rebuild = threading.Event(), EventReader._rebuild_night
 
     async def rebuild_later(reader):
-        await asyncio.to_thread(may_read.wait, 120)
+        await asyncio.to_thread(may_read.wait, TIMEOUT_S)
         await rebuild(reader)
 
     monkeypatch.setattr(EventReader, "_rebuild_night", rebuild_later)
-    url = serve(stage.settings)
+    url = serve(stage.settings, wait_for_night=False)
     early = httpx.get(url + path, timeout=TIMEOUT_S)
+    assert httpx.get(f"{url}/readyz", timeout=TIMEOUT_S).status_code == 503
     may_read.set()
-    wait_for_rebuild(url)
+    wait_until_started(url)
     page = open_page(f"{url}/cameras")
     page.route(url + path, lambda route: route.fulfill(body=early.text, content_type="text/html"))
     page.goto(url + path)
