@@ -19,7 +19,7 @@ from replay.recording.files import read_recording, write_recording
 from replay.recording.live import LiveRecorder
 from replay.recording.recorder import Recorder
 from tests.support.valkey import serve_valkey
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, async_wait_until
 from tests.system.replay.conftest import make_night
 
 BIAS = [{"kind": "bias", "n": 2}]
@@ -88,8 +88,8 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
                     NextVisit(groupId=group, instrument=mini_camera.name, filters="r_57", detector=number)
                 )
             await announcements.announce(NextVisit(groupId="gone", instrument=mini_camera.name))
-            recorder = LiveRecorder(mini_camera, str(tmp_path / "raws"), board, idle_s=3.0)
-            running = asyncio.create_task(recorder.run(asyncio.Event()))
+            recorder, stop = LiveRecorder(mini_camera, str(tmp_path / "raws"), board), asyncio.Event()
+            running = asyncio.create_task(recorder.run(stop))
             loop = asyncio.get_running_loop()
 
             def cancel_between(exposure):
@@ -99,6 +99,11 @@ async def test_announced_visits_are_recorded_and_played(mini_camera, tmp_path):
 
             target = DirectoryTarget(tmp_path / "raws")
             await asyncio.to_thread(Player(night, target, NightClock(math.inf), before_exposure=cancel_between).run)
+            await async_wait_until(
+                lambda: len(recorder.notes.raws) == 18 and len(recorder.notes.visits) == 4,
+                "all raws and announcements have been recorded",
+            )
+            stop.set()
             notes = await asyncio.wait_for(running, TIMEOUT_S)
     results = open_results(str(tmp_path / "results.sqlite"))
     recording = Recorder(mini_camera, results).record(notes)

@@ -109,7 +109,7 @@ def test_jobs_and_summaries_keep_their_time_when_the_clock_is_set_ahead_and_back
     assert board.next_gather("g0", timeout_s=0).finished == {first.detector}
     board.complete(second, {"n": 1})  # its lease holds
     counters = board.status().counters
-    assert counters["clock_steps"] == 2
+    assert counters["clock_steps"] >= 2  # A stall of this test counts as a further step.
     assert "leases_lost" not in counters
 
 
