@@ -67,16 +67,21 @@ def handover_routes(
         except StoreError:
             return ""  # The page reports the outage and shows the stored data.
 
-    @html_router.get("/handover/{day_obs}")
-    async def handover_page(day: DayParameter) -> Response:
-        day_obs = read_day(day)
+    async def render_handover_page(day_obs: int, *, follows_newest_night: bool) -> Response:
         ccd_selection = await read_next_ccd_selection() if reader.night.day_obs in {None, day_obs} else ""
         html = render_handover(await handover(day_obs), link_to=settings.base_path, next_pattern=ccd_selection)
-        return render("handover", day_obs, template_data={"handover_html": html})
+        return render(
+            "handover", day_obs, follows_newest_night=follows_newest_night, template_data={"handover_html": html}
+        )
+
+    @html_router.get("/handover/{day_obs}")
+    async def handover_page(day: DayParameter) -> Response:
+        return await render_handover_page(read_day(day), follows_newest_night=False)
 
     @html_router.get("/handover")
     async def newest_handover_page() -> Response:
-        return await handover_page(str(reader.night.day_obs or camera.day_obs_at(datetime.now(UTC))))
+        day_obs = reader.night.day_obs or camera.day_obs_at(datetime.now(UTC))
+        return await render_handover_page(day_obs, follows_newest_night=True)
 
     router.include_router(html_router)
     return router

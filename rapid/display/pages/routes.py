@@ -175,6 +175,7 @@ class PageRenderer:
         name: str,
         day_obs: int | None = None,
         *,
+        follows_newest_night: bool = False,
         initial_state: NowView | None = None,
         template_data: Mapping[str, Any] | None = None,
         **script_data: Any,
@@ -185,6 +186,8 @@ class PageRenderer:
         ----------
         day_obs
             The night that the page shows, or None for the newest one.
+        follows_newest_night
+            Whether the page moves on from ``day_obs`` when the next night begins. A page without ``day_obs`` always does.
         initial_state
             The state that the page starts from; its scripts follow the event stream from there. Default: the current one.
         template_data
@@ -193,7 +196,7 @@ class PageRenderer:
             Further data for the page's scripts, which is embedded in the page as JSON (the template variable ``boot``).
         """
         initial_state = initial_state or self._archive.now()
-        is_for_one_night = day_obs is not None
+        is_for_one_night = day_obs is not None and not follows_newest_night
         day_obs = day_obs or initial_state.day_obs
         return render_page(
             f"{name}.html",

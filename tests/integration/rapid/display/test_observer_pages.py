@@ -169,3 +169,12 @@ def test_a_request_accepts_the_sequence_numbers_of_tonight(open_page, url):
     assert sent.value.ok
     exposures = sent.value.request.post_data_json["select"]["exposures"]
     assert exposures == [f"{FIRST + 2}-{FIRST + 4}", FIRST + 7, 2026111900012]
+
+
+@pytest.mark.parametrize("name", ["handover", "log", "focus"])
+def test_links_have_a_date_only_on_the_page_of_one_night(url, name):
+    def get_night_link(path: str) -> str:
+        return re.search(r'href="([^"]*)" id="nav-night"', httpx.get(url + path, timeout=TIMEOUT_S).text)[1]
+
+    assert get_night_link(f"/{name}") == "/night"
+    assert get_night_link(f"/{name}/{DAY_OBS}") == f"/night/{DAY_OBS}"
