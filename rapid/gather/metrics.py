@@ -1,6 +1,6 @@
 """Prometheus metrics of the gather role."""
 
-from prometheus_client import REGISTRY, CollectorRegistry, Counter, Histogram
+from prometheus_client import CollectorRegistry, Counter, Histogram
 
 from rapid.stores.results.models import ExposureSummary
 
@@ -10,7 +10,7 @@ BUCKETS_S = (0.1, 0.5, 1, 2, 3, 5, 8, 12, 20, 34, 60, 120, 300, 600)
 class GatherMetrics:
     """Counters and histograms of one gather process, which combines the detectors' results into summaries."""
 
-    def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
+    def __init__(self, registry: CollectorRegistry) -> None:
         self.arrival_seconds = Histogram(
             "rapid_arrival_to_gather_seconds",
             "Time from an exposure's first raw to its first summary",

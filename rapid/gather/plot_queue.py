@@ -14,12 +14,13 @@ from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 
 import structlog
-from prometheus_client import REGISTRY, CollectorRegistry, Counter
+from prometheus_client import CollectorRegistry, Counter
 from pydantic import ValidationError
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import run_unless_set
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -49,7 +50,7 @@ MAX_CRASHES = 3
 class PlotQueueMetrics:
     """Counters of the plot queue."""
 
-    def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
+    def __init__(self, registry: CollectorRegistry) -> None:
         self.drawn = Counter("rapid_plots_drawn", "Summaries whose plots were drawn", registry=registry)
         self.failed = Counter("rapid_plots_failed", "Plots and movies that failed", registry=registry)
         self.dropped = Counter(
@@ -89,7 +90,7 @@ class PlotQueue:
         self._probes = probes
         self._store_urls = {"results_url": results_url, "products_url": products_url}
         self._movie_period_s = movie_period_s
-        self._metrics = metrics or PlotQueueMetrics()
+        self._metrics = metrics or get_served_metrics(PlotQueueMetrics)
         self._waiting_tasks: OrderedDict[str, PlotTask] = OrderedDict()
         self._not_before_s: dict[str, float] = {}
         self._n_failures_by_batch: Counts[str] = Counts()

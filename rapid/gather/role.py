@@ -19,6 +19,7 @@ from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
@@ -87,7 +88,7 @@ class Gatherer:
         lease_ms: int = GATHER_LEASE_MS,
         requirements: Path | None = None,
     ) -> None:
-        self._metrics = metrics or GatherMetrics()
+        self._metrics = metrics or get_served_metrics(GatherMetrics)
         self._id = gatherer_id
         self._job_queue = job_queue
         self._results = results

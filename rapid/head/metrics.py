@@ -1,12 +1,12 @@
 """Prometheus metrics of a head."""
 
-from prometheus_client import REGISTRY, CollectorRegistry, Counter, Histogram
+from prometheus_client import CollectorRegistry, Counter, Histogram
 
 
 class HeadMetrics:
     """Counters and histograms of one head."""
 
-    def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
+    def __init__(self, registry: CollectorRegistry) -> None:
         self.arrivals = Counter("rapid_arrivals", "Raws that arrived and could be read", registry=registry)
         self.quarantined = Counter("rapid_raws_quarantined", "Raws that were quarantined", ["code"], registry=registry)
         self.dispatch_seconds = Histogram(

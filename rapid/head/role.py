@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -87,7 +88,7 @@ class Head:
         self._control_source = control or AsyncControlStore(job_queue.connection, camera, registry)
         self._timeouts = timeouts or GatherTimeouts()
         self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
-        self._metrics = metrics or HeadMetrics()
+        self._metrics = metrics or get_served_metrics(HeadMetrics)
         self._settings = services or ServiceSettings()
         self.ready = asyncio.Event()
 

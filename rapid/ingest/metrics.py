@@ -1,6 +1,6 @@
 """Prometheus metrics of the ingest role."""
 
-from prometheus_client import REGISTRY, CollectorRegistry, Counter, Gauge, Histogram
+from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 BUCKETS_S = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300)
 
@@ -37,8 +37,3 @@ class IngestMetrics:
             "rapid_ingest_set_aside", "Failed files, which a person must check", registry=metrics_registry
         )
         self.is_up = Gauge("rapid_ingest_up", "Whether the repository responds", registry=metrics_registry)
-
-
-def make_exported_metrics() -> IngestMetrics:
-    """Return the metrics that ``/metrics`` exports."""
-    return IngestMetrics(REGISTRY)

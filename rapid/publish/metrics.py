@@ -1,6 +1,6 @@
 """Prometheus metrics of the publish role."""
 
-from prometheus_client import REGISTRY, CollectorRegistry, Counter, Gauge, Histogram
+from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 BUCKETS_S = (0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 300, 1800)
 
@@ -58,8 +58,3 @@ class PublishMetrics:
     def is_up(self, destination: str, *, up: bool) -> None:
         """Set the gauge that shows whether a destination is available."""
         self._up.labels(destination=destination).set(float(up))
-
-
-def make_served_metrics() -> PublishMetrics:
-    """Return metrics that are served at ``/metrics``."""
-    return PublishMetrics(REGISTRY)

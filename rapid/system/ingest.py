@@ -94,11 +94,12 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     ConfigurationError
         Raised if no source of files is set, or the repository cannot be used.
     """
+    from rapid.base.runtime.served_metrics import get_served_metrics
     from rapid.ingest.already_ingested import IngestedFiles
     from rapid.ingest.decide import RetryPolicy
     from rapid.ingest.files import load_rules
     from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
-    from rapid.ingest.metrics import make_exported_metrics
+    from rapid.ingest.metrics import IngestMetrics
     from rapid.ingest.other_files import NonRawFileSource
     from rapid.ingest.role import IngestBatchSettings, Ingester
     from rapid.ingest.store import embargo_butler_queue
@@ -147,7 +148,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
             queues=[embargo_butler_queue(bucket, name) for bucket in queues],
             policy=RetryPolicy(max_attempts=settings.ingest_attempts, max_age_s=settings.ingest_max_age_s),
             batching=IngestBatchSettings(settings.ingest_batch, settings.ingest_linger_s),
-            metrics=make_exported_metrics(),
+            metrics=get_served_metrics(IngestMetrics),
         )
         bucket = source if isinstance(source, BucketSource) else None
         endpoint = NotificationEndpoint(

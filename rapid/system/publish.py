@@ -171,12 +171,13 @@ def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
 
 async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run the publish role."""
+    from rapid.base.runtime.served_metrics import get_served_metrics
     from rapid.board.control.store import AsyncControlStore
     from rapid.board.dispatch.leadership import Leadership
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.publish.delivery import Delivery
     from rapid.publish.former_queues import LegacyQueues
-    from rapid.publish.metrics import make_served_metrics
+    from rapid.publish.metrics import PublishMetrics
     from rapid.publish.role import LEASE_S, Publisher
     from rapid.system.alerts import make_alert_senders
     from rapid.system.mount_motion import make_mount_motion
@@ -187,7 +188,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             "publish_rubintv", "there is no destination: give --rubintv, --consdb or --butler, or set a metric sink"
         )
     camera = load_and_register_camera(settings.camera)
-    metrics = make_served_metrics()
+    metrics = get_served_metrics(PublishMetrics)
     witness = _WitnessDetector(camera.witness_detector)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     async with open_async_job_queue(settings, stop) as job_queue:

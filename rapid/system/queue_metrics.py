@@ -1,8 +1,9 @@
-"""Prometheus metrics of the job queue (called ``job_queue`` in their names), which are read from Redis at each scrape."""
+"""Prometheus metrics of the job queue, which are read from Redis at each scrape."""
 
 from collections.abc import Iterator
+from typing import Self
 
-from prometheus_client import REGISTRY, CollectorRegistry
+from prometheus_client import REGISTRY
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
@@ -12,12 +13,21 @@ from rapid.errors import RapidError
 
 
 class QueueMetrics(Collector):
-    """A Prometheus collector with the gauges and counters of the job queue, as of the last `refresh`."""
+    """A Prometheus collector with the gauges and counters of the job queue, as of the last `refresh`.
 
-    def __init__(self, job_queue: AsyncJobQueue, registry: CollectorRegistry = REGISTRY) -> None:
+    It is served within a `with` block.
+    """
+
+    def __init__(self, job_queue: AsyncJobQueue) -> None:
         self._job_queue = job_queue
         self._status: JobQueueStatus | None = None
-        registry.register(self)
+
+    def __enter__(self) -> Self:
+        REGISTRY.register(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        REGISTRY.unregister(self)
 
     async def refresh(self) -> None:
         """Read the job queue. If Redis does not respond, ``rapid_board_up`` becomes 0."""

@@ -94,15 +94,16 @@ async def run_with_health(
     """Run a role and monitor its stores. Serve its health endpoints if a port is set."""
     store_monitor = StoreMonitor(job_queue, settings.process_name(role), probes)
     tasks = [store_monitor.run()]
-    if settings.metrics_port:
-        from rapid.base.http.health import HealthChecks, serve_health
-        from rapid.system.queue_metrics import QueueMetrics
+    with contextlib.ExitStack() as collectors:
+        if settings.metrics_port:
+            from rapid.base.http.health import HealthChecks, serve_health
+            from rapid.system.queue_metrics import QueueMetrics
 
-        before_scrape = QueueMetrics(job_queue).refresh if exports_queue_metrics else None
-        health = HealthChecks(store_monitor.check, ready, routers=routers, before_scrape=before_scrape)
-        tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
-    async with background_tasks(*tasks):
-        await run()
+            before_scrape = collectors.enter_context(QueueMetrics(job_queue)).refresh if exports_queue_metrics else None
+            health = HealthChecks(store_monitor.check, ready, routers=routers, before_scrape=before_scrape)
+            tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
+        async with background_tasks(*tasks):
+            await run()
 
 
 def check_thresholds(settings: RoleSettings) -> "Path | None":

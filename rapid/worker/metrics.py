@@ -1,6 +1,6 @@
 """Prometheus metrics of a worker."""
 
-from prometheus_client import REGISTRY, CollectorRegistry, Counter, Histogram
+from prometheus_client import CollectorRegistry, Counter, Histogram
 
 from rapid.board.dispatch.models import Job
 from rapid.stores.results.models import DetectorResult
@@ -11,7 +11,7 @@ DURATION_BUCKETS_S = (0.001, 0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120
 class WorkerMetrics:
     """Counters and histograms of one worker."""
 
-    def __init__(self, registry: CollectorRegistry = REGISTRY) -> None:
+    def __init__(self, registry: CollectorRegistry) -> None:
         self.queue_seconds = Histogram(
             "rapid_queue_wait_seconds",
             "Time from enqueuing an exposure until one of its jobs is claimed",

@@ -19,6 +19,7 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -108,7 +109,7 @@ class Worker:
         self._drain_s = drain_s
         self._claim_timeout_s = claim_timeout_s
         self._claim_sizer = claim_sizer or ClaimSizer()
-        self._metrics = metrics or WorkerMetrics()
+        self._metrics = metrics or get_served_metrics(WorkerMetrics)
         self._mode = WorkerMode.CONSUMING
         self._lease_renewed_s = 0.0
         self._job_timer = JobTimer()

@@ -84,4 +84,10 @@ def make_health_app(health: HealthChecks) -> FastAPI:
 
 async def serve_health(health: HealthChecks, *, port: int, host: str) -> None:
     """Serve the health endpoints until cancelled."""
-    await HttpServer(make_health_app(health), host=host, port=port, log_level="warning", lifespan="off").serve()
+    server = HttpServer(make_health_app(health), host=host, port=port, log_level="warning", lifespan="off")
+    try:
+        await server.serve()
+    finally:
+        # A cancelled server does not release its port. Open requests are not awaited, so that the role stops at once.
+        for listener in server.servers if server.started else ():
+            listener.close()

@@ -9,7 +9,6 @@ import redis
 
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.valkey import EmbeddedValkey
-from rapid.publish.metrics import PublishMetrics
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.consdb_server import serve_consdb
@@ -20,10 +19,7 @@ DATA = Path(__file__).parent / "data"
 
 
 @pytest.mark.parametrize("commit", sorted(path.name for path in DATA.iterdir()))
-def test_the_queues_of_an_earlier_version_are_taken_over(commit, tmp_path, monkeypatch):
-    monkeypatch.setattr(
-        "rapid.publish.metrics.make_served_metrics", PublishMetrics
-    )  # they can be registered only once in a process
+def test_the_queues_of_an_earlier_version_are_taken_over(commit, tmp_path):
     folder = shutil.copytree(DATA / commit, tmp_path / "data")
     with EmbeddedValkey(tmp_path) as valkey, serve_consdb() as consdb, serve_metrics() as metrics:
         board = JobQueue(valkey.url, "LSSTCam")
