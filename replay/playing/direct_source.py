@@ -134,6 +134,6 @@ class HeadThread:
 
         try:
             asyncio.run(serve())
-        except Exception as error:  # noqa: BLE001 - stored for the waiting thread
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - stored for the waiting thread
             self.error = error
             self._started.set()

@@ -23,7 +23,7 @@ from rapid.system.camera import load_and_register_camera
 from rapid.system.pools import find_dedicated_pools
 from rapid.system.run import run_head
 from rapid.system.settings import RoleSettings, make_settings
-from rapid.system.supervisor import Supervisor
+from rapid.system.supervisor import LOOPBACK, Supervisor
 from replay.checking.invariant_questions import JobHistory, check_invariants
 from replay.checking.invariants import (
     PLOT_TIMEOUT_S,
@@ -148,7 +148,8 @@ class ReplaySystem:
             inherit_from_running_system=False, **(defaults | dict(self.options.settings or {}))
         )
         self.supervisor = Supervisor(
-            self.settings,
+            # The metrics port belongs to the head.
+            self.settings.model_copy(update={"metrics_port": 0}) if self.options.has_in_process_head else self.settings,
             n_workers=self.options.n_workers or 1,
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
@@ -206,7 +207,12 @@ class ReplaySystem:
 
     def _start_head(self, source: DirectSource) -> HeadThread:
         # Only one head per Redis database may take commands from RubinTV, and a replay needs none.
-        settings = self.settings.model_copy(update={"redis_url": self.supervisor.redis_url, "rubintv": False})
+        overrides = {
+            "redis_url": self.supervisor.redis_url,
+            "rubintv": False,
+            "metrics_host": self.settings.metrics_host or LOOPBACK,
+        }
+        settings = self.settings.model_copy(update=overrides)
         return HeadThread(lambda stop: run_head(settings, stop, source=source)).__enter__()
 
     @property
@@ -238,9 +244,14 @@ class ReplaySystem:
                 bool(status.leader) and sum(worker.state == IDLE_WORKER_STATE for worker in status.workers) >= n_workers
             )
 
+        def get_head_error() -> BaseException | None:
+            return None if self._head is None else self._head.error
+
         timeout_s = self.options.start_timeout_s
-        if not self._wait(is_up, timeout_s=timeout_s):
+        if not self._wait(lambda: get_head_error() is not None or is_up(), timeout_s=timeout_s):
             raise StoreError(f"the system did not start in {timeout_s:.0f} s\n{self.read_log_tails()}")
+        if (error := get_head_error()) is not None:
+            raise StoreError(f"the head did not start: {error}") from error
 
     def read_log_tails(self, n_chars: int = 1500) -> str:
         """Return the ends of the roles' logs."""
