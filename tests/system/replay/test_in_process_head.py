@@ -10,6 +10,7 @@ from tests.system.replay.conftest import make_night
 BIAS = [{"kind": "bias", "n": 1}]
 
 
+@pytest.mark.slow("starts the whole system twice")
 def test_one_process_replays_two_nights(mini_camera, tmp_path):
     for name in ("first", "second"):
         options = SystemOptions(n_workers=1, has_in_process_head=True, settings={"metrics_port": free_port()})
