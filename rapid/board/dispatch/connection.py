@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 import redis
 import redis.asyncio
+from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import MovedError, ReadOnlyError, RedisError
 from redis.exceptions import TimeoutError as RedisTimeoutError
 
@@ -227,12 +228,24 @@ class BlockingConnection(_Connection):
 
     def _execute(self, step: Command | _Wait | _ReplaceClient) -> Any:
         if isinstance(step, Command):
-            return execute_truncated(self._client, step) if step.max_bytes else self._client.execute_command(*step.args)
+            return self._send(step)
         if isinstance(step, _Wait):
             return self._closing.wait(step.seconds)
         old_client, self._client = self._client, step.client
         self._close_client(old_client)
         return None
+
+    def _send(self, command: Command) -> Any:
+        """Send a command. If another thread closes or replaces the client meanwhile, that is a lost connection."""
+        client = self._client
+        try:
+            return execute_truncated(client, command) if command.max_bytes else client.execute_command(*command.args)
+        except (AttributeError, OSError, TypeError, ValueError) as error:
+            # redis-py does not expect to lose its socket during a command, and raises whatever error follows from that.
+            was_closed = self._closing.is_set() or client is not self._client
+            if isinstance(error, UnicodeError) or not was_closed:
+                raise
+            raise RedisConnectionError("the connection was closed") from error
 
     @staticmethod
     def _close_client(client: Any) -> None:
