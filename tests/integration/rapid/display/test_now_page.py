@@ -315,6 +315,7 @@ def test_header_text_is_never_interpreted_as_markup(open_page, stage, url):
     stage.post(1)
     evil = "<img src=x onerror=alert(1)>"
     stage.fail(0, evil)
+    expect(page.locator("#seq")).to_have_text("000001")  # The display has read the event, so the exposure has a page.
     page.goto(f"{url}/exposure/2026112000001")
     expect(page.locator("#failures")).to_contain_text(evil)
     assert page.locator("#failures img").count() == 0
