@@ -15,6 +15,10 @@ export class Blink {
     Object.assign(this, { viewer, isOn: false, timer: null, choice: null, other: null, title: "" });
   }
 
+  get isLoading() {
+    return this.other ? this.other.nLoading > 0 : this.choice !== null;
+  }
+
   show(isOn) {
     this.isOn = isOn;
     if (isOn) this.load();

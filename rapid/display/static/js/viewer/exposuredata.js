@@ -9,13 +9,13 @@ const AGAIN_MS = 10_000;
 export const isProcessed = (ccd) => ccd.state === "finished";
 
 export class ExposureData {
-  /** @param onChange is called when details have arrived. */
+  /** @param onChange is called when details have arrived or failed. */
   static async load(id, onChange) {
     return new ExposureData(id, await getJSON(`/api/exposures/${id}/picture`), onChange);
   }
 
   constructor(id, picture, onChange) {
-    Object.assign(this, { id, picture, onChange, ccds: picture.detectors, answers: new Map() });
+    Object.assign(this, { id, picture, onChange, ccds: picture.detectors, answers: new Map(), nLoading: 0 });
   }
 
   address(ccd, what, query = "") {
@@ -26,10 +26,11 @@ export class ExposureData {
   ask(address) {
     if (!this.answers.has(address)) {
       const answer = { loaded: getJSON(address) };
-      answer.loaded.then((value) => {
-        answer.value = value;
+      this.nLoading += 1;
+      answer.loaded.then((value) => (answer.value = value), () => setTimeout(() => this.answers.delete(address), AGAIN_MS)).finally(() => {
+        this.nLoading -= 1;
         this.onChange();
-      }, () => setTimeout(() => this.answers.delete(address), AGAIN_MS));
+      });
       this.answers.set(address, answer);
     }
     return this.answers.get(address);

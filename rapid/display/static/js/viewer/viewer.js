@@ -272,7 +272,12 @@ export class Viewer {
     setText($("#zoom-note"), this.askingSegments ? LOADING_SEGMENTS : statusOf(this, scale, { missing, skipped }));
     this.box.setAttribute("aria-busy", "true");
     clearTimeout(this.settling);
-    this.settling = setTimeout(() => this.settle(best), SETTLE_MS);
+    const wasLoading = this.isLoading; // What arrives during the pause still has to be drawn.
+    this.settling = setTimeout(() => this.settle(best, wasLoading), SETTLE_MS);
+  }
+
+  get isLoading() {
+    return this.cache.nWaiting > 0 || Boolean(this.askingSegments) || this.exposure?.nLoading > 0 || this.blink.isLoading;
   }
 
   /** @param best those of the tiles that the levels follow; at once if their scale, and with it the noise, has changed */
@@ -286,13 +291,13 @@ export class Viewer {
     this.preview.show(null);
   }
 
-  settle(tiles) {
+  settle(tiles, wasLoading) {
     if (this.gestures.press?.isDrag && !this.isZooming) return;
     writeState(this.state);
     $("#zoom-note").title = $("#zoom-note").textContent;
     const hasNewLevels = !this.blink.isOn && this.levels.measure(tiles);
     if (hasNewLevels || this.isZooming) this.paint();
-    else this.box.setAttribute("aria-busy", String(this.cache.nWaiting > 0 || Boolean(this.askingSegments)));
+    else this.box.setAttribute("aria-busy", String(wasLoading || this.isLoading));
     this.isZooming = false;
   }
 }

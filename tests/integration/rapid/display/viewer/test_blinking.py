@@ -15,6 +15,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD
+from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
@@ -75,6 +76,27 @@ def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_vie
     )
     assert 0.9 < np.corrcoef(left.ravel(), right.ravel())[0, 1] < 0.999
     assert "split=1" in page.url
+
+
+def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
+    page, held = open_viewer(), []
+    details = re.compile(f"/api/exposures/{BEFORE}/detectors/94/picture")
+    page.route(details, lambda route: held.append(route))  # noqa: PLW0108 - Playwright cannot wrap a built-in method
+    page.get_by_role("button", name="split", exact=True).click()
+    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    # Timers fire in order, so the viewer's shorter pause after its last frame ends first.
+    page.evaluate("() => new Promise((done) => setTimeout(done, 500))")
+    assert page.locator("#mosaic").get_attribute("aria-busy") == "true"
+    wait_until(lambda: page.evaluate("true") and held, "the request for the details")
+    held[0].continue_()
+    wait_until_drawn(page)
+
+
+@pytest.mark.parametrize("choice", ["previous", "template"])
+def test_a_link_opens_two_frames_side_by_side(open_viewer, choice):
+    page = open_viewer(more=f"&split=1&blink={choice}")
+    name = BEFORE if choice == "previous" else choice
+    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"Second image: {name}"))
 
 
 def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, open_page):
