@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, Page, expect
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.display.stage import Stage, serve_display
+from tests.integration.rapid.display.stage import Stage, serve_display, wait_until_caught_up
 from tests.support.browser import PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey
 from tests.support.waiting import TIMEOUT_S
@@ -79,11 +79,16 @@ def empty_display(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 @pytest.fixture
-def open_page(browser: Browser, serve: object) -> Iterator[Callable[..., Page]]:
-    """Return a function that opens a page. At teardown, check for console errors and requests to other hosts."""
+def open_page(browser: Browser, serve: object, request: pytest.FixtureRequest) -> Iterator[Callable[..., Page]]:
+    """Return a function that opens a page. At teardown, check for console errors and requests to other hosts.
+
+    If the test has the display of the fixture ``url``, a page opens only when that display has read all events so far.
+    """
     opened: list[tuple[Page, PageRecorder, bool]] = []
 
     def make(address: str, *, may_complain: bool = False, width: int = 1600, height: int = 900, **options) -> Page:
+        if "url" in request.fixturenames:
+            wait_until_caught_up(request.getfixturevalue("url"), request.getfixturevalue("stage"))
         page = browser.new_page(viewport={"width": width, "height": height}, **options)
         page.set_default_timeout(1000 * TIMEOUT_S)
         opened.append((page, PageRecorder(page), may_complain))

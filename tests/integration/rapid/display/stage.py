@@ -14,6 +14,7 @@ from PIL import Image
 
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
+from rapid.board.dispatch.redis_operation import stream_position
 from rapid.definitions.camera.models import Camera
 from rapid.display.app import serve
 from rapid.display.settings import DisplaySettings
@@ -242,6 +243,17 @@ def wait_until_started(url: str) -> None:
         return response.status_code != 503 or any(not source["is_up"] for source in response.json()["sources"])
 
     wait_until(has_started, "the display has loaded its night", interval_s=0.01)
+
+
+def wait_until_caught_up(url: str, stage: Stage) -> None:
+    """Wait until a display has read all events of a stage, or has found that a store is unavailable."""
+    newest = stream_position(stage.board.last_event_id())
+
+    def has_caught_up() -> bool:
+        now = httpx.get(f"{url}/api/now", timeout=TIMEOUT_S).json()
+        return stream_position(now["as_of"]) >= newest or any(not source["is_up"] for source in now["sources"])
+
+    wait_until(has_caught_up, "the display has read all events", interval_s=0.01)
 
 
 @contextmanager

@@ -10,7 +10,7 @@ from pydantic import SecretStr
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
 from tests.integration.rapid.head.requests.conftest import exposure
-from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
+from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, async_wait_until
 
 TOKEN = "correct-horse-battery"
 AUTH = {"Authorization": f"Bearer {TOKEN}"}
@@ -61,7 +61,13 @@ async def test_a_post_returns_its_location_and_the_answer_when_it_is_done(stage,
 
 async def test_a_wait_that_times_out_returns_the_current_state(stage, web):
     posted = await web.post("/api/requests", json={"select": {"exposures": [exposure(1)]}}, headers=AUTH)
-    answer = await web.get(posted.json()["self_url"], params={"wait_s": 0.1})
+    url = posted.json()["self_url"]
+
+    async def is_waiting() -> bool:
+        return (await web.get(url)).json()["request"]["state"] == "waiting"
+
+    await async_wait_until(is_waiting, "the request waits for its exposure")
+    answer = await web.get(url, params={"wait_s": 0.1})
     assert answer.status_code == 200
     assert answer.json()["request"]["state"] == "waiting"
 
