@@ -81,7 +81,7 @@ def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_vie
 def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
     page, held = open_viewer(), []
     details = re.compile(f"/api/exposures/{BEFORE}/detectors/94/picture")
-    page.route(details, lambda route: held.append(route))  # noqa: PLW0108 - Playwright cannot wrap a built-in method
+    page.route(details, lambda route: held.append(route))
     page.get_by_role("button", name="split", exact=True).click()
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
     # Timers fire in order, so the viewer's shorter pause after its last frame ends first.
