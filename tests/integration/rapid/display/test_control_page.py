@@ -11,7 +11,7 @@ from pydantic import SecretStr
 from rapid.board.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.browser
 
@@ -38,7 +38,7 @@ def open_control(open_page, url) -> Callable[..., Page]:
     def make(*, token: str = TOKEN, **options) -> Page:
         page = open_page(url + "/control", **options)
         expect(page.locator("#live")).to_have_text("live")
-        expect(page.locator("#f-pattern")).not_to_have_value("")
+        expect(page.locator("#tools-preview")).not_to_be_empty()  # The settings and their pattern have loaded.
         if token:
             give_token(page, token)
         return page
@@ -198,6 +198,30 @@ def test_the_second_of_two_concurrent_operators_gets_a_conflict(open_control, co
     page.locator("#apply").click()
     expect(page.locator("#in-force")).to_contain_text("version 3 set by ann")
     assert control.read().state.worker_mode.value == "waiting"
+
+
+def test_text_that_is_typed_before_the_settings_load_is_kept(open_control):
+    page, held = open_control(token=""), []
+    page.route("**/api/control", lambda route: held.append(route))
+    page.reload(wait_until="domcontentloaded")
+    page.locator("#f-pattern").fill("R22_S11")
+    wait_until(lambda: page.evaluate("true") and held, "the request for the settings")
+    held[0].continue_()
+    expect(page.locator("#diff")).to_have_text("pattern all → R22_S11")
+
+
+def test_a_drawing_follows_the_pattern_until_the_first_stroke(open_control, stage):
+    page = open_control(token="")
+    page.locator("[data-mode=draw]").click()
+    page.locator("#f-pattern").fill("R22_S11")
+    read_plane_label(page, "1 selected")
+    click_detector(page, stage, "R22_S00")
+    with page.expect_response("**/api/patterns?expression=all*"):
+        page.locator("#f-pattern").fill("all")
+    page.locator("#modes [data-mode=preview]").click()
+    read_plane_label(page, "9 selected")
+    page.locator("#modes [data-mode=draw]").click()
+    read_plane_label(page, "2 selected")
 
 
 def test_a_pattern_is_drawn_by_clicking_and_dragging_saved_and_used(open_control, control, stage):

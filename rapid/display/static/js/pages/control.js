@@ -15,6 +15,7 @@ const camera = { ...data.camera, amps: data.amps };
 let control = null; // the control state in force
 let preview = { detectors: [], phases: 1, phase: 0 };
 let drawn = null; // the drawn pattern; null before the first stroke
+const drawing = () => [...(drawn ?? preview.detectors)];
 
 const plane = new PaintPlane($("#plane"), camera, { onPaint: painted, onChoose: (id) => { setMode("exclude"); exclusions.toggle(id); } });
 const exclusions = new ExclusionPanel(camera, plane, { onChange: () => describe() });
@@ -31,9 +32,8 @@ function setMode(mode) {
   $("#tools-preview").hidden = mode !== "preview";
   $("#tools-exclude").hidden = mode !== "exclude";
   if (mode === "draw") {
-    drawn ??= new Set(preview.detectors);
-    plane.select(drawn);
-    painted();
+    plane.select(drawing());
+    showDrawing();
   } else {
     plane.select(preview.detectors);
     setText($("#expression"), preview.expression ?? "");
@@ -72,7 +72,8 @@ function showPattern(text, phase = 0) {
       preview = { detectors: [], phases: 1, phase: 0, text };
       form.patternIsBad(error.message.replace(/^expression: /, ""));
     }
-    if (plane.mode !== "draw") plane.select(preview.detectors);
+    if (plane.mode !== "draw" || !drawn) plane.select(preview.detectors);
+    if (plane.mode === "draw") showDrawing();
     showPhases();
     describe();
   }, phase || !text ? 0 : 150);
@@ -96,16 +97,20 @@ let inWords = null;
 
 function painted() {
   drawn = plane.selected;
+  showDrawing();
+}
+
+function showDrawing() {
   describe();
-  for (const button of [$("#save"), $("#save-use")]) button.disabled = !drawn.size;
+  for (const button of [$("#save"), $("#save-use")]) button.disabled = !drawing().length;
   clearTimeout(inWords);
-  if (!drawn.size) {
+  if (!drawing().length) {
     setText($("#expression"), "click or drag over CCDs to draw");
     return;
   }
   inWords = setTimeout(async () => {
     try {
-      const found = await getJSON(`/api/patterns/drawn?detectors=${[...drawn].join(",")}`);
+      const found = await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`);
       if (plane.mode === "draw") setText($("#expression"), found.expression);
     } catch (error) {
       setText($("#expression"), error.message);
@@ -120,7 +125,7 @@ async function save(use) {
   const complain = (message, field = "name") => showError(box, { message, field }, $("#save-error"));
   if (!name) return complain("a name is needed");
   try {
-    const { expression } = await getJSON(`/api/patterns/drawn?detectors=${[...drawn].join(",")}`);
+    const { expression } = await getJSON(`/api/patterns/drawn?detectors=${drawing().join(",")}`);
     // Send one change, so that the saved pattern and the pattern in force are the same.
     const patch = { patterns: { [name]: expression }, ...(use ? { pattern: name } : {}) };
     showControl(await change("PATCH", `/api/control?reason=${encodeURIComponent("drawn on the focal plane")}`, patch));

@@ -28,7 +28,11 @@ export class ControlForm {
   constructor(root, facts, { onPattern, onApply }) {
     Object.assign(this, { root, facts, onPattern, onApply, onForget: () => {}, fields: new Map(), state: null, patternError: "" });
     this.build();
-    root.addEventListener("input", () => this.review());
+    this.editedBeforeLoad = new Set();
+    root.addEventListener("input", ({ target }) => {
+      if (!this.state) this.editedBeforeLoad.add(target.closest("[data-field]")?.dataset.field);
+      this.review();
+    });
     root.addEventListener("change", () => this.review());
     root.addEventListener("submit", (event) => {
       event.preventDefault();
@@ -130,7 +134,7 @@ export class ControlForm {
 
   /** Show another document and keep the changes in the draft. */
   show(document_) {
-    const edited = this.state ? this.edits() : new Map();
+    const edited = this.state ? this.edits() : this.editedBeforeLoad;
     this.state = document_.state;
     for (const [path, field] of this.fields) if (!edited.has(path)) field.write(at(this.state, path));
     if (!edited.has("pattern")) this.onPattern(this.state.pattern);
