@@ -67,7 +67,11 @@ def test_an_alert_appears_on_every_page_and_is_acknowledged_by_name(open_page, s
 
 
 def test_a_new_alert_is_spoken_and_notified_once(open_page, stage: Stage, serve):
+    # A page is silent about the alerts that it finds when it loads. This one shows when it has done so.
+    raise_alerts(stage, BAD.model_copy(update={"key": "earlier"}))
     page = open_page(f"{serve(stage.settings)}/alerts")
+    expect(page.locator("#alerts")).to_be_visible()
+    raise_alerts(stage)
     expect(page.locator("#list")).to_have_text("No alert is firing.")
     page.evaluate("""() => {
         const note = (text) => { document.body.dataset.calls = (document.body.dataset.calls ?? "") + text + "|"; };
