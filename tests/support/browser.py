@@ -22,6 +22,14 @@ CHROMIUM_FLAGS = (
     "--disable-dev-shm-usage",
 )
 
+TEST_FLAGS = (
+    # A request to any other host fails at once, and `PageRecorder` notes it.
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    # Passing frames to another process costs a tenth of a page's CPU time.
+    "--in-process-gpu",
+)
+"""Further flags for tests. Benchmarks and screenshots do without them."""
+
 
 class NoBrowserError(AssertionError):
     """This machine has no Chromium: the pages would go untested."""
@@ -42,11 +50,11 @@ def find_chromium() -> str:
 
 
 @contextmanager
-def open_browser() -> Iterator[Browser]:
-    """Run a headless browser until the block ends."""
+def open_browser(*flags: str) -> Iterator[Browser]:
+    """Run a headless browser, with further command-line flags, until the block ends."""
     path = find_chromium()
     with sync_playwright() as driver:
-        browser = driver.chromium.launch(executable_path=path, headless=True, args=list(CHROMIUM_FLAGS))
+        browser = driver.chromium.launch(executable_path=path, headless=True, args=[*CHROMIUM_FLAGS, *flags])
         try:
             yield browser
         finally:
@@ -54,14 +62,17 @@ def open_browser() -> Iterator[Browser]:
 
 
 class PageRecorder:
-    """Records a page's errors and the hosts that it contacts."""
+    """Records a page's errors and the hosts of its failed requests.
+
+    With `TEST_FLAGS`, these include all other hosts that it tries. Listening to every request would cost much more.
+    """
 
     def __init__(self, page: Page) -> None:
         self.errors: list[str] = []
         self.hosts: set[str] = set()
         page.on("console", self._console)
         page.on("pageerror", lambda error: self.errors.append(f"uncaught: {error}"))
-        page.on("request", self._request)
+        page.on("requestfailed", self._request)
 
     def _console(self, message) -> None:
         if message.type in {"error", "warning"}:

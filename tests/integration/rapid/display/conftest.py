@@ -11,7 +11,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
 from tests.integration.rapid.display.stage import Stage, serve_display, wait_until_caught_up
-from tests.support.browser import PageRecorder, open_browser
+from tests.support.browser import TEST_FLAGS, PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey
 from tests.support.waiting import TIMEOUT_S
 
@@ -27,7 +27,7 @@ def browser() -> Iterator[Browser]:
     """A browser for this package only, because no asyncio test can run in a thread that has a Playwright driver."""
     # The timeout is long, because a page may be slow while other tests run in parallel.
     expect.set_options(timeout=1000 * TIMEOUT_S)
-    with open_browser() as browser:
+    with open_browser(*TEST_FLAGS) as browser:
         yield browser
 
 
