@@ -13,14 +13,25 @@ FIRST = (
     "tests/system/cluster",
     "tests/system",
     "tests/integration/rapid/display",
+    "tests/integration/rapid/outside/kafka/test_relay.py",
     "tests/compatibility",
-    "tests/integration/payloads",
+    "tests/integration/rapid/outside/arrival/test_directory.py",
+    "tests/integration/payloads/truth",
     "tests/integration/rapid/stores/test_silent_server.py",
+    "tests/integration/payloads",
+    "tests/integration/rapid/outside/arrival/test_bucket.py",
     "tests/integration/rapid/test_what_is_loaded.py",
+    "tests/integration/rapid/head/calibs",
+    "tests/integration/rapid/outside",
     "tests/integration/rapid/head",
+    "tests/integration/rapid/ingest",
+    "tests/integration/rapid/publish",
     "tests/integration/rapid/board",
 )
-"""Folders and files in the order in which they start. All others follow in the order of collection."""
+"""Folders and files in the order in which they start. All others follow in the order of collection.
+
+Files that mostly wait stand apart from each other, so that they do not occupy all test processes at once.
+"""
 
 UNIT_TIER = "tests/unit/"
 
