@@ -18,10 +18,13 @@ from astropy.io import fits
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
 from rapid.errors import NotFoundError
 from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
+from rapid.stores.products.naming import exposure_prefix
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.recording.delivered import DeliveryLog
@@ -362,10 +365,20 @@ class RawStateChecker:
                 key not in referenced
                 and path.parts[-3] != "night"
                 and not path.name.startswith(("summary.", *LATE_PRODUCT_PREFIXES))
+                and not key.startswith(tuple(self._find_prefixes_of_failed_jobs()))
             ):
                 yield f"{key} belongs to no result"
         for key in self.find_unreferenced_plots(until_s=until_s):
             yield f"{key} belongs to no summary, and no gather ended while it was made"
+
+    def _find_prefixes_of_failed_jobs(self) -> Iterator[str]:
+        """Yield the start of the product keys of each failed job, which may have been killed after it wrote them."""
+        for row in self._results.failures(self._camera, limit=QUERY_LIMIT):
+            if (detector := load_camera(self._camera).by_id.get(row["detector"])) is not None:
+                exposure_id, run = row["exposure"], row["job_id"].partition(".")[0]
+                day_obs, seq_num = exposure_id_to_day_obs(exposure_id), exposure_id % 100_000
+                folder = exposure_prefix(self._camera, exposure_id, day_obs, seq_num)
+                yield f"{folder}/{run}/{row['pipeline']}/{detector.name}."
 
     def _find_result_problems(self, result: DetectorResult) -> Iterator[str]:
         if is_calib_build_pipeline(result.pipeline):

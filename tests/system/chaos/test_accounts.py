@@ -14,6 +14,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.products.directory import DirectoryStore
+from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, find_pending_afterburners
@@ -176,6 +177,17 @@ def test_a_consistent_night_has_no_problems(night):
 def test_each_inconsistency_is_reported(night, corrupt, expected_problem):
     corrupt(night)
     assert any(expected_problem in problem for problem in night.problems()), night.problems()
+
+
+def test_only_a_failed_job_may_leave_a_product_without_a_result(night):
+    keys = [
+        detector_key(make_result(1, number, detector_name=name), kind="binned", extension="fits")
+        for number, name in enumerate(("R01_S00", "R01_S01"))
+    ]
+    for key in keys:
+        night.products.put(key, b"written before the kill")
+    put_failure(night)
+    assert list(night.state_checker.find_product_problems()) == [f"{keys[1]} belongs to no result"]
 
 
 @pytest.mark.parametrize(
