@@ -95,7 +95,7 @@ def check_invariants(
             for job, after_ms in history.redone
             if after_ms > data_loss_window_ms
         ),
-        "I3": state_checker.find_product_problems(until_s=plots_until_s),
+        "I3": state_checker.products.find_problems(until_s=plots_until_s),
         "I4": [
             *state_checker.find_batch_problems(may_have_lost_writes=data_loss_window_ms > 0),
             *state_checker.find_summary_problems(),

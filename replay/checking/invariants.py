@@ -4,29 +4,20 @@ These are the invariants of docs/explanation/architecture.md. The checks compare
 the job queue, which the display also reads. They never ask the processes under test.
 """
 
-import io
-import json
 import math
-import warnings
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from pathlib import Path
-
-from astropy.io import fits
 
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
-from rapid.errors import NotFoundError
 from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.products.naming import exposure_prefix
-from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from replay.checking.products import Interruption, ProductChecker
 from replay.recording.delivered import DeliveryLog
 
 FINAL_DETECTOR_STATES = frozenset(
@@ -86,33 +77,6 @@ class ExposureStates:
         return {detector for final_states in self.by_pipeline.values() for detector in final_states.get("finished", ())}
 
 
-LATE_PRODUCT_PREFIXES = (
-    "visit_summary.",
-    "fwhm_map.",
-    "psf_whiskers_camera.",
-    "psf_whiskers_altaz.",
-    "zero_point_map.",
-    "psf_map.",
-)
-"""Products that are written after the summary. Their keys are added to the summary's database row a moment later, or
-never if the gather dies in between."""
-
-PLOT_TIMEOUT_S = 60.0
-"""Maximum time from writing such a file to adding it to the summary. Plots take up to a minute on a busy machine."""
-
-
-@dataclass(frozen=True)
-class Interruption:
-    """A time at which a gather was killed, or could not write [s since the epoch]."""
-
-    begin_s: float
-    end_s: float
-
-    def explains(self, written_s: float) -> bool:
-        """Whether this interruption explains why no summary refers to a file written at ``written_s``."""
-        return self.begin_s <= written_s + PLOT_TIMEOUT_S and written_s <= self.end_s
-
-
 class RawStateChecker:
     """Compares the delivered raws with the results of the system.
 
@@ -124,6 +88,11 @@ class RawStateChecker:
         Interruptions of gathers, which can leave plots that no summary refers to. Read again at each check.
     memory_s
         How long the job queue keeps an exposure [s]; older ones are checked in the results store only.
+
+    Attributes
+    ----------
+    products
+        The checks of the product files.
     """
 
     def __init__(
@@ -140,10 +109,9 @@ class RawStateChecker:
         self._camera = camera
         self._delivered = delivered
         self._results = results
-        self._products = products
         self._board = board
-        self._interruptions = interruptions
         self._memory_s = memory_s
+        self.products = ProductChecker(camera, delivered, results, products, interruptions)
 
     def _find_possibly_expired(self) -> frozenset[int]:
         """Return the exposures that are old enough to have expired from the job queue."""
@@ -296,108 +264,6 @@ class RawStateChecker:
         if n_reported != len(state.finished):
             yield f"{key.id} has finished {len(state.finished)} detectors, the summary of {base} reports {n_reported}"
 
-    def find_unreferenced_plots(self, *, until_s: float = math.inf) -> list[str]:
-        """Return the keys of plots and tables that no summary refers to, unless an interrupted gather explains it.
-
-        Parameters
-        ----------
-        until_s
-            Check only older files [s since the epoch]; newer ones may still be in progress.
-        """
-        referenced = {
-            key
-            for exposure_id in self._delivered.raws
-            for summary in self._results.summary_versions(self._camera, exposure_id)
-            for key in summary.products.values()
-        }
-        return [
-            key
-            for key, written_s in self._list_late_products()
-            if key not in referenced
-            and written_s < until_s
-            and not any(interruption.explains(written_s) for interruption in self._interruptions)
-        ]
-
-    def _list_late_products(self) -> list[tuple[str, float]]:
-        """Return the keys of products that follow a summary, with their modification times [s since the epoch]."""
-        return [
-            (str(path.relative_to(self._products.root)), path.stat().st_mtime)
-            for path in sorted(self._products.root.rglob("*"))
-            if path.name.startswith(LATE_PRODUCT_PREFIXES) and path.is_file()
-        ]
-
-    def find_product_problems(self, *, until_s: float = math.inf) -> Iterator[str]:
-        """Yield violations of I3: every product is complete and belongs to the delivered raw, with no partial files.
-
-        Parameters
-        ----------
-        until_s
-            Only plots written before this time must be referenced by a summary [s since the epoch].
-        """
-        referenced: set[str] = set()
-        for exposure_id, raws in self._delivered.raws.items():
-            for result in self._results.results(exposure_id, camera=self._camera):
-                referenced |= set(result.products.values())
-                delivery = raws.get(result.detector)
-                if (
-                    delivery is not None
-                    and not is_calib_build_pipeline(result.pipeline)
-                    and result.provenance.raw_sha256 != delivery.sha256
-                ):
-                    yield f"{exposure_id} detector {result.detector}: result of another raw"
-                yield from self._find_result_problems(result)
-            for summary in self._results.summary_versions(self._camera, exposure_id):
-                referenced |= set(summary.products.values())
-                for key in summary.products.values():
-                    if not self._products.exists(key):
-                        yield f"{key} is missing"
-                    elif key.endswith(".jpg") and self._products.get(key)[-2:] != b"\xff\xd9":
-                        yield f"{key} is truncated"
-        for path in sorted(self._products.root.rglob("*")):
-            if path.is_dir():
-                continue
-            key = str(path.relative_to(self._products.root))
-            if path.name.startswith("."):
-                yield f"{key} is left over from a half-written product"
-            elif path.suffix == ".json" and not _is_json(path):
-                yield f"{key} is not JSON"
-            elif (
-                key not in referenced
-                and path.parts[-3] != "night"
-                and not path.name.startswith(("summary.", *LATE_PRODUCT_PREFIXES))
-                and not key.startswith(tuple(self._find_prefixes_of_failed_jobs()))
-            ):
-                yield f"{key} belongs to no result"
-        for key in self.find_unreferenced_plots(until_s=until_s):
-            yield f"{key} belongs to no summary, and no gather ended while it was made"
-
-    def _find_prefixes_of_failed_jobs(self) -> Iterator[str]:
-        """Yield the start of the product keys of each failed job, which may have been killed after it wrote them."""
-        for row in self._results.failures(self._camera, limit=QUERY_LIMIT):
-            if (detector := load_camera(self._camera).by_id.get(row["detector"])) is not None:
-                exposure_id, run = row["exposure"], row["job_id"].partition(".")[0]
-                day_obs, seq_num = exposure_id_to_day_obs(exposure_id), exposure_id % 100_000
-                folder = exposure_prefix(self._camera, exposure_id, day_obs, seq_num)
-                yield f"{folder}/{run}/{row['pipeline']}/{detector.name}."
-
-    def _find_result_problems(self, result: DetectorResult) -> Iterator[str]:
-        if is_calib_build_pipeline(result.pipeline):
-            return
-        key = result.products.get("binned")
-        if key is None:
-            yield f"{result.exposure} detector {result.detector} has no image"
-            return
-        try:
-            data = io.BytesIO(self._products.get(key))
-            with (
-                warnings.catch_warnings(action="error"),
-                fits.open(data) as hdus,
-            ):  # Astropy only warns about a truncated file
-                if hdus[0].header["RAWSHA"] != result.provenance.raw_sha256 or not hdus[0].data.size:
-                    yield f"{key} is not the image of its result"
-        except (NotFoundError, OSError, TypeError, ValueError, Warning) as error:
-            yield f"{key} cannot be read: {error}"
-
 
 def find_pending_afterburners(
     board: JobQueue, results: ResultsStore, camera: Camera, pipelines: Iterable[Pipeline]
@@ -457,14 +323,6 @@ def _find_version_problems(state: BatchState, summaries: list[ExposureSummary]) 
     listed_detectors = frozenset(n for n, status in last.detectors.items() if status.state is DetectorState.FINISHED)
     if listed_detectors != state.finished:
         yield f"{state.key.id}: the last summary lacks detectors {sorted(state.finished - listed_detectors)}"
-
-
-def _is_json(path: Path) -> bool:
-    try:
-        json.loads(path.read_bytes())
-    except ValueError:
-        return False
-    return True
 
 
 def truncate_problems(problems: Iterable[str], limit: int = 20) -> list[str]:

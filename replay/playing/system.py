@@ -26,12 +26,11 @@ from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import LOOPBACK, Supervisor
 from replay.checking.invariant_questions import JobHistory, check_invariants
 from replay.checking.invariants import (
-    PLOT_TIMEOUT_S,
-    Interruption,
     RawStateChecker,
     find_pending_afterburners,
     truncate_problems,
 )
+from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.playing.board_events import QueueEventFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.clock import NightClock
@@ -285,7 +284,9 @@ class ReplaySystem:
     def _wait_for_plots(self, state_checker: RawStateChecker) -> float:
         """Wait for the gather's plots; return the time up to which they are complete [s since the epoch]."""
         until_s = datetime.now(UTC).timestamp()
-        self._wait(lambda: not state_checker.find_unreferenced_plots(until_s=until_s), timeout_s=PLOT_TIMEOUT_S)
+        self._wait(
+            lambda: not state_checker.products.find_unreferenced_plots(until_s=until_s), timeout_s=PLOT_TIMEOUT_S
+        )
         return until_s
 
     def wait_until_settled(

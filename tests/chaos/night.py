@@ -24,7 +24,8 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
-from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, truncate_problems
+from replay.checking.invariants import RawStateChecker, truncate_problems
+from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.playing.board_events import QueueEventFollower
 from replay.simulated.plan import NightPlan
 from tests.chaos.camera import ChaosCamera
@@ -161,7 +162,7 @@ class ChaosNight:
                 f"two heads led at once, under token {token}" for token in self.site_events.find_shared_fencing_tokens()
             ]
             until_s = self._wait_for_plots(state_checker, follower)
-            self._problems += truncate_problems(state_checker.find_product_problems(until_s=until_s))
+            self._problems += truncate_problems(state_checker.products.find_problems(until_s=until_s))
             report = self._report(follower, board, results, state_checker, time.monotonic() - start)
             board.close()
         finally:
@@ -279,7 +280,7 @@ class ChaosNight:
         """Wait until the gather has registered its plots, and return the time up to which it must have [Unix seconds]."""
         until_s = datetime.now(UTC).timestamp()
         end_s = time.monotonic() + PLOT_TIMEOUT_S
-        while state_checker.find_unreferenced_plots(until_s=until_s) and time.monotonic() < end_s:
+        while state_checker.products.find_unreferenced_plots(until_s=until_s) and time.monotonic() < end_s:
             follower.wait_for_event(1.0)
         return until_s
 

@@ -123,6 +123,17 @@ def exposure_prefix(camera: str, exposure: int, day_obs: int, seq_num: int) -> s
     return f"{camera}/{day_obs}/{folder_name}"
 
 
+def detector_prefix(exposure_folder: str, run: str, pipeline: str, detector_name: str) -> str:
+    """Return the start of the keys of all products of one job.
+
+    Examples
+    --------
+    >>> detector_prefix("LSSTCam/20251115/000226", "prompt", "quicklook", "R22_S11")
+    'LSSTCam/20251115/000226/prompt/quicklook/R22_S11.'
+    """
+    return f"{exposure_folder}/{run}/{pipeline}/{detector_name}."
+
+
 def detector_key(result: DetectorKeyFields, *, kind: str, extension: str) -> str:
     """Return the key of a detector's product.
 
@@ -131,8 +142,8 @@ def detector_key(result: DetectorKeyFields, *, kind: str, extension: str) -> str
     ValueError
         Raised if a part, such as the kind, has characters that are not allowed in keys.
     """
-    prefix = exposure_prefix(result.camera, result.exposure, result.day_obs, result.seq_num)
-    return check_key(f"{prefix}/{result.run}/{result.pipeline}/{result.detector_name}.{kind}.{extension}")
+    folder = exposure_prefix(result.camera, result.exposure, result.day_obs, result.seq_num)
+    return check_key(f"{detector_prefix(folder, result.run, result.pipeline, result.detector_name)}{kind}.{extension}")
 
 
 def sibling_detector_key(key: str, detector_name: str, *, kind: str, extension: str) -> str:

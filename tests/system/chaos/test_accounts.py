@@ -17,7 +17,8 @@ from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from replay.checking.invariants import PLOT_TIMEOUT_S, Interruption, RawStateChecker, find_pending_afterburners
+from replay.checking.invariants import RawStateChecker, find_pending_afterburners
+from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.recording.delivered import Delivery, DeliveryLog
 from tests.support.records import WHEN, make_result, make_summary
 from tests.support.valkey import serve_valkey
@@ -79,7 +80,7 @@ class SmallNight:
             *checker.find_state_violations(),
             *checker.find_batch_problems(),
             *checker.find_summary_problems(),
-            *checker.find_product_problems(),
+            *checker.products.find_problems(),
         ]
 
 
@@ -187,7 +188,7 @@ def test_only_a_failed_job_may_leave_a_product_without_a_result(night):
     for key in keys:
         night.products.put(key, b"written before the kill")
     put_failure(night)
-    assert list(night.state_checker.find_product_problems()) == [f"{keys[1]} belongs to no result"]
+    assert list(night.state_checker.products.find_problems()) == [f"{keys[1]} belongs to no result"]
 
 
 @pytest.mark.parametrize(
@@ -246,9 +247,9 @@ def test_batches_that_expired_from_redis_are_looked_up_in_the_results_store(nigh
 def test_a_plot_newer_than_the_cutoff_need_not_be_referenced_yet(night):
     write_unreferenced_plot(night)
     written_s = (night.products.root / "psf_map.v1.json").stat().st_mtime
-    assert night.state_checker.find_unreferenced_plots(until_s=written_s) == []
-    assert night.state_checker.find_unreferenced_plots(until_s=written_s + 1) == ["psf_map.v1.json"]
-    assert list(night.state_checker.find_product_problems(until_s=written_s)) == []
+    assert night.state_checker.products.find_unreferenced_plots(until_s=written_s) == []
+    assert night.state_checker.products.find_unreferenced_plots(until_s=written_s + 1) == ["psf_map.v1.json"]
+    assert list(night.state_checker.products.find_problems(until_s=written_s)) == []
 
 
 def test_an_afterburner_is_pending_until_the_head_has_enqueued_it(night):
