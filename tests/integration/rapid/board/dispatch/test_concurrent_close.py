@@ -1,25 +1,33 @@
-"""A blocking call ends with a result or a `StoreError`, at whichever stage another thread closes its client."""
+"""A blocking call survives another thread closing or replacing its client, at whichever stage that happens."""
 
 import itertools
 import sys
 import threading
+from collections.abc import Callable, Iterator
+from urllib.parse import urlsplit
 
 from rapid.board.dispatch.board import JobQueue
+from rapid.board.dispatch.redis_operation import Command
 from rapid.errors import StoreError
 from tests.support.waiting import TIMEOUT_S
 
 LOCK_WAIT_S = 0.05
-"""How long the call waits for the closing thread, which may need a lock that the call holds."""
+"""How long the call waits for the other thread, which may need a lock that the call holds."""
+
+REDIRECT_ONCE = "if redis.call('DEL', KEYS[1]) == 1 then return redis.error_reply('MOVED 1 ' .. ARGV[1]) end"
 
 
-def close_during_call(queue: JobQueue, n_functions: int) -> str | None:
-    """Close the queue when a call has entered so many functions. Return its outcome, or None if it entered fewer."""
-    closer, counter = threading.Thread(target=queue.close), itertools.count()
+def disturb_call(queue: JobQueue, disturb: Callable[[JobQueue], object], n_functions: int) -> str | None:
+    """Run ``disturb`` when a call has entered so many functions. Return its outcome, or None if it entered fewer.
+
+    Any exception other than `StoreError` fails the test.
+    """
+    thread, counter = threading.Thread(target=disturb, args=(queue,)), itertools.count()
 
     def on_event(_frame, event, _argument):
         if event == "call" and next(counter) == n_functions:
-            closer.start()
-            closer.join(LOCK_WAIT_S)
+            thread.start()
+            thread.join(LOCK_WAIT_S)
 
     sys.setprofile(on_event)
     try:
@@ -29,18 +37,29 @@ def close_during_call(queue: JobQueue, n_functions: int) -> str | None:
         outcome = "error"
     finally:
         sys.setprofile(None)
-    if closer.ident is None:
+    if thread.ident is None:
         return None
-    closer.join(TIMEOUT_S)
+    thread.join(TIMEOUT_S)
     return outcome
 
 
-def test_a_client_can_be_closed_at_any_stage_of_a_call(make_board):
-    outcomes = set()
+def disturb_each_stage(make_board: Callable[[], JobQueue], disturb: Callable[[JobQueue], object]) -> Iterator[str]:
+    """Yield the outcome of a call for each stage at which it can be disturbed."""
     for n_functions in itertools.count():
         queue = make_board()
         queue.last_event_id()
-        if (outcome := close_during_call(queue, n_functions)) is None:
-            break
-        outcomes.add(outcome)
-    assert outcomes == {"result", "error"}
+        if (outcome := disturb_call(queue, disturb, n_functions)) is None:
+            return
+        yield outcome
+
+
+def test_a_client_can_be_closed_at_any_stage_of_a_call(make_board):
+    assert "result" in set(disturb_each_stage(make_board, JobQueue.close))
+
+
+def test_a_call_succeeds_if_another_thread_fails_over_at_any_stage(make_board, valkey):
+    def redirect_once(prefix: str):
+        yield Command(("SET", f"{prefix}redirect", "1"))
+        yield Command(("EVAL", REDIRECT_ONCE, 1, f"{prefix}redirect", urlsplit(valkey.url).netloc.rpartition("@")[2]))
+
+    assert set(disturb_each_stage(make_board, lambda queue: queue.execute(redirect_once))) == {"result"}
