@@ -1,11 +1,14 @@
 """Chromium for the tests of the pages, and a recorder of each page's errors and requests."""
 
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from urllib.parse import urlsplit
 
-from playwright.sync_api import Browser, Page, sync_playwright
+from playwright.sync_api import Browser, Page, Route, sync_playwright
+
+from tests.support.waiting import wait_until
 
 CHROMIUM_PROGRAMS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 """The first is the headless build, in which a page takes a third of the CPU time."""
@@ -59,6 +62,26 @@ def open_browser(*flags: str) -> Iterator[Browser]:
             yield browser
         finally:
             browser.close()
+
+
+class HeldRequest:
+    """Holds back a page's requests for a URL, so that a test can see the page without the response."""
+
+    def __init__(self, page: Page, url: str | re.Pattern[str]) -> None:
+        self._page = page
+        self._routes: list[Route] = []
+        page.route(url, self._hold)
+
+    def release(self) -> None:
+        """Wait for the first request, and let it through."""
+        wait_until(self._poll, "the page has made the request")[0].continue_()
+
+    def _hold(self, route: Route) -> None:
+        self._routes.append(route)
+
+    def _poll(self) -> list[Route]:
+        self._page.title()  # Playwright runs handlers only during a call to the browser.
+        return self._routes
 
 
 class PageRecorder:

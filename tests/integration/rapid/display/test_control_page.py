@@ -11,7 +11,8 @@ from pydantic import SecretStr
 from rapid.board.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
-from tests.support.waiting import TIMEOUT_S, wait_until
+from tests.support.browser import HeldRequest
+from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
@@ -201,12 +202,11 @@ def test_the_second_of_two_concurrent_operators_gets_a_conflict(open_control, co
 
 
 def test_text_that_is_typed_before_the_settings_load_is_kept(open_control):
-    page, held = open_control(token=""), []
-    page.route("**/api/control", lambda route: held.append(route))
+    page = open_control(token="")
+    settings = HeldRequest(page, "**/api/control")
     page.reload(wait_until="domcontentloaded")
     page.locator("#f-pattern").fill("R22_S11")
-    wait_until(lambda: page.evaluate("true") and held, "the request for the settings")
-    held[0].continue_()
+    settings.release()
     expect(page.locator("#diff")).to_have_text("pattern all → R22_S11")
 
 

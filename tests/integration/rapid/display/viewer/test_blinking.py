@@ -15,7 +15,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
     wait_until_drawn,
 )
 from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD
-from tests.support.waiting import wait_until
+from tests.support.browser import HeldRequest
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
@@ -79,16 +79,14 @@ def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_vie
 
 
 def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
-    page, held = open_viewer(), []
-    details = re.compile(f"/api/exposures/{BEFORE}/detectors/94/picture")
-    page.route(details, lambda route: held.append(route))
+    page = open_viewer()
+    details = HeldRequest(page, re.compile(f"/api/exposures/{BEFORE}/detectors/94/picture"))
     page.get_by_role("button", name="split", exact=True).click()
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
     # Timers fire in order, so the viewer's shorter pause after its last frame ends first.
     page.evaluate("() => new Promise((done) => setTimeout(done, 500))")
     assert page.locator("#mosaic").get_attribute("aria-busy") == "true"
-    wait_until(lambda: page.evaluate("true") and held, "the request for the details")
-    held[0].continue_()
+    details.release()
     wait_until_drawn(page)
 
 
