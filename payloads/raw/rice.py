@@ -297,7 +297,5 @@ def decode_rows(
 
 
 def padded(data: bytes) -> NDArray[np.uint8]:
-    """Return data as an array, followed by the zeros that `decode_rows` may read."""
-    buffer = np.zeros(len(data) + WINDOW_BYTES, dtype=np.uint8)
-    buffer[: len(data)] = np.frombuffer(data, dtype=np.uint8)
-    return buffer
+    """Return data as a read-only array, followed by the zeros that `decode_rows` may read."""
+    return np.frombuffer(data + bytes(WINDOW_BYTES), dtype=np.uint8)

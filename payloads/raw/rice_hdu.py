@@ -153,8 +153,9 @@ def find_rice_tiles(structure: FitsStructure, hdu: Hdu) -> RiceTiles | None:
 def padded_file_buffer(structure: FitsStructure, last_byte: int) -> NDArray[np.uint8]:
     """Return the file as an array that extends at least `rice.WINDOW_BYTES` beyond ``last_byte``.
 
-    The file is copied and padded only if it is too short for that.
+    The file is copied and padded only if it is too short for that. The array is always read-only, because numba would
+    compile the decoders a second time for a writable one.
     """
     if last_byte + rice.WINDOW_BYTES <= len(structure.data):
-        return np.frombuffer(structure.data, dtype=np.uint8)
+        return np.frombuffer(memoryview(structure.data).toreadonly(), dtype=np.uint8)
     return rice.padded(bytes(structure.data))

@@ -1,5 +1,7 @@
+import gzip
 import io
 
+import numba
 import numpy as np
 import pytest
 from astropy.io import fits
@@ -7,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from payloads.raw import rice
-from payloads.raw.rice_hdu import find_rice_tiles
+from payloads.raw.rice_hdu import find_rice_tiles, padded_file_buffer
 from payloads.raw.rice_lanes import decode_lanes
 from payloads.vectors import N_LANES
 from rapid.definitions.exposure.fits_header import scan
@@ -199,3 +201,12 @@ def test_stream_that_ends_early_is_an_error(n_intact):
 def test_descriptor_outside_the_heap_is_an_error(descriptor, n_intact):
     out, descriptors = np.empty((n_intact + 1, 8), dtype=np.int32), np.array([*[(5, 0)] * n_intact, descriptor])
     assert rice.decode_rows(rice.padded(bytes(1000)), descriptors, 100, 1000, out, 4, 32) == (rice.BAD_TABLE, n_intact)
+
+
+@pytest.mark.parametrize("store", [bytes, bytearray, gzip.compress])
+@pytest.mark.parametrize("n_spare", [0, 100], ids=["data up to the end", "padding"])
+def test_every_file_reaches_the_decoders_as_the_array_type_that_is_warmed_up(store, n_spare):
+    data = make_compressed_fits(np.zeros((4, 32), np.int32))
+    buffer = padded_file_buffer(scan(store(data)), len(data) - n_spare)
+    assert buffer[: len(data)].tobytes() == data
+    assert numba.typeof(buffer) == numba.typeof(np.frombuffer(data, np.uint8))
