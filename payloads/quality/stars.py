@@ -240,9 +240,9 @@ def measure_moments(
         image,
         NO_MASK if mask is None else mask,
         STAR_REJECT_PLANES,
-        x,
-        y,
-        np.full(len(x), np.nan) if level is None else level,
+        np.ascontiguousarray(x),  # Numba would compile the kernel again for a strided array.
+        np.ascontiguousarray(y),
+        np.full(len(x), np.nan) if level is None else np.ascontiguousarray(level),
         half_size_px,
         float(guess_sigma_px),
         np.array([core_px, annulus_px, annulus_noise, MAX_WING_FRACTION]),

@@ -37,7 +37,7 @@ def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tup
     """
     n, n_channels = values.shape
     segments = np.array_split(np.arange(n), min(N_SEGMENTS, n))
-    medians = np.stack([kernels.column_medians(np.ascontiguousarray(values[rows])) for rows in segments])
+    medians = np.stack([kernels.column_medians(values[rows]) for rows in segments])
     times = np.array([days[rows].mean() for rows in segments])
     first, last = medians[0], medians[-1]
     change = last - first

@@ -17,7 +17,6 @@ WANDER_BLOCK_DAYS = 5
 """Number of days that are averaged to measure *wander*, the slow variation of a series beyond its white noise."""
 
 
-@kernel
 def column_medians(values: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return the median of each column's finite numbers.
 
@@ -30,6 +29,11 @@ def column_medians(values: NDArray[np.float64]) -> NDArray[np.float64]:
     medians : ndarray of shape (n_columns,), float64
         NaN for a column without any.
     """
+    return _column_medians(np.ascontiguousarray(values))  # Numba compiles a kernel once for each memory layout.
+
+
+@kernel
+def _column_medians(values: NDArray[np.float64]) -> NDArray[np.float64]:
     n_rows, n_columns = values.shape
     out = np.full(n_columns, np.nan)
     buffer = np.empty(n_rows)
@@ -44,7 +48,6 @@ def column_medians(values: NDArray[np.float64]) -> NDArray[np.float64]:
     return out
 
 
-@kernel
 def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_groups: int) -> NDArray[np.float64]:
     """Return each row's median of the finite numbers of every group of columns.
 
@@ -58,6 +61,11 @@ def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_grou
     -------
     medians : ndarray of shape (n_rows, n_groups), float64
     """
+    return _group_medians(np.ascontiguousarray(values), groups, n_groups)
+
+
+@kernel
+def _group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_groups: int) -> NDArray[np.float64]:
     n_rows, n_columns = values.shape
     out = np.full((n_rows, n_groups), np.nan)
     group_sizes = np.zeros(n_groups, np.int64)

@@ -235,7 +235,7 @@ class _LevelSearch:
             neighbours = np.concatenate([residual[low:row], residual[row + 1 : high]])
             has_context = np.isfinite(neighbours).sum(axis=0) >= MIN_BASELINE_VALUES
             with np.errstate(invalid="ignore"):
-                deviations = residual[row] - kernels.column_medians(np.ascontiguousarray(neighbours))
+                deviations = residual[row] - kernels.column_medians(neighbours)
                 size = np.abs(deviations)
                 limit = np.maximum(self.config.outlier_sigma * sigma, self.config.min_change)
                 # Unless a normal day precedes it, the value may be the end of an earlier level.
@@ -274,8 +274,7 @@ def _find_outlier_exposures(
     rows = np.concatenate([np.arange(first[k], first[k] + count[k]) for k in full_days])
     deviations = np.concatenate(
         [
-            values[first[k] : first[k] + count[k]]
-            - kernels.column_medians(np.ascontiguousarray(values[first[k] : first[k] + count[k]]))
+            values[first[k] : first[k] + count[k]] - kernels.column_medians(values[first[k] : first[k] + count[k]])
             for k in full_days
         ]
     )
@@ -325,7 +324,7 @@ def _spread_within_days(deviations: NDArray[np.float64], n_in_day: int) -> NDArr
     mean square is used, and a different value is significant only if it is as rare as one in a hundred.
     """
     size = np.abs(deviations)
-    spread = 1.4826 * (1.0 + 1.0 / n_in_day) * kernels.column_medians(np.ascontiguousarray(size))
+    spread = 1.4826 * (1.0 + 1.0 / n_in_day) * kernels.column_medians(size)
     is_finite = np.isfinite(size)
     rms = np.sqrt(np.where(is_finite, size**2, 0.0).sum(axis=0) / np.maximum(is_finite.sum(axis=0), 1))
     return np.where(spread > 1e-6 * rms, spread, rms)

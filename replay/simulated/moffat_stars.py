@@ -43,4 +43,5 @@ def add_moffat_stars(
     alpha = fwhm_px / (2 * np.sqrt(2 ** (1 / MOFFAT_BETA) - 1))
     radius = np.clip(fwhm_px * (2.5 + 0.8 * np.log10(np.maximum(flux, 10) / 10)), 4, 60).astype(np.int64)
     n = len(x)
+    x, y = np.ascontiguousarray(x), np.ascontiguousarray(y)  # Numba would compile the kernel again for strided arrays.
     kernels.add_stars(image, x, y, flux, np.full(n, alpha), np.full(n, e1), np.full(n, e2), MOFFAT_BETA, radius)
