@@ -87,10 +87,12 @@ def plot_whiskers(camera: Camera, psf_map: PsfMap, *, title: str, is_altaz: bool
     figure, axes = _make_figure(
         camera, title, transform_matrix=transform, names=("azimuth", "altitude") if is_altaz else ("x", "y")
     )
+    outlines = []
     for detector in camera.detectors:
         w, h = detector.focal_plane_size_mm
         corners = np.array([[-w, -h], [w, -h], [w, h], [-w, h], [-w, -h]]) / 2 + (detector.x_mm, detector.y_mm)
-        axes.plot(*(corners @ transform.T).T, color="#39424e", linewidth=0.4)
+        outlines.append(corners @ transform.T)
+    axes.add_collection(LineCollection(outlines, colors="#39424e", linewidth=0.4))
     if psf_map.whiskers:
         positions = np.array([(w.x_mm, w.y_mm) for w in psf_map.whiskers]) @ transform.T
         e1_e2 = np.array(
