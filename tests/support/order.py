@@ -1,4 +1,4 @@
-"""A pytest plugin that orders the test files so that no core is idle, neither during a run nor at its end.
+"""A pytest plugin that orders the test files so that the cores are rarely idle, during a run and at its end.
 
 Load it with ``-p tests.support.order``. The longest files start first: a file with one of the slowest tests, which each
 run lists, belongs in `FIRST`. The unit tests, which only compute, are spread between the others, of which many wait.
