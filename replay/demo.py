@@ -27,6 +27,7 @@ from rich.text import Text
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
+from rapid.base.text.plurals import pluralize
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind, JobQueueStatus
@@ -407,8 +408,9 @@ class Demo:
             )
         for summary in summaries:
             if summary.pipeline.startswith(WAVEFRONT_PREFIX) and "wavefront_z4_um" in summary.metrics:
+                n_pairs = int(summary.metrics["wavefront_n_pairs"] or 0)
                 self.console.print(
-                    f"Wavefront of {summary.metrics['wavefront_n_pairs']} pairs of donuts: aberrations "
+                    f"Wavefront of {pluralize(n_pairs, 'pair')} of donuts: aberrations "
                     f"{_format_number(summary.metrics['wavefront_field_fwhm_arcsec'])}″, focus "
                     f"{_format_number(summary.metrics['wavefront_focus_offset_um'], 1)} ± "
                     f"{_format_number(summary.metrics['wavefront_focus_offset_error_um'], 1)} µm"
