@@ -299,3 +299,9 @@ def decode_rows(
 def padded(data: bytes) -> NDArray[np.uint8]:
     """Return data as a read-only array, followed by the zeros that `decode_rows` may read."""
     return np.frombuffer(data + bytes(WINDOW_BYTES), dtype=np.uint8)
+
+
+def warm_up() -> None:
+    """Load or compile the kernel of `decode_rows`, with one row of zeros."""
+    stream = bytes(5)  # The first pixel, and a block without differences.
+    decode_rows(padded(stream), np.array([[len(stream), 0]]), 0, len(stream), np.empty((1, 8), np.int32), 4, 32)

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable
 
 from payloads.focal_plane import kernels
+from payloads.raw import rice
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
 from rapid.worker.registry import make_payloads
@@ -56,7 +57,7 @@ def compile_in_reverse_order() -> None:
 
 
 def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
-    """Return the ``warm_up`` method of each payload that has one."""
+    """Return the ``warm_up`` method of each payload that has one, and that of the decoder of guider stamps."""
     methods: dict[type, Callable[[], None]] = {}
     for pipeline in default_pipeline_registry().pipelines:
         try:
@@ -65,7 +66,7 @@ def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
             }
         except RapidError as error:  # The payload needs an optional dependency that is not installed.
             report(f"{pipeline.name}: left out, {error.message}")
-    return list(methods.values())
+    return [*methods.values(), rice.warm_up]
 
 
 def run_pipelines_on_raws() -> dict[str, float]:
