@@ -8,7 +8,8 @@ import pytest
 
 from tests.support.valkey import serve_valkey
 
-REDIS = {"redis", "hiredis", "cryptography", "opentelemetry"}
+REDIS = {"redis", "hiredis", "cryptography", "opentelemetry", "async_timeout"}
+"""The packages that redis-py imports. It needs the last one only before Python 3.11.3, as in Debian 12."""
 PYDANTIC = {"pydantic", "pydantic_core", "annotated_types", "typing_extensions", "typing_inspection"}
 TYPER = {"typer", "annotated_doc", "shellingham", "click"}
 HEAVY_PACKAGES = {
