@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.redis_operation import Command
 from rapid.errors import StoreError
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 LOCK_WAIT_S = 0.05
 """How long the call waits for the other thread, which may need a lock that the call holds."""
@@ -54,7 +54,15 @@ def disturb_each_stage(make_board: Callable[[], JobQueue], disturb: Callable[[Jo
 
 
 def test_a_client_can_be_closed_at_any_stage_of_a_call(make_board):
-    assert "result" in set(disturb_each_stage(make_board, JobQueue.close))
+    outcomes = set()
+
+    def has_interrupted_a_call() -> bool:
+        outcomes.update(disturb_each_stage(make_board, JobQueue.close))
+        return "error" in outcomes
+
+    # On a busy machine, the closing thread could be too late at every stage of one round.
+    wait_until(has_interrupted_a_call, "closing has interrupted a call")
+    assert outcomes == {"result", "error"}
 
 
 def test_a_call_succeeds_if_another_thread_fails_over_at_any_stage(make_board, valkey):
