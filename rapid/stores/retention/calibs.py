@@ -16,9 +16,9 @@ CACHE_SUFFIXES = (".image.npy", ".variance.npy")
 """Endings of the uncompressed copies that earlier releases keep beside each calib, and make again if they need them."""
 
 
-def is_cache(file: StoredFile) -> bool:
+def is_cache(file: StoredFile, calib_keys: set[str]) -> bool:
     """Return whether a file in the calib store is a rebuildable copy."""
-    return file.key.endswith(CACHE_SUFFIXES)
+    return file.key.endswith(CACHE_SUFFIXES) and f"{file.key.rsplit('.', 2)[0]}.fits" in calib_keys
 
 
 def is_unfinished(file: StoredFile) -> bool:

@@ -68,10 +68,11 @@ class Cleanup:
             return []
         store = DirectoryStore(self._calibs)
         files, superseded = list(store.list_files(f"{self.camera.name}/")), self._find_superseded(now)
+        calib_keys = {file.key for file in files}
         selected = {
             FileCategory.SUPERSEDED_CALIBS: [file for file in files if file.key in superseded],
             FileCategory.ORPHANS: [file for file in files if is_unfinished(file)],
-            FileCategory.CACHES: [file for file in files if is_cache(file)],
+            FileCategory.CACHES: [file for file in files if is_cache(file, calib_keys)],
         }
         batches = []
         for category, candidates in selected.items():

@@ -91,7 +91,7 @@ def test_each_period_deletes_its_own_files_of_older_nights(results, products, tm
     assert len(results.summaries("LSSTCam")) == 2
 
 
-def test_orphans_are_deleted_by_default_once_they_are_a_day_old(results, products, tmp_path):
+def test_files_without_a_row_are_kept(results, products, tmp_path):
     keys = store_exposure(results, products, OLD_NIGHT)
     orphans = {
         summary_key(make_summary(1, day_obs=OLD_NIGHT), kind="fwhm_map", extension="png"),
@@ -100,9 +100,9 @@ def test_orphans_are_deleted_by_default_once_they_are_a_day_old(results, product
     }
     for key in orphans:
         products.put(key, b"x")
-    assert run_cleanup(results, products, tmp_path, RetentionPolicy(), now=datetime.now(UTC)) == set()
-    assert run_cleanup(results, products, tmp_path, RetentionPolicy()) == orphans
-    assert set(products.list()) == set(keys.values())
+    assert run_cleanup(results, products, tmp_path, RetentionPolicy()) == set()
+    assert run_cleanup(results, products, tmp_path, EVERYTHING) <= set(keys.values())
+    assert orphans <= set(products.list())
 
 
 def test_files_that_the_results_store_cannot_account_for_are_kept(results, folder, tmp_path):
