@@ -119,7 +119,8 @@ def read_commands(system: Installation) -> dict[str, Any]:
 def run_command(system: Installation, line: str) -> str:
     """Run a command within this process, where a new one would take seconds; return what it prints."""
     done = CliRunner().invoke(app, line.split(), env=system.environment, catch_exceptions=False)
-    assert done.exit_code == 0, f"rapid {line}: {done.output}"
+    # A comparison of runs exits with status 1 if they differ.
+    assert done.exit_code in ({0, 1} if line.startswith("campaign compare") else {0}), f"rapid {line}: {done.output}"
     return done.stdout
 
 

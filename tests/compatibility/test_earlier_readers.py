@@ -38,7 +38,7 @@ def test_a_stored_request_for_an_analysis_has_known_fields_and_comes_back_exactl
 def test_a_stored_verdict_has_only_fields_that_earlier_releases_know():
     stored = judge_last([make_features(0, ellipticity=0.7)]).to_stored()
     for name, part in (("Cause", "causes"), ("Check", "checks"), ("NotMeasured", "not_measured")):
-        assert {field for item in stored[part] for field in item} == read_accepted()[name]
+        assert {field for item in stored[part] for field in item} <= read_accepted()[name]
 
 
 @pytest.mark.parametrize("kind", CauseKind)

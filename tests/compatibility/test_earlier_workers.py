@@ -11,6 +11,7 @@ import numpy as np
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
 from tests.compatibility.earlier_programs import check_out
+from tests.compatibility.offers import PREVIOUS_COMMIT
 
 SHAPE = (120, 130)
 LOAD_CALIBS = """
@@ -34,7 +35,7 @@ np.savez(folder / "loaded.npz", **{kind: calib.image for kind, calib in calibs.i
 def test_the_previous_release_reads_the_same_pixels_from_new_calibs(tmp_path, monkeypatch):
     monkeypatch.setattr("payloads.calib_packing.MIN_BYTE_BIAS_PIXELS", 0)
     (tmp_path / "release").mkdir()
-    release = check_out("2dc2454f", tmp_path / "release")
+    release = check_out(PREVIOUS_COMMIT, tmp_path / "release")
     noise = np.random.default_rng(1).standard_normal(SHAPE, dtype=np.float32)
     ones, diagonal = np.ones(SHAPE, dtype=np.float32), np.eye(*SHAPE, dtype=np.float32)
     planes = {

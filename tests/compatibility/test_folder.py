@@ -3,6 +3,7 @@
 import json
 import shutil
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -23,6 +24,8 @@ from rapid.calibs.store import CalibStore
 from rapid.client.tables import RapidData
 from rapid.definitions.camera.store import load_camera
 from rapid.results.store import open_results
+from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.models import ExposureSummary
 from replay.cli import replay_app
 from tests.compatibility.installation import CAMERA, Installation
 from tests.compatibility.read_folder import (
@@ -45,6 +48,7 @@ MIRRORED_FOLDERS = ("e761e73", "2e0fdabf")
 """These commits stored mirrored sky positions."""
 
 FIRST_LATER = DAY_OBS * 100_000 + 12
+VERDICT_WORDS = ("judgement", "reason", "advice")
 
 
 @dataclass
@@ -150,7 +154,7 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
     assert len(records) == 6
     for record in records:
         path = tmp_path / "data/calibs" / record.path
-        # The release that wrote the calib applied these native copies to its images.
+        # These files have the pixels that the release which wrote the calib applied to its images.
         applied = {name: np.load(path.with_suffix(f".{name}.npy")) for name in ("image", "variance")}
         for copy in path.parent.glob("*.npy"):
             copy.unlink()
@@ -167,11 +171,37 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
         assert np.isfinite(image).mean() > 0.9
 
 
+@pytest.mark.parametrize("folder", [folder for folder in FOLDERS if folder != "e761e73"])
+def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
+    with (
+        closing(open_results(str(shutil.copy(DATA / folder / "data/results.sqlite", tmp_path)))) as results,
+        results.engine.connect() as connection,
+    ):
+        documents = connection.exec_driver_sql("SELECT document FROM exposure_summary").scalars().all()
+    judged = [document for document in documents if json.loads(document)["verdict"]]
+    assert judged
+    for document in judged:
+        stored, verdict = json.loads(document)["verdict"], ExposureSummary.model_validate_json(document).verdict
+        assert [getattr(verdict, name) for name in VERDICT_WORDS] == [stored[name] for name in VERDICT_WORDS]
+        assert [cause.text for cause in verdict.causes] == [cause["text"] for cause in stored["causes"]]
+
+
+def test_stored_features_and_baselines_are_read(tmp_path):
+    with closing(open_results(str(shutil.copy(DATA / "b122d50d/data/results.sqlite", tmp_path)))) as results:
+        store = FeatureStore(results.engine)
+        first, last = store.night(CAMERA, DAY_OBS)
+        summary = results.latest_summary(CAMERA, last.exposure_id, pipeline="quicklook")
+        assert (first.exposure_id % 100_000, last.exposure_id % 100_000) == (10, 11)
+        assert last.background.level_e == pytest.approx(summary.metrics["sky_level_e_median"], rel=0.05)
+        history = store.history(summary.model_copy(update={"day_obs": DAY_OBS + 1}), last, ())
+        assert [night.day_obs for night in history.nights] == [DAY_OBS]
+
+
 @pytest.mark.parametrize("folder", FOLDERS)
 def test_templates_have_their_pixels(folder):
     store = TemplateStore(DATA / folder / "templates")
     records = store.records()
-    assert len(records) == 3
+    assert len(records) == len(list((DATA / folder / "templates").rglob("*.fits"))) >= 3
     for record in records:
         template = store.get(record.tile, record.band)
         assert template.exposures == (DAY_OBS * 100_000 + 10, DAY_OBS * 100_000 + 11)

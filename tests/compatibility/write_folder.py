@@ -4,19 +4,23 @@ Run it in a checkout of the commit whose formats are to be kept::
 
     .venv/bin/python -m tests.compatibility.write_folder /tmp/night
 
-It works as operators do, through the command line and HTTP alone, so that it runs in any tree that has them. The camera has
+It works as operators do, through the command line and HTTP, so that it runs in any tree that has them. The camera has
 two detectors of 125 x 124 pixels: calibrations are taken, built and certified, the sky is seen through them, and all that
 people leave behind is there too.
 """
 
 import argparse
+import contextlib
 import json
 import shutil
 from pathlib import Path
 
 import httpx
+import numpy as np
 import redis
 
+from rapid.stores.calibs.store import CalibStore
+from rapid.stores.results.store import open_results
 from tests.compatibility.installation import CAMERA, TOKEN, Installation
 from tests.support.waiting import TIMEOUT_S, wait_until
 
@@ -98,6 +102,16 @@ def keep_board(url: str) -> None:
             client.persist(key)
 
 
+def save_calib_pixels(data: Path) -> None:
+    """Save beside each calib the pixels that this release reads from it, for a later one to compare with."""
+    with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
+        store = CalibStore(data / "calibs", results)
+        for record in results.calibs(CAMERA):
+            calib = store.load(record)
+            for name in ("image", "variance"):
+                np.save((data / "calibs" / record.path).with_suffix(f".{name}.npy"), getattr(calib, name))
+
+
 def leave_out(folder: Path) -> None:
     """Remove what is no stored format, or can be had anew."""
     for name in ("data/logs", "later/truth", "truth"):
@@ -142,7 +156,10 @@ def write(folder: Path) -> None:
         post(f"{display}api/log", {"exposure_id": last, "text": "Satellite.", "flag": "questionable"})
         post(f"{display}api/log", {"exposure_id": first, "text": "Trailed.", "verdict": "bad"})
         wait_until(lambda: json.loads(rapid("alerts", "list", DAY_OBS, "--json")))
-        rapid("alerts", "seen", 1)
+        rapid("alerts", "acknowledge", 1)
+        rapid("alerts", "silence", "no_image", "--for", "1h", "--reason", "Camera maintenance")
+        rapid("night", "pause", "--reason", "High humidity")
+        rapid("night", "resume")
         rapid("template", "build", "-e", f"{first}-{last}", "--min-exposures", 2)
         sky = sorted(folder.glob(f"raws/{DAY_OBS}/*_{FIRST_OF_NIGHT:06d}/*.fits"))
         rapid("catalogue", "learn", *sky, "--into", folder / "catalogue", "--calibs", folder / "data")
@@ -160,4 +177,5 @@ if __name__ == "__main__":
     wanted = parser.parse_args().folder.absolute()
     shutil.rmtree(wanted, ignore_errors=True)
     write(wanted)
+    save_calib_pixels(wanted / "data")
     leave_out(wanted)

@@ -12,10 +12,11 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.consdb_server import serve_consdb
-from tests.integration.rapid.publish.write_queues import MARKS, publishing, serve_metrics, settings_for
+from tests.integration.rapid.publish.write_queues import count_due, publishing, serve_metrics, settings_for
 from tests.support.waiting import wait_until
 
 DATA = Path(__file__).parent / "data"
+MARKS = "rapid:{LSSTCam}:publish_marks"
 
 
 @pytest.mark.parametrize("commit", sorted(path.name for path in DATA.iterdir()))
@@ -24,15 +25,15 @@ def test_the_queues_of_an_earlier_version_are_taken_over(commit, tmp_path):
     with EmbeddedValkey(tmp_path) as valkey, serve_consdb() as consdb, serve_metrics() as metrics:
         board = JobQueue(valkey.url, "LSSTCam")
         board.load()
-        with redis.Redis.from_url(valkey.url) as client:
-            client.hset(MARKS, mapping=json.loads((folder / "marks.json").read_text()))
+        if (folder / "marks.json").exists():  # Later releases keep the delivery state in the results store.
+            with redis.Redis.from_url(valkey.url) as client:
+                client.hset(MARKS, mapping=json.loads((folder / "marks.json").read_text()))
         settings = settings_for(folder, valkey.url, consdb, metrics)
         results = open_results(settings.results)
         ledger = DeliveryLedger(results.engine)
 
         def is_done() -> bool:
-            places = ledger.list_destinations()
-            return len(places) == 3 and not any(ledger.n_due(*place) for place in places)
+            return count_due(ledger) == [0, 0, 0]
 
         with publishing(settings):
             wait_until(is_done)

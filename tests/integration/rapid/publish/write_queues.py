@@ -10,7 +10,6 @@ unavailable, and exposures 4 and 5 wait.
 
 import argparse
 import asyncio
-import json
 import shutil
 import threading
 from collections.abc import Iterator
@@ -20,11 +19,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import redis
-
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from rapid.system.publish import run_publish
 from rapid.system.settings import RoleSettings, make_settings
@@ -33,7 +31,6 @@ from tests.support.records import make_result, make_summary
 from tests.support.waiting import wait_until
 
 DAY = 20261120
-MARKS = "rapid:{LSSTCam}:publish_marks"
 
 
 class MockMetricServer:
@@ -121,26 +118,29 @@ def publishing(settings: RoleSettings) -> Iterator[None]:
         loop.close()
 
 
+def count_due(ledger: DeliveryLedger) -> list[int]:
+    """Return the number of summaries that each destination lacks."""
+    return [ledger.n_due(*place) for place in ledger.list_destinations()]
+
+
 def write(folder: Path) -> None:
     """Write the folder."""
     hour_ago = datetime.now(UTC) - timedelta(hours=1)
     with TemporaryDirectory() as temporary, EmbeddedValkey(Path(temporary)) as valkey, serve_consdb() as consdb:
-        board, client = JobQueue(valkey.url, "LSSTCam"), redis.Redis.from_url(valkey.url, decode_responses=True)
+        board, results = JobQueue(valkey.url, "LSSTCam"), open_results(str(folder / "results.sqlite"))
         board.load()
+        ledger = DeliveryLedger(results.engine)
         with serve_metrics() as metrics, publishing(settings_for(folder, valkey.url, consdb, metrics)):
+            wait_until(lambda: count_due(ledger) == [0, 0, 0])
             metrics.refused = {f"{DAY}00002"}
             for seq_num in (1, 2, 3):
                 take(folder, board, seq_num, hour_ago)
-            taken = metrics.taken
-            wait_until(lambda: set(taken["influx"]) == {1, 2, 3} and set(taken["sasquatch"]) == {1, 3})
-            wait_until(lambda: len(consdb.rows) == 9 and list(folder.glob("sinks/sasquatch/dead/*.json")))
-            wait_until(lambda: len(client.hgetall(MARKS)) == 3)
+            wait_until(lambda: count_due(ledger) == [0, 0, 0])
             metrics.is_up, consdb.status = False, 503
             for seq_num in (4, 5):
                 take(folder, board, seq_num, datetime.now(UTC))
-            wait_until(lambda: len(list(folder.glob("sinks/*/waiting/*.json"))) == 4)
-        (folder / "marks.json").write_text(json.dumps(client.hgetall(MARKS), indent=1))
-        client.close()
+            wait_until(lambda: count_due(ledger) == [2, 2, 2])
+        results.close()
         board.close()
 
 
