@@ -113,6 +113,16 @@ class NightLog(SqlStore):
             _row_to_entry(row) for row in self._fetch(sa.select(night_log).where(*conditions).order_by(_COLUMNS.id))
         ]
 
+    def grading_entries(self, camera: str, *, first_day_obs: int = 0) -> list[LogEntry]:
+        """Return the entries in force that have a flag or an observer's grade, of a night and of all later ones."""
+        statement = sa.select(night_log).where(
+            _COLUMNS.camera == camera,
+            _COLUMNS.day_obs >= first_day_obs,
+            _COLUMNS.retracted_at.is_(None),
+            sa.or_(_COLUMNS.flag.is_not(None), _COLUMNS.verdict.is_not(None)),
+        )
+        return [_row_to_entry(row) for row in self._fetch(statement)]
+
     @staticmethod
     def _retract(
         connection: sa.Connection,

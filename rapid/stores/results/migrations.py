@@ -42,6 +42,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "index of the trends' days": None,
     "episodes, silences and states of nights": None,
     "features and baselines": None,
+    "forgotten fields and nights": None,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

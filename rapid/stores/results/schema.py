@@ -189,6 +189,17 @@ exposure_exclusion = camera_table(
     Index("ix_exposure_exclusion_rule", "rule"),
 )
 
+forgetting = camera_table(
+    "forgetting",
+    Column("subject", String(200), nullable=False),
+    Column("exposures", JSON, nullable=False),
+    Column("last_exposure", BigInteger, nullable=False),
+    *_history_columns(),
+    Index("ix_forgetting", "camera", "last_exposure"),
+)
+"""Fields and nights from which the verdict no longer learns. A row lists their exposures' ids, because reprocessing can
+change the field to which an exposure belongs."""
+
 exclusion_rule = camera_table(
     "exclusion_rule",
     Column("expression", String(1000), nullable=False),

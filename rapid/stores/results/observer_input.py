@@ -1,0 +1,137 @@
+"""What observers have said about exposures, as far as it changes what the verdict learns from them.
+
+An exposure teaches the baselines nothing if it is excluded, flagged, overridden or *forgotten*. Forgetting deletes
+nothing: it lists exposures, with an author and a time, and can be undone.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+from pydantic import Field
+
+from payloads.verdict.verdict import Judgement
+from rapid.documents import FrozenModel
+from rapid.stores.exclusions.bad_exposures import ALL_DETECTORS, SoftDeleteStore
+from rapid.stores.exclusions.decide import check_reason
+from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
+from rapid.stores.nightlog.models import collect_flags, collect_overrides
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.schema import exposure_exclusion, forgetting
+from rapid.stores.results.sql import add_row, row_to_fields, to_naive_utc
+
+_COLUMNS = forgetting.c
+
+
+@dataclass(frozen=True)
+class ObserverInput:
+    """The exposures on which observers have given their opinion, by exposure id."""
+
+    ignored: frozenset[int] = frozenset()
+    """Exposures that must teach the baselines nothing: wholly excluded, flagged, overridden or forgotten."""
+    accepted: frozenset[int] = frozenset()
+    """Exposures that an observer has overridden to Good. Like all overridden ones, they are also in `ignored`."""
+
+
+class Forgetting(FrozenModel):
+    """The exposures of a field or a night, from which the verdict no longer learns."""
+
+    id: int
+    subject: str = Field(description="What was forgotten, such as `night 20261120` or `field M13 in r`.")
+    n_exposures: int
+    reason: str = ""
+    author: str
+    created_at: datetime = Field(description="UTC.")
+    ended_by: str | None = None
+    ended_at: datetime | None = Field(default=None, description="When it was undone, UTC.")
+
+
+def read_observer_input(engine: sa.Engine, camera: str, *, first_day_obs: int = 0) -> ObserverInput:
+    """Return the observers' input on a camera's exposures. Input on nights before ``first_day_obs`` may be left out."""
+    entries = NightLog(engine).grading_entries(camera, first_day_obs=first_day_obs)
+    grades = collect_overrides(entries)
+    overridden = {
+        entry.exposure_id
+        for entry in entries
+        if entry.exposure_id is not None and entry.is_override and entry.verdict is grades.get(entry.exposure_id)
+    }
+    left_out = ForgettingStore(engine).excluded_or_forgotten(camera, first_day_obs=first_day_obs)
+    return ObserverInput(
+        ignored=left_out.union(overridden, collect_flags(entries)),
+        accepted=frozenset(exposure for exposure in overridden if grades[exposure] is Judgement.GOOD),
+    )
+
+
+class ForgettingStore(SoftDeleteStore):
+    """The forgotten fields and nights, in the results store."""
+
+    def forget(
+        self, camera: str, exposures: Iterable[int], *, subject: str, author: str, now: datetime, reason: str = ""
+    ) -> Forgetting:
+        """Forget at least one exposure. Later exposures of the same field or night are learned from as usual.
+
+        Raises
+        ------
+        ExclusionError
+            Raised if the reason is too long.
+        """
+        exposure_ids = sorted(exposures)
+        row = {
+            "camera": camera,
+            "subject": subject[:MAX_NAME_LENGTH],
+            "exposures": exposure_ids,
+            "last_exposure": exposure_ids[-1],
+            "reason": check_reason(reason) if reason.strip() else "",
+            "author": author[:MAX_NAME_LENGTH],
+            "created_at": to_naive_utc(now),
+        }
+        with self._begin("cannot write forgetting") as connection:
+            forgetting_id = add_row(connection, forgetting, row)
+        return self.get(camera, forgetting_id)
+
+    def undo(self, camera: str, forgetting_id: int, *, by: str, now: datetime) -> Forgetting:
+        """Learn from forgotten exposures again.
+
+        Raises
+        ------
+        NotFoundError, EndedAlreadyError
+            Raised if the camera has no such entry, or if it was undone before.
+        """
+        conditions = (_COLUMNS.camera == camera, _COLUMNS.id == forgetting_id)
+        n_ended = self._end(forgetting, *conditions, by=by, now=now, reason="")
+        entry = self.get(camera, forgetting_id)
+        if not n_ended:
+            raise EndedAlreadyError(f"{entry.ended_by} has already restored {entry.subject}", forgetting=entry.id)
+        return entry
+
+    def get(self, camera: str, forgetting_id: int) -> Forgetting:
+        """Return one entry; raises `NotFoundError`."""
+        return _row_to_forgetting(self._find(forgetting, camera, forgetting_id, what="forgotten field or night"))
+
+    def history(self, camera: str) -> list[Forgetting]:
+        """Return everything that was forgotten, also if it was undone, newest first."""
+        rows = self._fetch(sa.select(forgetting).where(_COLUMNS.camera == camera).order_by(_COLUMNS.id.desc()))
+        return [_row_to_forgetting(row) for row in rows]
+
+    def excluded_or_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
+        """Return the exposures that are forgotten, or excluded for all detectors."""
+        first_exposure, exclusion = first_day_obs * 100_000, exposure_exclusion.c
+        excluded = sa.select(exclusion.exposure).where(
+            exclusion.camera == camera,
+            exclusion.exposure >= first_exposure,
+            exclusion.detector == ALL_DETECTORS,
+            exclusion.ended_at.is_(None),
+        )
+        forgotten = sa.select(_COLUMNS.exposures).where(
+            _COLUMNS.camera == camera, _COLUMNS.last_exposure >= first_exposure, _COLUMNS.ended_at.is_(None)
+        )
+        return frozenset(row.exposure for row in self._fetch(excluded)).union(
+            *(row.exposures for row in self._fetch(forgotten))
+        )
+
+
+def _row_to_forgetting(row: sa.Row[Any]) -> Forgetting:
+    fields = row_to_fields(row) | {"n_exposures": len(row.exposures)}
+    return Forgetting.model_validate({name: fields[name] for name in Forgetting.model_fields})
