@@ -19,6 +19,11 @@ def acl(
         typer.Option("--camera", help="Camera whose Redis keys the users may access; may be repeated."),
     ] = None,
     roles: Annotated[list[str] | None, typer.Option("--role", help="Only this role; may be repeated.")] = None,
+    has_neighbours: Annotated[
+        bool,
+        typer.Option("--neighbours", help="Also admit OCPS and RubinTV, which send a password without a user name."),
+    ] = False,
+    output: Annotated[Path | None, typer.Option("--output", help="Write to this file instead of printing.")] = None,
 ) -> None:
     """Print an ACL file for Redis or Valkey, with one user per role.
 
@@ -27,17 +32,22 @@ def acl(
     Then start the server with --aclfile users.acl, and each role with its own user in the URL:
     RAPID_REDIS_URL=redis://rapid-worker:PASSWORD@host:6379/0
     """
-    from rapid.board.dispatch.users import ROLES, read_acl_rules, render_users
+    from rapid.board.dispatch.users import NEIGHBOURS, ROLES, read_acl_rules, render_users
     from rapid.definitions.camera.store import load_camera
     from rapid.system.settings import make_settings
 
-    selected_roles = roles or list(ROLES)
+    selected_roles = [*(roles or ROLES), *([NEIGHBOURS] if has_neighbours else [])]
     camera_names = [load_camera(name).name for name in cameras or [make_settings().camera]]
     for role in selected_roles:
         read_acl_rules(role, camera_names[0])  # rejects an unknown role before any password is written
-    print(
-        render_users(camera_names, {role: _read_or_create_password(passwords, role) for role in selected_roles}), end=""
-    )
+    text = render_users(camera_names, {role: _read_or_create_password(passwords, role) for role in selected_roles})
+    if output is None:
+        print(text, end="")
+        return
+    try:
+        output.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise ConfigurationError("output", f"{output}: {error.strerror}") from error
 
 
 def _read_or_create_password(folder: Path, role: str) -> str:

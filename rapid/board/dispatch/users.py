@@ -14,6 +14,9 @@ from rapid.errors import ConfigurationError, NotFoundError
 
 ROLES = ("head", "worker", "gather", "publish", "ingest", "display", "script", "rubintv", "operator", "admin")
 
+NEIGHBOURS = "neighbours"
+"""The role of the observatory's programs that log in with a password alone. It has a user only if it is asked for."""
+
 MIN_PASSWORD_LENGTH = 16
 """Minimum length of a password. It must be long, because Redis does not throttle attempts to guess it."""
 
@@ -25,8 +28,10 @@ def user_name(role: str) -> str:
     --------
     >>> user_name("worker")
     'rapid-worker'
+    >>> user_name(NEIGHBOURS)
+    'default'
     """
-    return f"rapid-{role}"
+    return "default" if role == NEIGHBOURS else f"rapid-{role}"
 
 
 def make_caseless_pattern(name: str) -> str:
@@ -50,8 +55,8 @@ def read_acl_rules(role: str, instrument: str) -> list[str]:
     ConfigurationError
         Raised if the instrument's name cannot be part of a key.
     """
-    if role not in ROLES:
-        raise NotFoundError("role", role, ", ".join(ROLES))
+    if role not in (known_roles := (*ROLES, NEIGHBOURS)):
+        raise NotFoundError("role", role, ", ".join(known_roles))
     text = (resources.files("rapid.board.dispatch") / "acl" / f"{role}.acl").read_text(encoding="utf-8")
     rules = re.findall(r"\(.*?\)|\S+", re.sub(r"(?m)^#.*", "", text))  # a selector in brackets is one rule
     # $PREFIX is directly followed by the rest of the key, so it is replaced as a substring.
@@ -78,7 +83,7 @@ def render_users(instruments: list[str], passwords: Mapping[str, str]) -> str:
     NotFoundError
         Raised for a role that has no user.
     """
-    lines = ["user default off resetpass resetkeys resetchannels nocommands"]
+    lines = [] if NEIGHBOURS in passwords else ["user default off resetpass resetkeys resetchannels nocommands"]
     for role, password in passwords.items():
         if len(password) < MIN_PASSWORD_LENGTH or re.search(r"\s", password):
             raise ConfigurationError(
