@@ -42,6 +42,7 @@ class ButlerPipelineConfig(PayloadConfig):
         "whenever software or configuration change.",
     )
     keep: tuple[str, ...] | None = Field(default=None, description="Dataset types to write; by default, all.")
+    n_cores: int = Field(default=1, ge=1, description="Number of cores that a task may use, if it can use several.")
     ingest_wait_s: float = Field(default=20.0, ge=0, description="Timeout for the ingest of a raw [s].")
     max_snaps: int = Field(
         default=2, ge=1, description="Maximum number of exposures that are combined as the snaps of a visit."
@@ -87,6 +88,7 @@ class ButlerPipeline:
             output_run=config.output_run,
             output_chain=config.output_chain,
             keep=config.keep,
+            n_cores=config.n_cores,
         )
 
     def warm_up(self) -> None:

@@ -105,6 +105,8 @@ class RepositoryPipeline:
         configuration gets a run of its own.
     keep
         Dataset types to write there; None for all.
+    n_cores
+        Number of cores that a task may use.
     """
 
     def __init__(
@@ -117,6 +119,7 @@ class RepositoryPipeline:
         output_run: str = "",
         output_chain: str = "",
         keep: Sequence[str] | None = None,
+        n_cores: int = 1,
     ) -> None:
         self._repository = repository
         self._uri = pipeline
@@ -127,6 +130,7 @@ class RepositoryPipeline:
         self._run: OutputRun | None = None
         self._warning: str | None = None
         self._kept_types = keep
+        self._n_cores = n_cores
         self._loaded: LoadedPipeline | None = None
         self._butler: Any = None
         self._memory_butler: Any = None
@@ -295,6 +299,7 @@ class RepositoryPipeline:
         self._memory_butler.pruneDatasets([ref for ref in refs if ref.datasetType.name != log_name])
 
     def _execute(self, node: Any, quantum: Any, outputs: Outputs) -> None:
+        from lsst.pipe.base import ExecutionResources
         from lsst.pipe.base.single_quantum_executor import SingleQuantumExecutor
 
         executor = SingleQuantumExecutor(
@@ -303,6 +308,7 @@ class RepositoryPipeline:
             limited_butler_factory=lambda _: self._memory_butler,
             assume_no_existing_outputs=True,
             raise_on_partial_outputs=False,
+            resources=ExecutionResources(num_cores=self._n_cores),
         )
         self._tasks[node.label].emptyMetadata()  # left from the previous exposure
         begin = _cpu_time_s()

@@ -1,29 +1,64 @@
 """Send our wavefront fits to the chained Butler collection that the observatory's active optics system (MTAOS) polls.
 
 It is separate from the destination `rapid.publish.butler`, so that the tables are not queued behind large images.
+
+MTAOS waits until it has a table for every corner. So a corner without a wavefront gets a table without values, whether
+the other tables come from our fit or from the observatory's ``ts_wep``.
 """
 
 import json
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+
+import structlog
 
 from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
 from payloads.focus.pairs import FocusSide
 from rapid.board.requests.models import PROMPT
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
-from rapid.outside.butler.zernike_tables import ZernikeTables, zernike_table
+from rapid.outside.butler.zernike_tables import SET_POINT_DATASET_TYPE, ZernikeTables, zernike_table
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
+from rapid.stores.results.models import CalibRecord, DetectorResult, DetectorState, ExposureSummary
+
+log = structlog.get_logger()
 
 MAX_WAVEFRONT_AGE = timedelta(hours=1)
 """Maximum age of a wavefront that is sent. Tables of older exposures would hide those that the collection already has."""
+
+SET_POINT_NOTE = (
+    f"The tables are relative to the telescope's design, not to the repository's {SET_POINT_DATASET_TYPE}. "
+    "Use ts_wep to close the loop."
+)
+
+
+def list_corners(camera: Camera) -> dict[int, list[int]]:
+    """Return the halves of each corner sensor, by its extra-focal half, under which its table is stored."""
+    halves = [detector for detector in camera.detectors if detector.purpose is DetectorPurpose.WAVEFRONT]
+    return {extra.id: [half.id for half in halves if half.raft == extra.raft] for extra in halves if extra.z_mm < 0}
+
+
+def find_ended_corners(summary: ExposureSummary) -> list[int]:
+    """Return the corners for which a wavefront pipeline has done all it can, with or without a result."""
+    # RubinTV's admin page selects pipelines by names such as aos_tie.
+    is_wavefront = summary.pipeline.startswith(("wavefront", "aos_")) or REPORT_PRODUCT in summary.products
+    if not is_wavefront or summary.is_in_progress:
+        return []
+    # A postponed job is run when MTAOS asks for it. A raw that is late for the first summary usually still arrives.
+    open_states = {DetectorState.SUPERSEDED} | ({DetectorState.WAITING} if summary.version == 1 else set())
+    states_by_corner = {
+        corner: {summary.detectors[half].state for half in halves if half in summary.detectors}
+        for corner, halves in list_corners(load_camera(summary.camera)).items()
+    }
+    return [corner for corner, states in states_by_corner.items() if states and not states & open_states]
 
 
 class ActiveOptics(ResultsDestination):
@@ -44,21 +79,27 @@ class ActiveOptics(ResultsDestination):
         self.outbox = {"n_parallel": 1, "pause_max_s": 5.0, "max_age_s": MAX_WAVEFRONT_AGE.total_seconds()}
         self._root, self._chain, self._products = root, chain, products
         self._tables: ZernikeTables | None = None
+        self._notes: list[str] = []
         # The Butler is not thread-safe, and an outbox uses several threads.
         self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
 
+    @property
+    def notes(self) -> list[str]:
+        """A warning if our fit would drive the telescope to another set point than the observatory's."""
+        return self._notes
+
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
-        """Return the wavefront fit of a recent summary of the night's processing or of a request; None for reprocessing."""
-        key = summary.products.get(REPORT_PRODUCT)
-        if key is None or not (summary.run == PROMPT or summary.run.startswith("request-")):
+        """Return the fit and the ended corners of a recent summary of the night or of a request; None for reprocessing."""
+        key, corners = summary.products.get(REPORT_PRODUCT), find_ended_corners(summary)
+        if not (key or corners) or not (summary.run == PROMPT or summary.run.startswith("request-")):
             return None
         if summary.gathered_at is None or datetime.now(UTC) - as_utc(summary.gathered_at) > MAX_WAVEFRONT_AGE:
             return None
         # MTAOS looks for the tables of a pair under its extra-focal exposure.
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
         visit = summary.metrics.get(PARTNER_METRIC, summary.exposure) if is_intra_focal else summary.exposure
-        document = {"camera": summary.camera, "visit": visit, "run": summary.run}
-        return json.dumps({**document, "report": json.loads(self._products.get(key))}).encode()
+        document = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
+        return json.dumps({**document, "report": key and json.loads(self._products.get(key))}).encode()
 
     def calib_payload(self, records: list[CalibRecord]) -> None:
         """Return nothing, because MTAOS gets no calibs."""
@@ -74,6 +115,10 @@ class ActiveOptics(ResultsDestination):
             Raised if the repository is unavailable.
         """
         self._butler_thread.submit(self._put, data).result()
+
+    def complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
+        """Give a table without values to each of these detectors that has none. Raises as `send` does."""
+        self._butler_thread.submit(self._complete, camera, visit, detectors).result()
 
     def prepare(self, camera: str) -> None:  # noqa: ARG002 - the repository has all cameras
         """Open the repository before the first exposure, and create the chained collection, which MTAOS needs at once."""
@@ -92,11 +137,24 @@ class ActiveOptics(ResultsDestination):
         return self._tables
 
     def _put(self, data: bytes) -> None:
-        document, store = json.loads(data), self._open()
+        document = json.loads(data)
         camera, visit = load_camera(document["camera"]), document["visit"]
-        report = JointReport.model_validate(document["report"])
-        with convert_transient_errors():
-            if not store.has_visit(camera.name, visit):
-                raise DeferredError(f"the repository does not have the visit {visit} yet")
+        if document["report"]:
+            report = JointReport.model_validate(document["report"])
             tables = {find_site_detector(camera, site).id: zernike_table(report, site) for site in report.sites}
-            store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)
+            with convert_transient_errors():
+                store = self._open_with_visit(camera.name, visit)
+                store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)
+                self._notes = [SET_POINT_NOTE] if store.has_set_point() else []
+        self._complete(camera.name, visit, document["corners"])
+
+    def _complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
+        with convert_transient_errors():
+            if missing := self._open_with_visit(camera, visit).complete(camera, visit, detectors):
+                log.warning("no wavefront for the active optics", exposure_id=visit, detectors=missing)
+
+    def _open_with_visit(self, camera: str, visit: int) -> ZernikeTables:
+        store = self._open()
+        if not store.has_visit(camera, visit):
+            raise DeferredError(f"the repository does not have the visit {visit} yet")
+        return store

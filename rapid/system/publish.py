@@ -1,7 +1,7 @@
 """Assemble and run the publish role, and publish past nights."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +17,7 @@ from rapid.system.store_watch import make_results_probe
 
 if TYPE_CHECKING:
     from rapid.board.control.store import AsyncControlStore
+    from rapid.board.dispatch.board import AsyncJobQueue
     from rapid.board.dispatch.leadership import Leadership
     from rapid.board.publishing.status import PublishStatus
     from rapid.definitions.camera.models import Camera
@@ -163,6 +164,26 @@ def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ResultsDes
     return ActiveOptics(settings.publish_aos, chain, open_products(settings.products))
 
 
+def _watch_wavefront_requests(
+    settings: RoleSettings,
+    destinations: "list[ResultsDestination]",
+    job_queue: "AsyncJobQueue",
+    camera: "Camera",
+    leadership: "Leadership",
+) -> list[Coroutine[Any, Any, None]]:
+    """Return the task that answers overdue requests of the active optics, in a list, if that is a destination."""
+    if not settings.publish_aos:
+        return []
+    from rapid.publish.active_optics import ActiveOptics
+    from rapid.publish.active_optics_requests import RequestDeadlines
+
+    return [
+        RequestDeadlines(destination, job_queue, camera, may_send=leadership.is_held).run()
+        for destination in destinations
+        if isinstance(destination, ActiveOptics)
+    ]
+
+
 def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
     """Return the maximum age of undelivered results, if the user has set one. By default they wait indefinitely."""
     max_age_s = settings.publish_max_age_s
@@ -207,11 +228,9 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             metrics=metrics,
             may_send=leadership.is_held,
         )
+        destinations = list(_make_destinations(settings, camera, results))
         deliveries = [
-            *(
-                deliver(destination, **_make_max_age_options(settings))
-                for destination in _make_destinations(settings, camera, results)
-            ),
+            *(deliver(destination, **_make_max_age_options(settings)) for destination in destinations),
             *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
         ]
         alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
@@ -237,7 +256,8 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         for delivery in deliveries:
             delivery.on_row = publisher.record_row
         control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
-        async with background_tasks(witness.follow(control)):
+        request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
+        async with background_tasks(witness.follow(control), *request_deadlines):
             probes = [make_results_probe(results)]
             await run_with_health(
                 settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes

@@ -281,3 +281,13 @@ def test_mask_planes_get_our_bit_numbers():
     bit = {name: 1 << number for name, number in MASK_PLANES.items()}
     expected = [[bit["BAD"], bit["SAT"], bit["CR"]], [0, bit["DETECTED"], bit["BAD"] | bit["DETECTED"] | bit["CR"]]]
     assert renumber_planes(mask, bits).tolist() == expected
+
+
+def test_tasks_are_told_how_many_cores_they_may_use(repository):
+    quick = payload(repository, n_cores=4)
+    quick.warm_up()
+    task, seen = quick._pipeline._tasks["peaks"], []
+    run_quantum = task.runQuantum
+    task.runQuantum = lambda context, *refs: (seen.append(context.resources.num_cores), run_quantum(context, *refs))
+    quick.run(make_frame(None))
+    assert seen == [4]

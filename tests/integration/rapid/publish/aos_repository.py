@@ -10,7 +10,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.publish.active_optics import ActiveOptics
 from rapid.publish.messages import OutboxMessage
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.models import DetectorStatus, ExposureSummary
 from tests.support.records import make_summary
 
 CHAIN = "LSSTCam/runs/quickLook"
@@ -54,3 +54,9 @@ class AosRepository:
 
     def send(self, summary: ExposureSummary) -> None:
         self.destination.send(OutboxMessage("wavefront", lambda: None), self.destination.payload(summary, []))
+
+
+def corner_states(state: str = "finished", **states_by_name: str) -> dict[int, DetectorStatus]:
+    """Return the states of the eight halves of the corner sensors."""
+    halves = (detector for detector in load_camera("LSSTCam").detectors if "_SW" in detector.name)
+    return {half.id: DetectorStatus(state=states_by_name.get(half.name, state)) for half in halves}

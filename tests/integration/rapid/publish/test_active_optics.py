@@ -5,13 +5,16 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 import pytest
-from lsst.daf.butler import Butler
+from lsst.daf.butler import Butler, DatasetType
 
 from payloads.focus.joint_documents import NOLL_INDICES, PARTNER_METRIC, JointReport, SiteWavefront
+from rapid.outside.butler.zernike_tables import make_placeholder_table
+from rapid.publish.active_optics import SET_POINT_NOTE, find_ended_corners
 from rapid.publish.delivery import Delivery
 from rapid.publish.messages import DeferredError
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
 from tests.support.deliver import deliver
+from tests.support.records import make_summary
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
 VISIT = 2026112000007
@@ -89,3 +92,61 @@ def test_the_tables_of_a_pair_belong_to_its_extra_focal_exposure(repository):
     }
     repository.send(repository.summary_with(make_report(sites={"R22_S11": (0.0, 0.0)}), 8, **intra))
     assert list(read_um(repository)) == [94]
+
+
+def test_a_corner_without_a_wavefront_gets_a_table_without_values_until_it_has_one(repository):
+    repository.define_visit(VISIT)
+    ended = {"detectors": corner_states()}
+    repository.send(repository.summary_with(make_report(), 7, products={}, **ended))  # no corner has a donut
+    assert np.isnan(list(read_um(repository).values())).all()
+    assert sorted(read_um(repository)) == [191, 195, 199, 203]
+    three_corners = {name: angles for name, angles in CORNERS.items() if name != "R04"}
+    repository.send(repository.summary_with(make_report(sites=three_corners), 7, run="request-1-0", **ended))
+    assert [detector for detector, values in read_um(repository).items() if np.isnan(values).all()] == [195]
+    repository.send(repository.summary_with(make_report(), 7, run="request-2-0", **ended))
+    repository.destination.complete("LSSTCam", VISIT, [191, 195, 199, 203])
+    assert np.isfinite(list(read_um(repository).values())).all()
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"detectors": corner_states("failed")}, [191, 195, 199, 203]),
+        ({"detectors": corner_states(R00_SW1="quarantined", R04_SW0="excluded")}, [191, 195, 199, 203]),
+        ({"detectors": corner_states(R00_SW1="running")}, []),
+        ({"detectors": corner_states(R00_SW1="superseded")}, [195, 199, 203]),
+        ({"detectors": corner_states(R00_SW1="waiting")}, [195, 199, 203]),
+        ({"detectors": corner_states(R00_SW1="waiting"), "version": 2}, [191, 195, 199, 203]),
+        ({"detectors": corner_states(), "pipeline": "aos_tie"}, [191, 195, 199, 203]),
+        ({"detectors": corner_states(), "pipeline": "donut"}, []),
+        ({"pipeline": "wavefront_fam"}, []),
+    ],
+)
+def test_a_corner_has_ended_when_no_result_can_be_expected_any_more(changes, expected):
+    assert find_ended_corners(make_summary(7, **{"pipeline": "wavefront"} | changes)) == expected
+
+
+def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
+    terms = [*range(4, 20), *range(22, 27)]
+    repository.define_visit(VISIT)
+    repository.destination.complete("LSSTCam", VISIT, [195])
+    with Butler.from_config(repository.root, run="ts_wep", instrument="LSSTCam") as butler:
+        butler.collections.prepend_chain(CHAIN, "ts_wep")
+        butler.put(make_placeholder_table("LSSTCam", terms), "zernikes", visit=VISIT, detector=191)
+        repository.send(repository.summary_with(make_report(), 7, products={}, detectors=corner_states()))
+        refs = butler.query_datasets("zernikes", CHAIN)
+        assert [butler.get(ref).meta["noll_indices"] for ref in refs] == 4 * [terms]
+        assert [ref.dataId["detector"] for ref in refs if ref.run == "ts_wep"] == [191]
+
+
+def test_the_status_warns_if_the_observatory_has_another_set_point_than_our_fit(repository):
+    repository.define_visit(VISIT)
+    repository.send(repository.summary_with(make_report(), 7))
+    assert repository.destination.notes == []
+    with Butler.from_config(repository.root, writeable=True) as butler:
+        dimensions = butler.dimensions.conform(["detector", "physical_filter"])
+        butler.registry.registerDatasetType(
+            DatasetType("intrinsicZernikes", dimensions, "IsrCalib", isCalibration=True)
+        )
+    repository.send(repository.summary_with(make_report(), 7))
+    assert repository.destination.notes == [SET_POINT_NOTE]

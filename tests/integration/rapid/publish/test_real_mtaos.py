@@ -9,7 +9,7 @@ import logging
 import os
 import sys
 import types
-from contextlib import closing
+from contextlib import closing, nullcontext
 from pathlib import Path
 from unittest.mock import MagicMock
 
@@ -22,7 +22,8 @@ from payloads.focus.joint_documents import STAMPS_PRODUCT, JointReport
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.definitions.camera.store import load_camera
-from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
+from tests.integration.rapid.publish.test_active_optics import CORNERS, make_report
 from tests.support.corner_frames import corner_frames
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
@@ -74,6 +75,42 @@ def measure(telescope: batoid.Optic, rotator_deg: float, rng: np.random.Generato
     return fit_sites(files)[0]
 
 
+def make_model(mtaos, repository: AosRepository):
+    """Return MTAOS's model with the summit's settings (lsst-ts/ts_config_mttcs, a0ca6d9)."""
+    model = mtaos.Model.__new__(mtaos.Model)
+    vars(model).update(
+        log=logging.getLogger("mtaos"), data_path=repository.root, run_name=CHAIN, extra_id=None,
+        zernike_table_name="zernikes", zernike_column_pattern="deviation_columns", num_expected_tables=4,
+        num_expected_tables_min=4,
+    )  # fmt: skip
+    return model
+
+
+@pytest.mark.parametrize("n_measured", [3, 0])
+async def test_mtaos_does_not_wait_for_corners_without_donuts(observatory, tmp_path, n_measured):
+    mtaos, ofc = observatory
+    repository = AosRepository(tmp_path)
+    report = make_report(sites=dict(list(CORNERS.items())[:n_measured]))
+    summary = repository.summary_with(report, 7, detectors=corner_states())
+    repository.define_visit(summary.exposure)
+    with closing(repository.destination):
+        repository.send(summary)
+    model, collection = make_model(mtaos, repository), mtaos.WavefrontCollection("deviation_columns", 1)
+    model.intra_id = summary.exposure
+    collection.append(*await model._poll_butler_outputs("lsst", timeout=1.0, poll_interval=0.0))
+    collection.pop()
+    by_sensor = collection.getListOfWavefrontErrorAvgInTakenData()
+    sensor_ids, terms, wavefronts_um = model.get_sensor_ids_wfe_from_data_container(by_sensor)
+    assert (len(sensor_ids), np.isfinite(wavefronts_um).all(axis=1).sum()) == (4, n_measured)
+
+    controller = ofc.OFC(ofc.OFCData("lsst"))
+    controller.ofc_data.zn_selected = terms[0]
+    with nullcontext() if n_measured else pytest.raises(ValueError, match="not enough values"):
+        controller.calculate_corrections(wavefronts_um, sensor_ids, "r", rotation_angle=0.0)
+    assert np.isfinite(controller.lv_dof).all()
+    assert controller.lv_dof.any() == bool(n_measured)
+
+
 @pytest.mark.slow("traces and fits the donuts of three exposures")
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("rotator_deg", [0.0, 60.0])
@@ -101,12 +138,7 @@ async def test_the_loop_corrects_a_defocused_and_decentred_camera(observatory, t
     assert estimate_um(np.array(traced)[:, 4:], 0.0) == pytest.approx(offset_um, rel=0.2)
 
     repository, rng = AosRepository(tmp_path), np.random.default_rng(1)
-    model = mtaos.Model.__new__(mtaos.Model)
-    vars(model).update(
-        log=logging.getLogger("mtaos"), data_path=repository.root, run_name=CHAIN, extra_id=None,
-        zernike_table_name="zernikes", zernike_column_pattern="deviation_columns", num_expected_tables=4,
-        num_expected_tables_min=4,
-    )  # fmt: skip
+    model = make_model(mtaos, repository)
     with closing(repository.destination):
         for seq_num in (1, 2, 3):
             summary = repository.summary_with(measure(misaligned(offset_um, rotator_deg), rotator_deg, rng), seq_num)

@@ -1,0 +1,95 @@
+"""A request of the active optics gets its tables even if no worker ever runs it."""
+
+import asyncio
+from contextlib import closing
+
+import pytest
+import redis
+from lsst.daf.butler import Butler
+
+from rapid.base.runtime.tasks import background_tasks
+from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.board.requests.pushed import read_pushed
+from rapid.board.requests.store import AsyncRequestQueue
+from rapid.definitions.camera.store import load_camera
+from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_tables
+from tests.integration.rapid.head.requests.conftest import exposure
+from tests.integration.rapid.head.requests.test_pushed import next_record
+from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.support.waiting import TIMEOUT_S
+
+CAMERA = load_camera("LSSTCam")
+CORNERS = [191, 195, 199, 203]
+VISIT = exposure(7)
+
+
+@pytest.fixture
+def repository(tmp_path):
+    created = AosRepository(tmp_path)
+    created.destination.prepare("LSSTCam")
+    with closing(created.destination):
+        yield created
+
+
+@pytest.fixture
+async def summit(stage):
+    """Yield a head of LSSTCam, without workers."""
+    harness = type(stage)(CAMERA, stage.url, stage.results)
+    await harness.become_leader()
+    yield harness
+    await harness.close()
+
+
+def list_tables(repository: AosRepository) -> list[int]:
+    with Butler.from_config(repository.root, collections=[CHAIN], instrument="LSSTCam") as butler:
+        return sorted(ref.dataId["detector"] for ref in butler.query_datasets("zernikes", explain=False))
+
+
+def push(summit) -> None:
+    with redis.Redis.from_url(summit.url) as client:
+        client.lpush("LSSTCam-FROM-OCS_CWFS", VISIT)
+
+
+async def test_a_request_without_raws_is_answered_at_its_deadline_by_the_active_publisher(summit, repository):
+    push(summit)
+    (record,) = await next_record(summit)
+    assert not record.state.is_final
+
+    def watch(*, deadline_s: float, is_active: bool = True) -> RequestDeadlines:
+        options = {"may_send": lambda: is_active, "deadline_s": deadline_s}
+        return RequestDeadlines(repository.destination, summit.board, CAMERA, **options)
+
+    overdue = watch(deadline_s=0.0)
+    await overdue.answer_due()  # the repository does not have the visit yet
+    repository.define_visit(VISIT)
+    await watch(deadline_s=250.0).answer_due()
+    await watch(deadline_s=0.0, is_active=False).answer_due()
+    assert list_tables(repository) == []
+    await overdue.answer_due()
+    assert list_tables(repository) == CORNERS
+
+
+async def test_a_refused_request_is_answered_at_once(summit, repository, monkeypatch):
+    repository.define_visit(VISIT)
+    await summit.kill()
+    await summit.become_leader(max_open=0)
+    loop, is_answered, complete = asyncio.get_running_loop(), asyncio.Event(), repository.destination.complete
+    monkeypatch.setattr(
+        repository.destination, "complete", lambda *what: (complete(*what), loop.call_soon_threadsafe(is_answered.set))
+    )
+    deadlines = RequestDeadlines(repository.destination, summit.board, CAMERA, may_send=lambda: True, deadline_s=250.0)
+    async with background_tasks(deadlines.run()):
+        push(summit)
+        await asyncio.wait_for(is_answered.wait(), TIMEOUT_S)
+    assert len(await AsyncRequestQueue(summit.board.connection, "LSSTCam").recent(refused=True)) == 1
+    assert list_tables(repository) == CORNERS
+
+
+@pytest.mark.parametrize(
+    ("kind", "seq_nums", "n_tables"), [("CWFS", [7], 4), ("DONUTPAIR", [8, 7], 189), ("FOCUSSWEEP", [5, 6, 7], None)]
+)
+def test_the_awaited_tables_are_those_that_mtaos_polls_for(kind, seq_nums, n_tables):
+    spec = read_pushed(kind, ",".join(str(exposure(seq_num)) for seq_num in seq_nums).encode())
+    record = RequestRecord(request_id="1-0", camera="LSSTCam", state=RequestState.WAITING, spec=spec, source="ocs")
+    awaited = find_awaited_tables(record, CAMERA)
+    assert (awaited and (awaited.visit, len(awaited.detectors))) == (n_tables and (VISIT, n_tables))
