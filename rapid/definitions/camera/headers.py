@@ -132,6 +132,9 @@ class HeaderKeys(FrozenModel):
     exposure_time_s: HeaderKey | None = None
     object_name: HeaderKey | None = None
     focus: FocusKey | None = Field(default=None, description="Position of the focuser, for focus sweeps.")
+    defocus: HeaderKey | None = Field(
+        default=None, description="A defocus that the observer has requested, as an offset in any unit or as a flag."
+    )
     gain: GainKey | None = None
     ra: AngleKey | None = None
     dec: HeaderKey | None = None
