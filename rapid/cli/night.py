@@ -32,6 +32,7 @@ def report(
 
     Example: rapid night report 20261120 --camera LSSTCam --html report.html
     """
+    from rapid.stores.nightlog.hindsight import judge_with_hindsight
     from rapid.stores.nightlog.page import render_report
     from rapid.stores.nightlog.report import night_report
     from rapid.stores.nightlog.thumbnails import make_thumbnails
@@ -39,7 +40,10 @@ def report(
 
     with Stores(camera, data=data) as stores:
         day_obs = day_obs or find_newest_night(stores)
-        report_data = night_report(stores.camera, stores.results, day_obs)
+        hindsight = judge_with_hindsight(
+            stores.results, stores.camera.name, day_obs, requirements=stores.settings.requirements
+        )
+        report_data = night_report(stores.camera, stores.results, day_obs, hindsight=hindsight)
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
         thumbnails = make_thumbnails(report_data.story, open_products(stores.settings.products))
@@ -58,6 +62,11 @@ def report(
     fault_periods = report_data.story
     for period in fault_periods:
         print(f"  {period.line} ({period.first:06d} to {period.last:06d})")
+    for regraded in report_data.regraded:
+        reason = f" {one_line(regraded.reason)}" if regraded.reason else ""
+        print(
+            f"  {regraded.seq_num:06d} is {regraded.grade.word} with hindsight, and was {regraded.grade_at_the_time.word} at the time.{reason}"
+        )
     for count in report_data.counts:
         print(f"  {count.n:5d} {count.image_type:10} {count.physical_filter or '-':8} {count.exposure_time_s:9.1f} s")
     for statistics in report_data.quality:

@@ -81,6 +81,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, ServedCamera, make_other_camera_settings
 from rapid.errors import MAX_NAME, ConfigurationError, RapidError
 from rapid.stores.exclusions.store import ExclusionStore
+from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.orders.store import ClusterOrderStore
@@ -316,10 +317,12 @@ def create_app(
     )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
     app.include_router(calibration_routes(reader, results, settings.run))
+    hindsight = HindsightCache(results, camera.name, requirements=settings.requirements)
     app.include_router(
-        report_routes(reader, results, products, settings.run), dependencies=[Depends(make_url_validator(archive))]
+        report_routes(reader, results, products, run=settings.run, hindsight=hindsight),
+        dependencies=[Depends(make_url_validator(archive))],
     )
-    app.include_router(handover_routes(settings, archive, reader, results, control_store))
+    app.include_router(handover_routes(settings, archive, reader, results, control_store, hindsight))
     app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))
     app.include_router(monitoring_page_routes(settings, archive))
     app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))

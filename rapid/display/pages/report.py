@@ -9,6 +9,7 @@ from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
+from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.page import render_report
@@ -20,14 +21,19 @@ from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
 
-def report_routes(reader: EventReader, results: ResultsStore, products: ProductsStore, run: str) -> APIRouter:
+def report_routes(
+    reader: EventReader, results: ResultsStore, products: ProductsStore, *, run: str, hindsight: HindsightCache
+) -> APIRouter:
     """Return the routes of night reports."""
     router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
+
+    def make_report(day_obs: int) -> NightReport:
+        return night_report(reader.camera, results, day_obs, run=run, hindsight=hindsight.get(day_obs))
 
     @router.get("/api/nights/{day_obs}/report", summary="The report of a night")
     async def report(day_obs: DayObs) -> NightReport:
         """Return the current report: efficiency, counts, quality, missing results, calibrations, comments."""
-        report_data = await reader.query_results(lambda: night_report(reader.camera, results, day_obs, run=run))
+        report_data = await reader.query_results(lambda: make_report(day_obs))
         return report_data.model_copy(update={"story": await prune_story(products, report_data.story)})
 
     @router.get("/api/nights/{day_obs}/story", summary="The fault periods of a night")
@@ -48,7 +54,7 @@ def report_routes(reader: EventReader, results: ResultsStore, products: Products
         is_download = url_parameters.values.get("download") == "true"
 
         def render() -> str:
-            report_data = night_report(reader.camera, results, day_obs, run=run)
+            report_data = make_report(day_obs)
             return render_report(
                 report_data,
                 # A saved page is opened elsewhere, so its links must be absolute.

@@ -17,19 +17,31 @@ from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
 from rapid.stores.nightlog.handover import make_handover, measured_transparency, read_exclusions
+from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.nightlog.models import collect_flags, collect_overrides
 from rapid.stores.nightlog.night import NOT_MISSING, Night, load_compact_exposure_summaries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
-from rapid.stores.nightlog.report_models import FailureCount, MissingReport, NightReport
+from rapid.stores.nightlog.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import CalibRecord, DetectorState, ExposureSummary, QuarantineRecord
 from rapid.stores.results.store import ResultsStore
 
 
 def night_report(
-    camera: Camera, results: ResultsStore, day_obs: int, *, run: str = "prompt", now: datetime | None = None
+    camera: Camera,
+    results: ResultsStore,
+    day_obs: int,
+    *,
+    run: str = "prompt",
+    now: datetime | None = None,
+    hindsight: Hindsight | None = None,
 ) -> NightReport:
     """Return the current report of a night; it is empty for a night without exposures.
+
+    Parameters
+    ----------
+    hindsight
+        The verdicts to report in place of the stored ones; None for the stored ones.
 
     Raises
     ------
@@ -37,10 +49,9 @@ def night_report(
         Raised if the results store is unavailable.
     """
     now = now or datetime.now(UTC)
-    summaries = [
-        _with_transparency(summary)
-        for summary in load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
-    ]
+    hindsight = hindsight or Hindsight()
+    stored_summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
+    summaries = [_with_transparency(summary) for summary in hindsight.revise(stored_summaries)]
     failures = results.failures(camera.name, day_obs=day_obs, limit=None)
     quarantined_raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
     comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
@@ -72,6 +83,8 @@ def night_report(
         lost=night.lost,
         story=make_chapters(night),
         corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
+        regraded=_list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
+        hindsight_problem=hindsight.problem,
         alerts=alerts,
         handover=make_handover(
             camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments
@@ -98,6 +111,25 @@ def night_report(
         comments=comments,
         flags=collect_flags(comments),
     )
+
+
+def _list_regraded(night: Night, stored_summaries: list[ExposureSummary]) -> list[Regraded]:
+    """Return the exposures whose grade differs from the stored one, unless an observer has graded them."""
+    return [
+        Regraded(
+            exposure_id=summary.exposure,
+            seq_num=summary.seq_num,
+            grade=summary.verdict.judgement,
+            reason=summary.verdict.reason,
+            grade_at_the_time=stored.verdict.judgement,
+            reason_at_the_time=stored.verdict.reason,
+        )
+        for summary, stored in zip(night.exposures, stored_summaries, strict=True)
+        if summary.verdict is not None
+        and stored.verdict is not None
+        and summary.verdict.judgement is not stored.verdict.judgement
+        and summary.exposure not in night.observer_overrides
+    ]
 
 
 def _with_transparency(summary: ExposureSummary) -> ExposureSummary:

@@ -6,6 +6,7 @@ from pydantic import Field
 
 from payloads.night.models import CalibVerdict, Count, Efficiency, LostTime, ReportModel, Series, Spread
 from payloads.night.story import Chapter
+from payloads.verdict.verdict import Judgement
 from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.corrections import ObserverVerdict
 from rapid.stores.nightlog.handover import Handover
@@ -34,6 +35,17 @@ class FailureCount(ReportModel):
     first_job: str
 
 
+class Regraded(ReportModel):
+    """An exposure whose grade with hindsight differs from the one that the observers saw."""
+
+    exposure_id: int
+    seq_num: int
+    grade: Judgement = Field(description="The grade with hindsight, which the report counts.")
+    reason: str
+    grade_at_the_time: Judgement
+    reason_at_the_time: str
+
+
 class NightReport(ReportModel):
     """The report of a night."""
 
@@ -55,6 +67,10 @@ class NightReport(ReportModel):
         default_factory=list, description="The timeline of the night: each period with its problem, in order of time."
     )
     corrected: list[ObserverVerdict] = Field(default_factory=list, description="The observer overrides.")
+    regraded: list[Regraded] = Field(default_factory=list, description="The exposures that hindsight has regraded.")
+    hindsight_problem: str = Field(
+        default="", description="Why the report has the stored verdicts instead of those with hindsight; usually empty."
+    )
     alerts: list[Alert] = Field(default_factory=list, description="In order of time.")
     handover: Handover = Field(default_factory=Handover)
     counts: list[Count] = Field(description="Numbers of exposures.")

@@ -1,0 +1,111 @@
+"""The report and the list of raws to keep grade each exposure against the whole night; the stored verdicts stay."""
+
+import json
+from datetime import UTC, datetime
+
+import pytest
+from typer.testing import CliRunner
+
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.cli import app
+from rapid.stores.nightlog import hindsight as hindsight_module
+from rapid.stores.nightlog.hindsight import HindsightCache
+from rapid.stores.nightlog.keepers import graded_exposures
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.store import open_results
+from rapid.stores.results.verdicts import judge_summary
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+
+CAMERA, DAY_OBS, NOW = "LATISS", 20261120, datetime(2026, 11, 21, 12, tzinfo=UTC)
+GOOD, BAD = Judgement.GOOD, Judgement.BAD
+
+
+def expose(results, seq_num, *, loss_mag=0.0):
+    summary, result = make_summary_and_result(seq_num, loss_mag=loss_mag)
+    results.put_result(result)
+    summary.verdict = judge_summary(summary, results)
+    results.put_summary(summary)
+    return summary
+
+
+@pytest.fixture
+def results(tmp_path):
+    """A night of three exposures, of which the second has lost 0.2 mag."""
+    store = open_results(str(tmp_path / "results.sqlite"))
+    for seq_num, loss_mag in enumerate((0.0, 0.2, 0.0), start=1):
+        expose(store, seq_num, loss_mag=loss_mag)
+    yield store
+    store.close()
+
+
+@pytest.fixture
+def strict_limits(tmp_path):
+    path = tmp_path / "limits.yaml"
+    path.write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]", encoding="utf-8")
+    return path
+
+
+def run_night(tmp_path, *arguments, **environment):
+    command = ["night", *arguments, "--camera", CAMERA, "--data", str(tmp_path)]
+    result = CliRunner().invoke(app, command, env=environment)
+    assert result.exit_code == 0, result.output
+    return result
+
+
+def test_the_report_uses_the_sites_limits_and_shows_what_the_observers_saw(results, tmp_path, strict_limits):
+    site = {"RAPID_REQUIREMENTS": str(strict_limits)}
+    report = json.loads(run_night(tmp_path, "report", "--json", "--html", str(tmp_path / "r.html"), **site).stdout)
+    assert report["verdicts"] == {"good": 2, "bad": 1}
+    assert [(row["seq_num"], row["grade"], row["grade_at_the_time"]) for row in report["regraded"]] == [
+        (2, "bad", "good")
+    ]
+    assert "was Good at the time" in (tmp_path / "r.html").read_text(encoding="utf-8")
+    assert "000002 is Bad with hindsight, and was Good at the time." in run_night(tmp_path, "report", **site).stdout
+    assert {summary.verdict.judgement for summary in results.summaries(CAMERA)} == {GOOD}
+
+
+def test_an_override_wins_and_an_exposure_without_features_keeps_its_verdict(results, strict_limits):
+    def read_grades():
+        exposures = graded_exposures(results, CAMERA, DAY_OBS, requirements=strict_limits)
+        return [(exposure.grade, exposure.is_regraded) for exposure in exposures]
+
+    summary, _ = make_summary_and_result(4)
+    results.put_summary(summary.model_copy(update={"verdict": Verdict(judgement=BAD)}))
+    assert read_grades() == [(GOOD, False), (BAD, True), (GOOD, False), (BAD, False)]
+    NightLog(results.engine).write(
+        CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=2026112000002, verdict=GOOD, judged=GOOD
+    )
+    assert read_grades()[1] == (GOOD, False)
+
+
+def test_a_page_judges_a_night_again_only_after_a_change_and_not_all_the_time(results, strict_limits, monkeypatch):
+    def judge_in_ten_seconds(*arguments, **options):
+        times_s.append(times_s[-1] + 10.0)
+        judged.append(judge(*arguments, **options))
+        return judged[-1]
+
+    times_s, judged, judge = [0.0], [], hindsight_module.judge_with_hindsight
+    monkeypatch.setattr(hindsight_module, "judge_with_hindsight", judge_in_ten_seconds)
+    cache = HindsightCache(results, CAMERA, requirements=strict_limits, clock=lambda: times_s[-1])
+    first = cache.get(DAY_OBS)
+    newest = expose(results, 4, loss_mag=0.2)
+    assert cache.get(DAY_OBS) is first
+    assert first.revise([newest]) == [newest]
+    times_s.append(1000.0)
+    assert cache.get(DAY_OBS).revise([newest])[0].verdict.judgement is BAD
+    times_s.append(1e6)
+    cache.get(DAY_OBS)
+    assert len(judged) == 2
+    NightLog(results.engine).write(
+        CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=newest.exposure, verdict=BAD, judged=GOOD
+    )
+    cache.get(DAY_OBS)
+    strict_limits.write_text("requirements: []", encoding="utf-8")
+    assert cache.get(DAY_OBS).revise([newest])[0].verdict.judgement is GOOD
+    assert len(judged) == 4
+
+
+def test_a_page_with_invalid_requirements_keeps_the_stored_verdicts_and_says_why(results, tmp_path):
+    hindsight = HindsightCache(results, CAMERA, requirements=tmp_path / "absent.yaml").get(DAY_OBS)
+    assert "absent.yaml" in hindsight.problem
+    assert hindsight.revise(results.summaries(CAMERA)) == results.summaries(CAMERA)
