@@ -79,6 +79,7 @@ class RawWcs(FiniteFrozenModel):
 _DETECTOR_FIELDS = {"detector", "detector_name", "is_guider", "detector_serial"}
 _OPTIONAL_FIELDS = {
     "header_conflicts",
+    "is_deliberately_defocused",
     "is_moving_target",
     "readout_mode",
     "pixel_scale_arcsec",
@@ -142,6 +143,7 @@ class ExposureInfo(FrozenModel):
     header_conflicts: dict[str, str] = Field(
         default_factory=dict, description="A message for each contradiction in the header, by a stable code."
     )
+    is_deliberately_defocused: bool = Field(default=False, description="Whether the header declares a defocus.")
     is_moving_target: bool = Field(default=False, description="Whether the header declares non-sidereal tracking.")
     readout_mode: str = Field(
         default="", description="Name of the settings that differ from the camera's default mode, e.g. bin2x2,350x250."

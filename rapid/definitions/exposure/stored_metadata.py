@@ -135,6 +135,11 @@ class StoredMetadata:
         return _as_text(self.info.get("readout_mode")) or ""
 
     @property
+    def is_deliberately_defocused(self) -> bool:
+        """Whether the header declares that the observer has requested a defocus."""
+        return self.info.get("is_deliberately_defocused") is True
+
+    @property
     def is_moving_target(self) -> bool:
         """Whether the header declares non-sidereal tracking."""
         return self.info.get("is_moving_target") is True

@@ -20,6 +20,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
 from rapid.definitions.exposure.common_keys import BIAS_NAME, describe_early_date, has_rubin_headers, with_standard_keys
+from rapid.definitions.exposure.deliberate_defocus import is_deliberately_defocused
 from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
@@ -301,6 +302,7 @@ class Translator:
             detector_serial=(values.text("LSST_NUM", "DETSER") or detector.serial).removesuffix("-Dev") or None,
             simulated=is_simulated,
             header_conflicts=checked_airmass.conflicts,
+            is_deliberately_defocused=image_type.is_sky and is_deliberately_defocused(values, camera.headers.defocus),
             is_moving_target=image_type.is_sky and is_moving_target(values),
             readout_mode=non_default_readout.name,
             pixel_scale_arcsec=camera_in_readout_mode.pixel_scale_arcsec if non_default_readout.binning else None,

@@ -6,6 +6,7 @@ from datetime import datetime
 import erfa
 import pytest
 
+from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.store import PACKAGED, load_camera
@@ -110,3 +111,21 @@ def test_the_readout_mode_names_only_what_differs_from_the_default():
     assert "readout_mode" not in usual.info
     assert binned.readout_mode == "bin2x2,gain200"
     assert binned.pixel_scale_arcsec == 2 * load_camera(str(PACKAGED / "example" / "SmallCam.yaml")).pixel_scale_arcsec
+
+
+@pytest.mark.parametrize(
+    ("keys", "headers", "is_declared"),
+    [
+        ({"FOCOBOFF": 1.0}, {}, True),
+        ({"DEFOCUS": "-0,5"}, {}, True),
+        ({"DEFOCUS": True}, {}, True),
+        ({"FOCOBOFF": 0.0, "FOCAFOFF": 1.6, "DEFOCUS": "N/A"}, {}, False),
+        ({"DFOCUS": 0.4}, {}, False),
+        ({"DFOCUS": 0.4}, {"defocus": "DFOCUS"}, True),
+        ({"DEFOCUS": 0.4}, {"defocus": "DFOCUS"}, False),
+    ],
+)
+def test_a_requested_defocus_is_deliberate(keys, headers, is_declared):
+    metadata = make_stored_metadata(keys, headers=HeaderKeys(**headers))
+    assert metadata.is_deliberately_defocused is is_declared
+    assert ("is_deliberately_defocused" in metadata.info) is is_declared  # earlier releases do not know the field
