@@ -4,6 +4,20 @@ SAT is saturated, INTRP interpolated, CR a cosmic ray, SUSPECT nearly saturated,
 ITL_DIP marks the dark columns that bright stars cause in CCDs from the vendor ITL.
 """
 
+__all__ = [
+    "BAD",
+    "CR",
+    "CROSSTALK",
+    "EDGE",
+    "INTRP",
+    "MASK_PLANES",
+    "NOT_FOR_STATISTICS",
+    "NO_DATA",
+    "SAT",
+    "SUSPECT",
+    "UNMASKEDNAN",
+]
+
 MASK_PLANES: dict[str, int] = {
     "BAD": 0,
     "SAT": 1,

@@ -9,7 +9,14 @@ from typing import Any
 import numpy as np
 from astropy.table import MaskedColumn, Table
 
-from rapid.definitions.metrics import MetricDescription, MetricTable, metric_table, unit_to_symbol
+from rapid.definitions.metrics import (
+    MetricDescription,
+    MetricTable,
+    is_text_metric,
+    metric_table,
+    split_metric_name,
+    unit_to_symbol,
+)
 from rapid.errors import ConfigurationError
 
 
@@ -31,7 +38,9 @@ def table_of_rows(rows: list[dict[str, Any]], first: Iterable[str], metric_descr
     columns = []
     for name in [*first_names, *other_names]:
         values = [row.get(name) for row in rows]
-        columns.append(_column(name, values, metric_descriptions.describe(name).unit or None))
+        unit = metric_descriptions.describe(name).unit or None
+        is_listed = split_metric_name(name)[0] in metric_descriptions.metrics
+        columns.append(_column(name, values, unit, is_number=bool(unit or is_listed) and not is_text_metric(name)))
     return Table(columns, copy=False)
 
 
@@ -51,7 +60,8 @@ def as_frame(table: Table) -> Any:
     return frame
 
 
-def _column(name: str, values: list[Any], unit: Any) -> MaskedColumn:
+def _column(name: str, values: list[Any], unit: Any, *, is_number: bool) -> MaskedColumn:
+    """Return a column of the type of its values. Without any value, ``is_number`` chooses between numbers and text."""
     mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
     present = [value for value, is_missing in zip(values, mask, strict=True) if not is_missing]
     value_types = {type(value) for value in present}
@@ -61,7 +71,7 @@ def _column(name: str, values: list[Any], unit: Any) -> MaskedColumn:
         fill_value, dtype = False, np.dtype(bool)
     elif value_types == {int}:
         fill_value, dtype = 0, np.dtype(np.int64)
-    elif value_types and value_types <= {int, float}:
+    elif value_types <= {int, float} and (present or is_number):
         fill_value, dtype = math.nan, np.dtype(np.float64)
     elif present and all(_is_time(value) for value in present):
         values = [

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from replay.recording.models import RecordedSummary, Recording
     from replay.simulated.plan import PlannedExposure
 
+__all__ = ["PlayedNight", "play_night", "rapid_night"]
+
 MARKER = "rapid_night"
 
 CAMERA = "MiniCam9"

@@ -20,6 +20,8 @@ if TYPE_CHECKING:  # so that the head role can list the analyses without importi
     from payloads.measured import MeasuredExposure
     from payloads.mount.metrics import AxisSamples, HexapodSamples
 
+__all__ = ["Report", "Span", "analysis_names", "load_analysis"]
+
 BUILT_IN_ANALYSES = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
     "wind_forecast": "payloads.analyses.wind_forecast:wind_forecast",

@@ -7,6 +7,8 @@ from astropy.table import MaskedColumn, Table
 
 from payloads.trend.models import SeriesHistory
 
+__all__ = ["history_table"]
+
 
 def history_table(histories: Sequence[SeriesHistory]) -> Table:
     """Return histories as one table with a row for each value.

@@ -1,5 +1,7 @@
 """A cause as a verdict reports it, with the evidence that a user can check."""
 
+from typing import Any
+
 from pydantic import Field
 
 from payloads.verdict.causes import CauseKind
@@ -47,6 +49,10 @@ class Cause(FrozenModel):
         default=None,
         description="The best grade that an exposure with this cause can get; None if the requirements decide.",
     )
+
+    def to_stored(self) -> dict[str, Any]:
+        """Return the cause as JSON for stores and messages."""
+        return self.model_dump(mode="json")
 
     def explains(self, requirement: str) -> bool:
         """Return whether an exposure can miss a requirement because of this cause."""

@@ -1,10 +1,7 @@
-"""Convert a verdict's JSON to and from the form that is stored. All code for earlier releases is in this module.
+"""Read the forms in which earlier releases stored verdicts. This release stores a verdict's JSON as it is.
 
-The previous release shares stores and Redis with this one during a rolling upgrade, and refuses unknown fields and
-unknown kinds of cause. `pack` therefore moves them into one extra entry of ``not_measured``, and `unpack` restores them.
-
-Verdicts that earlier releases wrote have no such entry. They encoded some fields in English phrases, which `unpack`
-translates. Their sentences are left as they are.
+Version 0.2.0 moved some fields into one extra entry of ``not_measured``. The releases before it encoded some fields in
+English phrases. `unpack` restores the fields of both forms, and leaves the sentences as they are.
 """
 
 import json
@@ -15,31 +12,11 @@ Json = dict[str, Any]
 EXTENSION_LABEL = "details for newer releases"
 """The ``what`` field of the extra ``not_measured`` entry. Its ``why`` field holds the newer fields as JSON."""
 
-LIST_FIELDS = {
-    "causes": ("text", frozenset({"kind", "size", "error", "unit", "text", "advice", "evidence"})),
-    "checks": (
-        "requirement",
-        frozenset({"requirement", "title", "value", "limit", "is_upper", "unit", "judgement", "source"}),
-    ),
-    "not_measured": ("why", frozenset({"what", "why"})),
-}
-"""For each list of a verdict, a field that identifies an item and the fields that the previous release accepts.
+ITEM_KEYS = {"causes": "text", "checks": "requirement", "not_measured": "why"}
+"""For each list of a verdict, the field that identifies an item in the extra entry. The order may differ there."""
 
-Items are not identified by position, because that release reorders them when it applies the limits of a request.
-"""
-
-PREVIOUS_RELEASE_KINDS = frozenset({
-    "aberrations", "atmosphere", "blur", "bright_sky", "calibration", "clouds", "cover_closed", "dark_part", "dead_amps",
-    "double_stars", "focus", "light_missing", "missing_detectors", "moon", "motion", "no_stars", "noisy_amps",
-    "overexposed", "patchy_clouds", "read_out_failed", "stars_missing", "stray_light", "streaks", "tilt", "tracking",
-    "twilight", "unstable_bias", "wind_shake", "wrong_field", "wrong_filter",
-})  # fmt: skip
-PLACEHOLDER_KIND = "calibration"
-"""The kind that replaces one unknown to the previous release. That release takes no action on this kind."""
-
-PENDING_LABEL, PENDING_CODE = "CCDs still to come", "pending_detectors"
 CODE_BY_EARLIER_LABEL = {
-    PENDING_LABEL: PENDING_CODE,
+    "CCDs still to come": "pending_detectors",
     "light that arrives": "transparency",
     "focus": "focus",
     "image quality at the zenith": "image_quality",
@@ -52,30 +29,9 @@ HARD_FAILURE_KINDS = frozenset(
 ALWAYS_REPORTED_KINDS = frozenset({"streaks", "stray_light", "bright_sky", "read_out_failed"})
 
 
-def pack(verdict: Json) -> Json:
-    """Return the stored form of a verdict's JSON."""
-    stored: Json = dict(verdict)
-    extension: dict[str, list[Json]] = {}
-    for name, (key, accepted) in LIST_FIELDS.items():
-        stored[name] = [{field: item[field] for field in item if field in accepted} for item in verdict[name]]
-        extension[name] = [
-            {field: item[field] for field in item if field not in accepted or field in {key, "kind", "what"}}
-            for item in verdict[name]
-        ]
-    for cause in stored["causes"]:
-        if cause["kind"] not in PREVIOUS_RELEASE_KINDS:
-            cause["kind"] = PLACEHOLDER_KIND
-    for unmeasured_entry, original in zip(stored["not_measured"], verdict["not_measured"], strict=True):
-        if original["code"] == PENDING_CODE:  # The previous release recognises a provisional verdict by this text.
-            unmeasured_entry["what"] = PENDING_LABEL
-    if any(extension.values()):
-        stored["not_measured"].append({"what": EXTENSION_LABEL, "why": json.dumps(extension, separators=(",", ":"))})
-    return stored
-
-
 def unpack(stored: Json) -> Json:
     """Return a verdict's JSON from the stored form of any release. JSON that is already unpacked is returned as it is."""
-    lists = {name: stored.get(name, ()) for name in LIST_FIELDS}
+    lists = {name: stored.get(name, ()) for name in ITEM_KEYS}
     if not all(isinstance(items, list | tuple) and all(isinstance(i, dict) for i in items) for items in lists.values()):
         return stored
     unmeasured_entries = [
@@ -93,7 +49,7 @@ def unpack(stored: Json) -> Json:
         )
     )
     lists["not_measured"] = unmeasured_entries
-    return stored | {name: _merge(lists[name], extension[name], key) for name, (key, _) in LIST_FIELDS.items()}
+    return stored | {name: _merge(lists[name], extension[name], key) for name, key in ITEM_KEYS.items()}
 
 
 def _merge(items: list[Json], extras: list[Json], key: str) -> list[Json]:

@@ -22,11 +22,14 @@ from pydantic import Field, model_validator
 
 from payloads.verdict import stored_form
 from payloads.verdict.grades import Judgement, LimitedQuantity
-from payloads.verdict.models import Cause
+from payloads.verdict.models import Cause, CauseKind, Evidence
 from rapid.documents import FrozenModel
 
 __all__ = [
+    "Cause",
+    "CauseKind",
     "Check",
+    "Evidence",
     "ExposureVerdict",
     "Judgement",
     "LimitedQuantity",
@@ -80,6 +83,11 @@ def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
     return max(candidates, key=lambda cause: cause.cost or 0.0, default=None)
 
 
+def is_notable(cause: Cause) -> bool:
+    """Return ``cause.is_significant``, under its former name."""
+    return cause.is_significant
+
+
 class Verdict(FrozenModel):
     """The verdict on one exposure. The module's docstring explains how to show it."""
 
@@ -100,8 +108,8 @@ class Verdict(FrozenModel):
         return stored_form.unpack(document) if isinstance(document, dict) else document
 
     def to_stored(self) -> dict[str, Any]:
-        """Return the verdict as JSON for stores and messages, which the previous release can read too."""
-        return stored_form.pack(self.model_dump(mode="json"))
+        """Return the verdict as JSON for stores and messages."""
+        return self.model_dump(mode="json")
 
     @property
     def unchecked(self) -> tuple[str, ...]:

@@ -31,6 +31,21 @@ from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import NotFoundError, RapidError
 
+__all__ = [
+    "AsyncRapidClient",
+    "AsyncRequest",
+    "NoAnswerError",
+    "RapidClient",
+    "Request",
+    "RequestAnswer",
+    "RequestChange",
+    "RequestNotDoneError",
+    "RequestRecord",
+    "RequestSpec",
+    "RequestState",
+    "make_spec",
+]
+
 ACCEPT_S = 5.0
 """Default time to wait for the head (the process that schedules jobs) to accept a new request [s].
 

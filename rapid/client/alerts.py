@@ -15,6 +15,8 @@ from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 
+__all__ = ["AlertClient"]
+
 
 class AlertClient:
     """A client of the web display's alert API. Its methods return the API's JSON documents.

@@ -26,6 +26,8 @@ from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
 
+__all__ = ["DataError", "RapidData", "as_frame", "make_table"]
+
 
 class DataError(RapidError):
     """The display refused a query, with its reason.

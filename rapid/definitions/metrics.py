@@ -30,6 +30,8 @@ PATH_VARIABLE = "RAPID_METRICS_PATH"
 _STATISTIC_NAME = re.compile(r"(.+)_(median|mean|scatter|total|min|max|stdev|rms|spread|p10|p90)")
 _UNCERTAINTY_NAME = re.compile(r"(.+)_error(_.+)?")
 _DETECTOR_COUNT_PREFIX = "n_detectors_"
+_TEXT_SUFFIXES = ("_note", "_system", "_source", "_mode", "_unit")
+_TEXT_METRICS = {"verify_outcome", "verify_failures", "verify_warnings", "verify_finding", "verify_action"}
 _UNIT_SYMBOLS = {
     "arcsec": "″", "electron": "e⁻", "adu": "ADU", "um": "µm", "pix": "px", "deg_C": "°C", "Mbyte": "MB", "byte": "B", " / ": "/"
 }  # fmt: skip
@@ -154,6 +156,17 @@ class MetricTable(FrozenModel):
                 matched_text = name[len(prefix) : len(name) - len(suffix)].replace("_", " ")
                 return metric.model_copy(update={"title": metric.title.replace("*", matched_text)})
         return MetricDescription()
+
+
+def is_text_metric(name: str) -> bool:
+    """Return whether a metric's values are text. This gives the type of a metric that has no value.
+
+    Examples
+    --------
+    >>> is_text_metric("quality_note"), is_text_metric("transparency")
+    (True, False)
+    """
+    return name.endswith(_TEXT_SUFFIXES) or name in _TEXT_METRICS
 
 
 def split_metric_name(name: str) -> tuple[str, str]:

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from tests.compatibility import external_interfaces, python_names
-from tests.compatibility.offer import find_breaks, read_line, read_text, write_text
+from tests.compatibility.offer import Offer, find_breaks, read_line, read_text, write_text
 
 FOLDER = Path(__file__).parent
 COMMITS = ("e761e73", "2e0fdabf", "2dc2454f", "b122d50d")
@@ -25,7 +25,11 @@ PREVIOUS_COMMIT = COMMITS[-1]
 """The release whose roles must keep running beside those of this one."""
 
 KEPT = tuple(FOLDER / f"{commit}.txt" for commit in COMMITS)
-"""The files with the interfaces of these commits. For Python, they cover the modules in the manual."""
+"""The files with the interfaces of these commits.
+
+For Python, they cover the modules in the manual. Up to b122d50d, these had no ``__all__``, so the files list every name
+that a module defined or imported from the project.
+"""
 
 MODULE = "module "
 DOCUMENTED = "documented"
@@ -91,14 +95,17 @@ def today(kept: dict[str, list[str]]) -> Iterator[tuple[str, list[str] | str]]:
 
 def compare(section: str, kept: Iterable[str], found: Iterable[str]) -> Iterator[str]:
     """Yield the lost interfaces of a section, each with its full name."""
-    there = dict(map(read_line, found))
+    there: dict[str, list[Offer]] = {}
+    for name, offer in map(read_line, found):
+        there.setdefault(name, []).append(offer)
     place = section.removeprefix(MODULE) + "." if section.startswith(MODULE) else ""
     for line in kept:
         name, old = read_line(line)
         if name not in there:
             yield f"{place}{name}: is gone"
         elif name != line:
-            yield from (f"{place}{name}: {why}" for why in find_breaks(old, there[name]))
+            fewest_breaks = min((list(find_breaks(old, new)) for new in there[name]), key=len)
+            yield from (f"{place}{name}: {why}" for why in fewest_breaks)
 
 
 def check(kept: dict[str, list[str]]) -> Iterator[str]:

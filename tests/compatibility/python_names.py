@@ -1,12 +1,10 @@
 """List the public names of Python modules: functions, constants, and classes with their members."""
 
-import ast
 import dis
 import enum
 import inspect
 import pkgutil
 import re
-import typing
 from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import Any
@@ -27,31 +25,9 @@ def list_documented_modules(page: str) -> Iterator[str]:
 
 
 def describe_module(module: ModuleType) -> Iterator[str]:
-    """Yield the lines of everything that a module defines, or imports from the project's other modules.
-
-    Users import such names too. Of an imported function, only the name is promised.
-    """
-    defined, imported = set(getattr(module, "__all__", ())), set()
-    for node in ast.parse(inspect.getsource(module) or "").body:
-        match node:
-            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
-                defined.add(node.name)
-            case ast.Assign():
-                defined |= {
-                    part.id for target in node.targets for part in ast.walk(target) if isinstance(part, ast.Name)
-                }
-            case ast.AnnAssign(target=ast.Name()):
-                defined.add(node.target.id)
-            case ast.ImportFrom() if (node.module or "").split(".")[0] in PACKAGES:
-                imported |= {name.asname or name.name for name in node.names}
-    for name in sorted((defined | imported) - {"log", "logger"}):
-        value = getattr(module, name, None)
-        if not is_public(name) or isinstance(value, typing.TypeVar):
-            continue
-        if name in defined or inspect.isclass(value):
-            yield from describe(module, name)
-        else:
-            yield name
+    """Yield the lines of everything that a module declares in ``__all__``."""
+    for name in module.__all__:
+        yield from describe(module, name)
 
 
 def can_be_reached(name: str) -> bool:
@@ -69,14 +45,18 @@ def is_public(name: str) -> bool:
 
 
 def describe(module: ModuleType, name: str) -> Iterator[str]:
-    """Yield the lines of one name of a module; none if it is not there."""
+    """Yield the lines of one name of a module; none if it is not there. Former keywords give a second signature."""
     if not hasattr(module, name):
         return
     value = getattr(module, name)
     if inspect.isclass(value):
         yield from describe_class(name, value)
     elif callable(value):
-        yield f"{name}{arguments_of(value)}"
+        arguments = arguments_of(value)
+        yield f"{name}{arguments}"
+        if current_names := getattr(value, "former_keywords", None):
+            former_names = {current: former for former, current in current_names.items()}
+            yield name + re.sub(r"\w+", lambda word: former_names.get(word[0], word[0]), arguments)
     else:
         yield name
 

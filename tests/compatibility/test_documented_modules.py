@@ -1,29 +1,34 @@
 """Each module of the manual's page of Python names can be imported, and does its work."""
 
-import re
+from collections.abc import Callable
 from datetime import UTC, datetime
 from importlib import import_module
 from pathlib import Path
 
 import pytest
 
+from rapid.errors import ConfigurationError
+from tests.compatibility.python_names import list_documented_modules
+
 PAGE = Path(__file__).parents[2] / "docs" / "python.md"
+MODULES = list(list_documented_modules(PAGE.read_text()))
 
 
-def shown_modules() -> list[str]:
-    """Return the modules in the page's table; ``.models`` follows the module before it."""
-    modules: list[str] = []
-    for name in re.findall(r"`([\w.]+)`", " ".join(re.findall(r"^\| (`[^|]+)\|", PAGE.read_text(), re.MULTILINE))):
-        modules.append(modules[-1].rpartition(".")[0] + name if name.startswith(".") else name)
-    return modules
+def is_refused(call: Callable[[], object], error: type[Exception]) -> bool:
+    """Return whether a call raises this error."""
+    try:
+        call()
+    except error:
+        return True
+    return False
 
 
 CALLS = {
-    "rapid.client": lambda m: m.make_spec(exposures=[2026112000012]).select is not None,
-    "rapid.client.alerts": lambda m: callable(m.AlertClient("http://localhost:8080").acknowledge),
-    "rapid.stores.alerts.receivers": lambda m: len(m.channel_names()) > 1 and callable(m.Receiver.send),
+    "rapid.client": lambda m: m.make_spec(exposures=[2026112000012]).select.exposures == (2026112000012,),
+    "rapid.client.alerts": lambda m: is_refused(lambda: m.AlertClient("localhost"), ConfigurationError),
+    "rapid.stores.alerts.receivers": lambda m: {"slack", "webhook"} <= set(m.channel_names()),
     "rapid.stores.alerts.messages": lambda m: m.Status.TRIGGER.is_firing and not m.Status.RESOLVE.is_firing,
-    "rapid.client.tables": lambda m: m.RapidData("http://localhost:8080") is not None,
+    "rapid.client.tables": lambda m: m.make_table([{"x_px": 1.5}], first=(), units={})["x_px"].unit == "pix",
     "rapid.stores.results.store": lambda m: m.open_results("sqlite://").nights("LSSTCam") == [],
     "rapid.stores.results.models": lambda m: "metrics" in m.ExposureSummary.model_fields,
     "rapid.stores.products.store": lambda m: list(m.open_products("products").list()) == [],
@@ -45,17 +50,18 @@ CALLS = {
     "rapid.definitions.patterns": lambda m: len(m.list_patterns()) > 5,
     "rapid.definitions.pipeline.store": lambda m: m.load_pipeline("quicklook").name == "quicklook",
     "rapid.definitions.pipeline.models": lambda m: m.Step(payload="isr").config == {},
-    "payloads.analyses": lambda m: m.Report("Calm.").plots == {} and callable(m.Span.telemetry),
+    "payloads.analyses": lambda m: m.Report("Calm.").plots == {} and "mount_jitter" in m.analysis_names(),
     "payloads.plugin": lambda m: m.NoCalibs().get("bias") is None,
     "payloads.mask": lambda m: m.SAT in m.MASK_PLANES.values(),
     "rapid.publish.delivery": lambda m: m.ResultsDestination().run == "prompt",
     "rapid.base.runtime.plugins": lambda m: "isr" in m.entries_of(m.PAYLOADS),
-    "replay.pytest_plugin": lambda m: m.PlayedNight is not None,
+    "replay.pytest_plugin": lambda m: m.rapid_night.name == m.MARKER,
+    "payloads.verdict.verdict": lambda m: m.Verdict(judgement="good").text == "Good.",
     "rapid.errors": lambda m: m.PayloadError("no stars", detector=94).to_dict()["message"] == "no stars",
 }
 
 
-@pytest.mark.parametrize("name", shown_modules())
+@pytest.mark.parametrize("name", MODULES)
 def test_a_name_of_the_page_can_be_imported_and_called(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert CALLS[name](import_module(name))

@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+import httpx
 import numpy as np
 import pytest
 import redis
@@ -38,7 +39,7 @@ from tests.compatibility.read_folder import (
     wait_until_ready,
 )
 from tests.support.fork_server import ForkedProcess
-from tests.support.waiting import wait_until
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 DATA = Path(__file__).parent / "data"
 FOLDERS = sorted(path.name for path in DATA.iterdir())
@@ -102,6 +103,14 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
 
 def test_the_display_and_the_commands_give_the_recorded_responses(opened):
     assert list(find_lost(opened.kept, opened.answers | read_commands(opened.system), "")) == []
+
+
+def test_a_metric_without_values_keeps_its_columns_and_its_unit(opened):
+    header = httpx.get(f"{opened.url}api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).text.partition("\n")[0].split(",")
+    assert {"zero_point_mag_median", "zero_point_mag_scatter"} <= set(header)
+    assert "calibration_note_median" not in header
+    column = RapidData(opened.url).exposure(DAY_OBS * 100_000 + 10)["zero_point_mag"]
+    assert (column.unit, column.dtype, list(column.mask)) == ("mag", np.float64, [True, True])
 
 
 def test_the_system_continues_without_repeating_work(opened):

@@ -2,10 +2,13 @@
 
 Other packages import ``rapid``, and configurations and entry points may name its modules. An entry of `MODULES` also
 applies to the submodules of that module, unless they have entries of their own.
+
+New entries are only for the public modules, which ``docs/python.md`` lists. An internal name gets no alias.
 """
 
+import functools
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
@@ -17,16 +20,12 @@ from typing import Any
 # Current names of modules, by their former names.
 MODULES = {
     "payloads.quality.astrometry": "payloads.astrometry.matching",
-    "payloads.quality.astrometry_net": "payloads.astrometry.astrometry_net",
     "payloads.quality.calibration_checks": "payloads.calib_stats.payload",
     "payloads.quality.calibration_sums": "payloads.calib_stats.kernels",
     "payloads.quality.catalogue": "payloads.astrometry.catalogue",
     "payloads.quality.crosstalk": "payloads.calibration.crosstalk_fit",
-    "payloads.quality.distortion": "payloads.astrometry.distortion",
     "payloads.quality.mirrored_tables": "payloads.astrometry.mirrored_tables",
     "payloads.quality.new_version": "rapid.system.cluster.canary_comparison",
-    "payloads.quality.orientation": "payloads.astrometry.orientation",
-    "payloads.quality.plate_solving": "payloads.astrometry.plate_solving",
     "payloads.quality.residuals": "payloads.calib_stats.residuals",
     "payloads.quality.seeing_text": "rapid.gather.seeing_table",
     "payloads.quality.star_table": "payloads.astrometry.star_table",
@@ -56,9 +55,6 @@ MODULES = {
     "rapid.camera": "rapid.definitions.camera",
     "rapid.camera.plot": "rapid.definitions.camera.describe",
     "rapid.campaign": "rapid.board.campaign",
-    "rapid.cli.firing_alerts": "rapid.cli.status_alerts",
-    "rapid.cli.folder_camera": "rapid.cli.up_camera",
-    "rapid.cli.keep": "rapid.cli.night_keep",
     "rapid.cli.new_camera": "rapid.cli.camera_new",
     "rapid.cli.trend": "rapid.cli.calib_trend",
     "rapid.cli.undo": "rapid.cli.calib_redo",
@@ -74,8 +70,6 @@ MODULES = {
     "rapid.control.rubintv": "rapid.board.control.rubintv_commands",
     "rapid.control.spelling": "rapid.board.control.rubintv_protocol",
     "rapid.definitions.exposure.corrections": "rapid.definitions.exposure.header_corrections",
-    "rapid.definitions.exposure.cross_check": "rapid.definitions.exposure.airmass_check",
-    "rapid.definitions.exposure.processing_signs": "rapid.definitions.exposure.processed_files",
     "rapid.definitions.exposure.read_out": "rapid.definitions.exposure.skipped_detectors",
     "rapid.definitions.exposure.spelled_fields": "rapid.definitions.exposure.identifier_fields",
     "rapid.definitions.exposure.spellings": "rapid.definitions.exposure.identifier_parsing",
@@ -104,12 +98,10 @@ MODULES = {
     "rapid.display.catalogue": "rapid.display.live.metric_catalogue",
     "rapid.display.cluster": "rapid.display.api.cluster",
     "rapid.display.drawing": "rapid.display.api.detector_selection",
-    "rapid.display.evidence": "rapid.display.api.evidence",
     "rapid.display.exclusions": "rapid.display.api.exclusions",
     "rapid.display.files": "rapid.display.api.files",
     "rapid.display.first_word": "rapid.display.live.provisional_verdict",
     "rapid.display.focus": "rapid.display.api.focus",
-    "rapid.display.handover": "rapid.display.pages.handover",
     "rapid.display.hub": "rapid.display.live.broadcast",
     "rapid.display.images.darkroom": "rapid.display.images.image_cache",
     "rapid.display.images.develop": "rapid.display.images.image_process",
@@ -132,12 +124,10 @@ MODULES = {
     "rapid.display.timeline": "rapid.display.live.processing_timeline",
     "rapid.display.tracks": "rapid.display.live.exposure_state",
     "rapid.display.trends": "rapid.display.api.trends",
-    "rapid.display.twilight": "rapid.display.live.twilight",
     "rapid.display.watch_pages": "rapid.display.pages.routes",
     "rapid.exclusions": "rapid.stores.exclusions",
     "rapid.exposure": "rapid.definitions.exposure",
     "rapid.exposure.pairs": "payloads.focus.pairs",
-    "rapid.exposure.stored_facts": "rapid.definitions.exposure.stored_metadata",
     "rapid.gather.binned_images": "payloads.focal_plane.binned_images",
     "rapid.gather.field": "payloads.focal_plane.field",
     "rapid.gather.kernels": "payloads.focal_plane.kernels",
@@ -167,7 +157,6 @@ MODULES = {
     "rapid.head.failures": "rapid.head.services.failures",
     "rapid.head.fulfil": "rapid.head.requests.fulfil",
     "rapid.head.fulfilment": "rapid.head.requests.request_handler",
-    "rapid.head.gaia_fields": "rapid.head.services.gaia_fields",
     "rapid.head.gate": "rapid.head.requests.wait_for_exposures",
     "rapid.head.intake": "rapid.head.requests.accept",
     "rapid.head.known": "rapid.head.requests.known_exposures",
@@ -342,6 +331,7 @@ FORMER_NAMES = {
     "payloads.trend.models": {"SeriesFacts": "SeriesSummary", "SeriesNumbers": "SeriesArrays"},
     "payloads.trend.search": {"clusters": "payloads.trend.findings:cluster_findings"},
     "payloads.verdict.image_quality": {"GuideStar": "payloads.verdict.contributions:GuideStar"},
+    "payloads.verdict.verdict": {"FixedDocument": "rapid.documents:FrozenModel", "Require": "LimitedQuantity"},
     "rapid.base.http.access": {
         "ErrorFacts": "rapid.base.http.error_responses:ErrorDetails",
         "ErrorAnswer": "ErrorResponse",
@@ -480,7 +470,6 @@ FORMER_NAMES = {
     "rapid.head.requests.build_calib": {"Means": "rapid.head.requests.request_context:RequestContext"},
     "rapid.head.services.cluster_orders": {"OrderDesk": "ClusterOrderRunner"},
     "rapid.head.requests.process_exposures": {"Processing": "ExposureProcessor"},
-    "rapid.head.requests.request_context": {"Means": "RequestContext"},
     "rapid.head.requests.request_handler": {"Fulfilment": "RequestHandler"},
     "rapid.head.requests.request_server": {"RequestDesk": "RequestServer"},
     "rapid.head.requests.wait_for_exposures": {"Gate": "ExposureWait"},
@@ -591,6 +580,23 @@ A current name of the form ``module:name`` is in another module. An entry for ``
 a single module still import its former submodules.
 """
 
+FORMER_KEYWORDS = {
+    "rapid.client": {"patiently": {"talk": "operation"}},
+    "rapid.client.tables": {
+        "table_of_rows": {"known": "metric_descriptions"},
+        "with_units": {"endings": "units_by_suffix"},
+    },
+    "rapid.definitions.camera.store": {"closest": {"known": "known_names"}},
+    "rapid.definitions.pipeline.store": {"misspelt": {"known": "known_names"}},
+    "rapid.stores.calibs.store": {"read_table": {"hdus": "structure"}, "write_calib": {"facts": "metadata"}},
+    "rapid.stores.results.store": {"record_of": {"kind": "model"}},
+    "rapid.stores.trends.store": {
+        "history_of": {"found": "series", "places": "channels", "first_place": "first_column"},
+        "map_drift": {"found": "series"},
+    },
+}
+"""For each module and function, the current name of each renamed parameter, by its former name."""
+
 
 def find_current_name(name: str) -> str | None:
     """Return the current name of a module with this former name; None if it is not a former name."""
@@ -629,21 +635,36 @@ class _AliasLoader(Loader):
         return code
 
 
+def _accept_former_keywords(function: Callable[..., Any], current_names: Mapping[str, str]) -> Callable[..., Any]:
+    """Return a function that also accepts its keyword arguments under their former names."""
+
+    @functools.wraps(function)
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        renamed = {current_names[name]: keywords.pop(name) for name in current_names if name in keywords}
+        return function(*arguments, **keywords, **renamed)
+
+    vars(call)["former_keywords"] = current_names
+    return call
+
+
 def _with_former_names(spec: ModuleSpec) -> ModuleSpec:
-    """Return a module spec whose loader adds a ``__getattr__`` that resolves the module's entries in `FORMER_NAMES`."""
+    """Return a module spec whose loader adds the module's entries in `FORMER_NAMES` and `FORMER_KEYWORDS`."""
     loader: Any = spec.loader
     execute = loader.exec_module
 
     def exec_module(module: ModuleType) -> None:
         execute(module)
-        current_names = FORMER_NAMES[spec.name]
+        current_names, keywords = FORMER_NAMES.get(spec.name, {}), FORMER_KEYWORDS.get(spec.name, {})
 
         def get_attribute(name: str) -> Any:
-            if name in current_names:
-                target = current_names[name]
-                return resolve_name(target if ":" in target else f"{spec.name}:{target}")
-            raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
+            if name not in current_names:
+                raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
+            target = current_names[name]
+            value = resolve_name(target if ":" in target else f"{spec.name}:{target}")
+            return _accept_former_keywords(value, keywords[name]) if name in keywords else value
 
+        for name in keywords.keys() & vars(module).keys():
+            setattr(module, name, _accept_former_keywords(getattr(module, name), keywords[name]))
         module.__dict__.setdefault("__getattr__", get_attribute)
 
     loader.exec_module = exec_module
@@ -658,7 +679,7 @@ class FormerNames(MetaPathFinder):
     ) -> ModuleSpec | None:
         """Return the specification of a module that has moved or has former names; None for other modules."""
         del target
-        if fullname in FORMER_NAMES:
+        if fullname in FORMER_NAMES or fullname in FORMER_KEYWORDS:
             spec = PathFinder.find_spec(fullname, path)
             return None if spec is None else _with_former_names(spec)
         current = find_current_name(fullname)

@@ -13,6 +13,17 @@ from typing import Any
 
 from rapid.errors import ConfigurationError, NotFoundError
 
+__all__ = [
+    "ALERT_CHANNELS",
+    "ANALYSES",
+    "DEFINITIONS",
+    "DESTINATIONS",
+    "FORMATS",
+    "GATHER_STEPS",
+    "PAYLOADS",
+    "list_entry_points",
+]
+
 # Names of the entry-point groups.
 DEFINITIONS = "rapid.definitions"  # packages with folders of YAML definitions
 PAYLOADS = "rapid.payloads"  # steps of science code that run on one detector

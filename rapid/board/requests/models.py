@@ -255,8 +255,6 @@ class RequestRecord(RequestModel):
         record without those details.
         """
         document = self.model_dump(mode="json")
-        for index, exposure in enumerate(self.answer.exposures if self.answer else ()):
-            document["answer"]["exposures"][index]["verdict"] = exposure.verdict and exposure.verdict.to_stored()
         if self.has_added_fields:
             document["outside"][PACKED_JSON_KEY] = json.dumps({name: document.pop(name) for name in ("spec", "answer")})
         return document

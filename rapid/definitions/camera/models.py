@@ -23,6 +23,8 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections
 from rapid.documents import FrozenModel
 
+__all__ = ["Amp", "Box", "Camera", "Detector", "DetectorPurpose"]
+
 CAMERA_NAME = r"^[A-Za-z][A-Za-z0-9_-]*$"
 """Regular expression for a valid camera name."""
 

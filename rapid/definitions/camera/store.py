@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 else:  # commands that only need the camera's name do not load it
     definition = lazy_module("rapid.definitions.camera.definition")
 
+__all__ = ["list_cameras", "load_camera"]
+
 MAX_BASES = 4
 """Maximum length of a chain of cameras that are based on each other; a longer chain is taken to be circular."""
 

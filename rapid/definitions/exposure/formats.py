@@ -21,6 +21,8 @@ from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.definitions.exposure.translate import merge_headers
 from rapid.errors import ConfigurationError, RapidError
 
+__all__ = ["FitsFormat", "RawFormat", "RawMetadata", "format_names", "load_format"]
+
 FITS = "fits"
 
 

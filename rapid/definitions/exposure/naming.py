@@ -11,6 +11,8 @@ from pydantic import Field
 from rapid.definitions.exposure.models import make_exposure_id
 from rapid.documents import FrozenModel
 
+__all__ = ["RawName", "make_obs_id", "parse_raw_name", "raw_key"]
+
 CONTROLLERS = "OCHPQS"
 """Letters of the controllers: the systems that command a camera or simulate one. O is the observatory control system.
 

@@ -21,6 +21,8 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
 from rapid.documents import FrozenModel
 
+__all__ = ["Pipeline", "Rule", "Step"]
+
 NAME = r"^[a-z][a-z0-9_]*$"
 """Regular expression for the name of a pipeline, payload or pool."""
 

@@ -32,6 +32,8 @@ from rapid.definitions.pipeline.models import (
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
 
+__all__ = ["load_pipeline"]
+
 POOLS = ("science", "wavefront", "build")
 """The worker pools (groups of workers that run certain pipelines) that exist by default; a site may have more."""
 

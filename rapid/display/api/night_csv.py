@@ -39,13 +39,15 @@ LOG_COLUMNS = ("flag", "comments")
 VERDICT_COLUMNS = ("verdict", "reason", "begin_utc")
 
 
-def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> str:
+def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()) -> str:
     """Return rows as CSV, oldest first; a column for every metric that any exposure has.
 
     Parameters
     ----------
     log
         The entries of the night log, which provide each exposure's flag and comments.
+    unmeasured
+        Further metrics, which keep their columns although they may have no value in this night.
     """
     entries = list(log)
     flags = collect_flags(entries)
@@ -53,7 +55,7 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = ()) -> s
     for entry in entries:
         if entry.exposure_id is not None and entry.text:
             comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
-    metric_names = sorted({key for row in rows for key in row.metrics})
+    metric_names = sorted({key for row in rows for key in row.metrics}.union(unmeasured))
     buffer = io.StringIO()
     writer = csv.writer(buffer, lineterminator="\n")
     writer.writerow([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, "file_name", *metric_names])

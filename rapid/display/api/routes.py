@@ -99,7 +99,8 @@ def api_routes(
         """Return all columns of all exposures, oldest first, with the night log's flags and comments."""
         view = await archive.night(day_obs)
         log_entries = await reader.query_results(lambda: nightlog.entries(archive.camera.name, day_obs=day_obs))
-        text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries)
+        unmeasured = await archive.list_unmeasured_metrics(view.exposures)
+        text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries, unmeasured)
         name = f"{archive.camera.name}_{day_obs}.csv"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
         return Response(text, media_type="text/csv; charset=utf-8", headers=headers)

@@ -3,6 +3,7 @@
 import asyncio
 import gzip
 import json
+from collections.abc import Iterable
 from datetime import UTC, datetime
 from typing import Any
 
@@ -15,6 +16,7 @@ from rapid.board.dispatch.models import BatchKey
 from rapid.board.publishing.store import get_sent
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.metrics import is_text_metric
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.expired_products import prune_exposure, prune_records
 from rapid.display.explanations import explain
@@ -47,7 +49,7 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import DetectorState, ExposureSummary, QuarantineRecord
+from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
 from rapid.stores.results.store import ResultsStore
 
 ROWS_PER_YIELD = 10
@@ -135,6 +137,29 @@ class NightArchive:
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
             exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs),
         )
+
+    async def list_unmeasured_metrics(self, rows: Iterable[ExposureRow]) -> set[str]:
+        """Return the statistics that summaries leave out if no detector has a value, such as ``zero_point_mag_median``.
+
+        They are found in the results of one exposure for each pipeline and image type.
+        """
+        samples = {(row.pipeline, row.image_type): row for row in rows if row.n_finished}.values()
+
+        def read_results() -> list[DetectorResult]:
+            camera, run = self.camera.name, self._settings.run
+            return [
+                result
+                for row in samples
+                for result in self._results.results(row.exposure_id, camera=camera, run=run, pipeline=row.pipeline)
+            ]
+
+        return {
+            f"{name}_{statistic}"
+            for result in await self._reader.query_results(read_results)
+            for name, value in result.metrics.items()
+            if value is None and not is_text_metric(name)
+            for statistic in ("median", "scatter")
+        }
 
     async def compressed_night(self, day_obs: int) -> bytes:
         """Return a night as gzipped JSON. Concurrent requests share one computation."""

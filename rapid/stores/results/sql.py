@@ -78,9 +78,7 @@ def serialise_json(value: Any) -> str:
 
 def record_to_document(record: BaseModel) -> Any:
     """Return a record as the JSON document that is stored."""
-    document = record.model_dump(mode="json")
-    verdict = getattr(record, "verdict", None)
-    return replace_non_finite(document if verdict is None else document | {"verdict": verdict.to_stored()})
+    return replace_non_finite(record.model_dump(mode="json"))
 
 
 def match_record(table: sa.Table, record: object, names: Iterable[str]) -> sa.ColumnElement[bool]:

@@ -40,6 +40,8 @@ from rapid.stores.results.sql import (
 )
 from rapid.stores.results.trend_schema import queue_for_trends
 
+__all__ = ["ResultsStore", "open_results"]
+
 BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
 """The columns that identify a batch: all jobs of one pipeline on one exposure."""
 

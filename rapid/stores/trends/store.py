@@ -29,6 +29,8 @@ from rapid.stores.trends.arrays import ITEM_BYTES, unpack
 from rapid.stores.trends.channels import load_channels
 from rapid.stores.trends.feed import TrendUpdater
 
+__all__ = ["TrendStore"]
+
 _SERIES = trend_series.c
 _VALUES = trend_values.c
 

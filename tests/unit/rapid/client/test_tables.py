@@ -38,6 +38,20 @@ def test_a_number_that_is_not_finite_is_masked():
     assert list(result["x_px"].mask) == [True, False]
 
 
+@pytest.mark.parametrize(
+    ("name", "kind", "unit"),
+    [
+        ("double_distance_arcsec", "f", "arcsec"),
+        ("psf_e_median", "f", None),
+        ("quality_note", "U", None),
+        ("reason", "U", None),
+    ],
+)
+def test_a_column_without_any_value_keeps_its_type_and_unit(name, kind, unit):
+    column = make_table([{name: None}, {name: None}], first=(), units={})[name]
+    assert (column.dtype.kind, column.unit, list(column.mask)) == (kind, unit, [True, True])
+
+
 def test_types_follow_the_values(table):
     assert table["seq_num"].dtype == np.int64
     assert table["psf_fwhm_arcsec_median"].dtype == np.float64
