@@ -372,6 +372,11 @@ class UndecodedSegments:
         return len(self._amp_hdu_pairs)
 
     @property
+    def hdus(self) -> tuple[Hdu, ...]:
+        """The HDU of each amplifier. Several amplifiers can share one."""
+        return tuple(hdu for _, hdu in self._amp_hdu_pairs)
+
+    @property
     def max_representable_adu(self) -> float:
         """Largest count that the data types of all segments can represent [ADU]: 65,535 for most 16-bit cameras."""
         return min(max_representable_adu(hdu) for _, hdu in self._amp_hdu_pairs)

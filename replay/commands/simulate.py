@@ -1,4 +1,4 @@
-"""`rapid replay simulate`: simulate a night from a plan, or from a few options."""
+"""`rapid replay simulate`: simulate a night from a plan or from a few options, or add faults to a recorded one."""
 
 import os
 import sys
@@ -46,7 +46,8 @@ def simulate(
     ] = None,
     plan_option: Annotated[Path | None, typer.Option("--plan", hidden=True)] = None,
     camera: Annotated[
-        str | None, typer.Option(help="Simulate science exposures of this camera, without a plan.")
+        str | None,
+        typer.Option(help="Simulate science exposures of this camera, without a plan; or the camera of --from."),
     ] = None,
     exposures: Annotated[
         int, typer.Option("--exposures", "-n", min=1, help="With --camera: number of exposures.")
@@ -70,11 +71,30 @@ def simulate(
     threads: Annotated[int, typer.Option(min=1, help="Number of CCDs simulated in parallel.")] = os.cpu_count() or 2,
     plain: Annotated[bool, typer.Option("--uncompressed", help="Write raws without tile compression.")] = False,
     s3: Annotated[str, typer.Option(help="Put raws into s3://bucket/prefix instead of out/raws.")] = "",
+    source: Annotated[
+        Path | None, typer.Option("--from", help="Copy the recorded raws in this folder, and add faults to some.")
+    ] = None,
+    faults: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--fault",
+            help="With --from: a fault such as cloud, cloud=0.5 or drift=4+satellite. Several are used in turn; by "
+            "default, all kinds.",
+        ),
+    ] = None,
+    every: Annotated[int, typer.Option(min=1, help="With --from: one of this many exposures gets a fault.")] = 3,
 ) -> None:
-    """Write the raws of a simulated night.
+    """Write the raws of a simulated night, or those of a recorded night with simulated faults.
 
     Example: rapid replay simulate night.yaml --out night --cadence 34
     """
+    if source is not None or faults:
+        from replay.commands.inject import write_faulty_copy
+
+        if source is None or camera is None or out is None or plan or plan_option or recording or s3:
+            raise ConfigurationError("from", "faults need --from, --camera and --out, and no plan, --recording or --s3")
+        write_faulty_copy(source, out, camera=camera, faults=faults or (), every=every, seed=abs(seed or 0))
+        return
     from replay.demo import NIGHTS
     from replay.simulated.plan import NightPlan, load_plan, make_plan
 

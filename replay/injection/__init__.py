@@ -1,0 +1,1 @@
+"""Add physical faults, such as defocus or cloud, to the pixels of recorded raws."""
