@@ -185,6 +185,7 @@ def create_app(
         AccessSettings(
             token=settings.token,
             proxy_header=settings.proxy_header,
+            proxy_scope=settings.proxy_scope,
             trusted_proxies=settings.trusted_proxies,
             hosts=settings.hosts,
         )

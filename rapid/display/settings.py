@@ -69,6 +69,11 @@ class DisplayOptions(BaseModel):
     """The display settings that a site can configure. The settings class that all processes share includes them."""
 
     title: str = Field(default="Rapid Analysis", description="Name shown in the titles of the display's pages.")
+    proxy_scope: dict[str, str] = Field(
+        default_factory=dict,
+        description="Scope that users of the proxy need for changes, and where Gafaelfawr confirms it, as a mapping: "
+        '{"scope": "exec:admin", "url": "https://host/auth/api/v1/token-info"}. In the environment, write it as JSON.',
+    )
     cadence_s: float = Field(
         default=40.0, gt=0, description="Time between exposures that the display assumes until it is measured [s]."
     )

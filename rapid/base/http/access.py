@@ -2,7 +2,8 @@
 
 Reading needs no authentication. A change needs either a token, which is compared in constant time, or a user name from
 an authenticating proxy, whose header is trusted only from that proxy's address. If neither is configured, every change
-is refused. Clients that can take credentials only from a URL pass the token as the password: ``http://NAME:TOKEN@host``.
+is refused. With a proxy that has scopes, changes can be limited to the users who have one.
+Clients that can take credentials only from a URL pass the token as the password: ``http://NAME:TOKEN@host``.
 
 No CORS headers are sent, so pages of other sites cannot read the responses. A change that is authenticated by the proxy
 or by basic authentication must come from a same-origin page, because browsers also attach those credentials to forms of
@@ -26,6 +27,8 @@ from pydantic import BaseModel, Field, SecretStr
 from starlette.exceptions import HTTPException
 
 from rapid.base.http.error_responses import UNAUTHORIZED_RESPONSES, ErrorResponse, ForbiddenError, UnauthorizedError
+from rapid.base.http.scopes import TOKEN_HEADER, ScopeCheck, ScopeSettings
+from rapid.config import read_table
 from rapid.documents import FrozenModel
 from rapid.errors import (
     ConfigurationError,
@@ -53,6 +56,7 @@ class AccessSettings(FrozenModel):
 
     token: SecretStr | None = Field(default=None, description="Token, or several, one per line: name, space, token.")
     proxy_header: str = Field(default="", description="Header with the user name from an auth proxy; empty for none.")
+    proxy_scope: dict[str, str] = Field(default_factory=dict, description="The fields of `ScopeSettings`, or none.")
     trusted_proxies: str = Field(
         default="", description="Addresses or networks of that proxy, comma separated: 10.0.3.7, 10.1.0.0/16."
     )
@@ -116,6 +120,8 @@ class Access:
             raise ConfigurationError(
                 "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._proxy_header}"
             )
+        scope = settings.proxy_scope
+        self._scope_check = ScopeCheck(read_table(ScopeSettings, scope, field="proxy_scope")) if scope else None
 
     @property
     def auth_methods(self) -> list[str]:
@@ -157,7 +163,10 @@ class Access:
         UnauthorizedError
             Raised if credentials are missing or wrong.
         ForbiddenError
-            Raised if neither token nor proxy is configured, or if a page of another site sent the request.
+            Raised if neither token nor proxy is configured, if a page of another site sent the request, or if the
+            user lacks the scope.
+        StoreError
+            Raised if the scope cannot be checked.
         """
         if not self.auth_methods:
             raise ForbiddenError(
@@ -171,6 +180,8 @@ class Access:
             self._check_host(request, even_if_unconfigured=_bypasses_proxy(request))
         if principal.method in {"proxy", "login"} and _is_cross_site(request):
             raise ForbiddenError("this request was sent by a page of another site")
+        if scope := self._find_missing_scope(principal, request):
+            raise ForbiddenError(f"{principal.name} may only view: a change needs the scope {scope}")
         return principal
 
     def is_authenticated(self, request: Request) -> bool:
@@ -196,9 +207,17 @@ class Access:
         ) -> AccessView:
             """Return the client's name and permissions. An invalid token is an error."""
             principal = self.authenticate(request)
-            return AccessView(principal=principal.name, may_change=principal.may_change, ways=self.auth_methods)
+            may_change = principal.may_change and not self._find_missing_scope(principal, request)
+            return AccessView(principal=principal.name, may_change=may_change, ways=self.auth_methods)
 
         return router
+
+    def _find_missing_scope(self, principal: Principal, request: Request) -> str:
+        """Return the scope for changes if a user of the proxy lacks it; otherwise an empty string."""
+        check = self._scope_check
+        if check is None or principal.method != "proxy":
+            return ""
+        return "" if check.is_granted(principal.name, request.headers.get(TOKEN_HEADER, "")) else check.scope
 
     def _has_token(self, request: Request) -> bool:
         secret = extract_secret(request)
