@@ -28,6 +28,7 @@ from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_incom
 from payloads.lsst_pipeline.pipeline import LoadedPipeline, format_error_chain, import_middleware, load_pipeline
 from payloads.lsst_pipeline.results import ResultContainer, add_result
 from payloads.lsst_pipeline.task_logs import capture_info_logs
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.errors import PayloadError, PayloadRetryError
 
 _IN_MEMORY_RUN = "rapid/in-memory"
@@ -125,8 +126,9 @@ class RepositoryPipeline:
         self._uri = pipeline
         self._collections = list(collections)
         self._overrides = overrides
-        self._run_name = output_run
-        self._chain = output_chain
+        is_read_only = bool(os.environ.get(READ_ONLY_BUTLER_VARIABLE))
+        self._run_name, self._chain = ("", "") if is_read_only else (output_run, output_chain)
+        self._reads_withheld_outputs = is_read_only and (output_run or output_chain) in collections[:1]
         self._run: OutputRun | None = None
         self._warning: str | None = None
         self._kept_types = keep
@@ -153,6 +155,8 @@ class RepositoryPipeline:
         """
         if self._graph is not None:
             return
+        if self._reads_withheld_outputs:  # it would find those of the other system
+            raise PayloadError("skipped in shadow mode, in which the outputs of the detectors are not written")
         lsst = import_middleware()
         from payloads.lsst_pipeline.memory import MemoryButler
 

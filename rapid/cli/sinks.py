@@ -11,6 +11,7 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_exposure
 from rapid.cli.output import print_json, print_list
+from rapid.cli.sinks_compare import compare
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
@@ -192,6 +193,9 @@ def retry(
     with _open_deliveries(data, sink) as (deliveries, destinations):
         n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in destinations)
     print_json({"sink": sink, "n_revived": n_retried}) if as_json else print(f"queued again: {n_retried}")
+
+
+sinks_app.command("compare")(compare)
 
 
 @sinks_app.command("export")

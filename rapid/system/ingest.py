@@ -4,6 +4,7 @@ import asyncio
 from concurrent.futures import CancelledError
 from typing import TYPE_CHECKING
 
+from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.kafka.models import parse_kafka
 from rapid.system.camera import load_and_register_camera
@@ -73,6 +74,8 @@ def check_ingest(settings: RoleSettings) -> None:
     from rapid.ingest.files import load_rules
     from rapid.outside.butler.lazy_import import daf_butler
 
+    if not settings.has_duty(Duty.BUTLER):
+        raise ConfigurationError("shadow", "nothing is ingested in shadow mode; add `butler` to RAPID_DUTIES")
     parse_kafka(settings.kafka)
     if not (_get_raws_location(settings) or settings.ingest_buckets or settings.ingest_queues or settings.ingest_files):
         raise ConfigurationError("raws", "ingest needs a source of files: raws, ingest_buckets or ingest_queues")

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Protocol
 
 from rapid.outside.kafka.models import parse_kafka
@@ -11,6 +12,7 @@ if TYPE_CHECKING:
     from rapid.board.next_visit.announcements import VisitAnnouncements
     from rapid.definitions.camera.models import Camera
     from rapid.ingest.http import NotificationEndpoint
+    from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.kafka.relay import RecordRelay
 
 
@@ -38,6 +40,25 @@ def make_notification_relay(
         lambda: Subscription(config, config.notifications, group=group),
         NotificationTopics(endpoint).take,
         role="ingest",
+    )
+
+
+def make_raws_relay(settings: RoleSettings, camera: "Camera", source: "BucketSource") -> "RecordRelay | None":
+    """Return the relay that passes bucket notifications to a head; None if no such topic is configured."""
+    config = parse_kafka(settings.kafka)
+    if config is None or not config.notifications:
+        return None
+    from rapid.outside.kafka.raws import announce_raws
+    from rapid.outside.kafka.relay import RecordRelay
+    from rapid.outside.kafka.subscription import Subscription, confluent_kafka
+
+    confluent_kafka()  # raises `ConfigurationError` if the library is not installed
+    # Each head has a group of its own, because any of them may be the leader. Its listing finds the earlier raws.
+    group = f"{config.group}.{camera.name}.raws.{settings.process_name('head')}"
+    return RecordRelay(
+        lambda: Subscription(config, config.notifications, group=group, starts_at_end=True),
+        partial(announce_raws, source),
+        role="head_raws",
     )
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points, load_entry
 from rapid.base.runtime.tasks import background_tasks
+from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
@@ -111,7 +112,8 @@ def _make_destinations(
     if settings.publish_aos:
         yield _make_active_optics(settings, camera)
     yield from map(MetricDestination, open_sinks(settings).values())
-    yield from (load_entry(DESTINATIONS, name)() for name in list_entry_points(DESTINATIONS))
+    if settings.has_duty(Duty.METRICS):
+        yield from (load_entry(DESTINATIONS, name)() for name in list_entry_points(DESTINATIONS))
 
 
 def _make_consdb(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
@@ -204,7 +206,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
     from rapid.system.mount_motion import make_mount_motion
 
     stop = stop or stop_on_signals()
-    if not has_destinations(settings):
+    if not (has_destinations(settings) or settings.shadow):  # in shadow mode, the role waits for its duties
         raise ConfigurationError(
             "publish_rubintv", "there is no destination: give --rubintv, --consdb or --butler, or set a metric sink"
         )
@@ -234,6 +236,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
         ]
         alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
+        alert_senders = alert_senders if settings.has_duty(Duty.ALERTS) else []
         publisher = Publisher(
             name,
             job_queue,
@@ -280,6 +283,8 @@ async def publish_nights(
     from rapid.publish.past_nights import offer_night
     from rapid.publish.rubintv.keys import format_day_obs
 
+    if not settings.has_duty(duty := Duty.CONSDB if with_consdb else Duty.RUBINTV):
+        raise ConfigurationError("shadow", f"nothing is published in shadow mode; add `{duty}` to RAPID_DUTIES")
     for day_obs in days:
         try:
             format_day_obs(day_obs)

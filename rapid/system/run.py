@@ -176,7 +176,10 @@ def make_access(settings: RoleSettings) -> "Access":
 
     return Access(
         AccessSettings(
-            token=settings.token, proxy_header=settings.proxy_header, trusted_proxies=settings.trusted_proxies
+            token=settings.token,
+            proxy_header=settings.proxy_header,
+            proxy_scope=settings.proxy_scope,
+            trusted_proxies=settings.trusted_proxies,
         )
     )
 
@@ -191,6 +194,7 @@ async def run_head(
     from rapid.board.control.store import AsyncControlStore
     from rapid.board.next_visit.announcements import VisitAnnouncements
     from rapid.board.next_visit.stream import VisitStream
+    from rapid.definitions.duties import Duty
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.head.decide import GatherTimeouts
     from rapid.head.exposures import EnqueuedRawsStore
@@ -202,7 +206,7 @@ async def run_head(
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
-    from rapid.system.kafka import MessageConsumer, make_visit_relay, run_with_readers
+    from rapid.system.kafka import MessageConsumer, make_raws_relay, make_visit_relay, run_with_readers
 
     stop = stop or stop_on_signals()
     if not settings.raws and source is None:
@@ -213,10 +217,12 @@ async def run_head(
     source = source or _open_source(settings, camera, enqueued_raws.is_processed, enqueued_raws.list_enqueued_in_night)
     # Bucket notifications arrive over HTTP at /notify, on the port of the health endpoints; listings find any that were missed.
     routers: tuple[APIRouter, ...] = ()
+    raws_relay = None
     if isinstance(source, BucketSource):
         from rapid.outside.arrival.webhook import notify_router
 
         routers = (notify_router(source),)
+        raws_relay = make_raws_relay(settings, camera, source)
     if settings.oldest_night:
         source = RecentNightsSource(source, settings.oldest_night)
     async with open_async_job_queue(settings, stop) as job_queue:
@@ -245,6 +251,7 @@ async def run_head(
             services=ServiceSettings(
                 control_backup=ControlBackup(control, ControlLog(results.engine)),
                 rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
+                answers_ocps=settings.has_duty(Duty.REQUESTS),
                 build_calibs=settings.build_calibs,
                 gaia=_open_gaia_cache(settings),
                 make_cleanup=lambda results: _make_cleanup(settings, camera, results),
@@ -259,8 +266,7 @@ async def run_head(
                 alerts=make_alert_settings(settings),
             ),
         )
-        kafka_relay = make_visit_relay(settings, announcements)
-        readers: list[MessageConsumer] = [kafka_relay] if kafka_relay else []
+        readers: list[MessageConsumer] = [*filter(None, (raws_relay, make_visit_relay(settings, announcements)))]
         readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
 
         async def run() -> None:

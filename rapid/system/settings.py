@@ -30,11 +30,13 @@ from rapid.config import (
     unknown_variables,
 )
 from rapid.definitions.camera.packaged import is_packaged
+from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError
 from rapid.system.running_system import read_running_settings
+from rapid.system.shadow import withhold_duties
 
 
 @functools.cache
@@ -210,6 +212,15 @@ class RoleSettings(Settings, DisplayOptions):
         description="Host names under which browsers reach the display, comma separated. Requests to other names are "
         "refused unless they have a token. If empty, any name is accepted.",
     )
+    shadow: bool = Field(
+        default=False,
+        description="Whether to run beside another system: answer no request of OCPS, notify nobody, and write to no "
+        "destination, except for `duties`.",
+    )
+    duties: str = Field(
+        default="",
+        description=f"Duties that are taken over in shadow mode, comma separated: {', '.join(Duty)}.",
+    )
     rubintv: bool = Field(
         default=True,
         description="Whether the head accepts commands from RubinTV's admin page. These do not name a camera, so enable "
@@ -341,7 +352,7 @@ class RoleSettings(Settings, DisplayOptions):
     kafka: dict[str, Any] = Field(
         default_factory=dict,
         description='Kafka broker and topics, as a mapping: {"servers": "host:9092", "notifications": ["raws"], "visits": '
-        '["lsst.sal.ScriptQueue.logevent_nextVisit"]}. The ingest role reads the notifications, and heads read the visits. '
+        '["lsst.sal.ScriptQueue.logevent_nextVisit"]}. Heads read both, and the ingest role reads the notifications. '
         "In the environment, write it as JSON.",
     )
     visit_stream: str = Field(
@@ -369,11 +380,22 @@ class RoleSettings(Settings, DisplayOptions):
         description="Minimum severity that is logged: DEBUG, INFO, WARNING or ERROR.",
     )
 
-    @field_validator("hosts", "trusted_proxies", "pools", "pinned", "ingest_buckets", "ingest_queues", mode="before")
+    @field_validator(
+        "hosts", "trusted_proxies", "pools", "pinned", "ingest_buckets", "ingest_queues", "duties", mode="before"
+    )
     @classmethod
     def _join_list(cls, value: Any) -> Any:
         is_list = isinstance(value, list) and all(type(item) in {str, int} for item in value)
         return ",".join(map(str, value)) if is_list else value
+
+    @field_validator("duties")
+    @classmethod
+    def _normalize_duties(cls, text: str) -> str:
+        names = text.lower().replace("-", "_").replace(",", " ").split()
+        if unknown := [name for name in names if name not in list(Duty)]:
+            facts = {"name": unknown[0][:40], "known": ", ".join(Duty)}
+            raise PydanticCustomError("duty", "{name} is not one of {known}", facts)
+        return ",".join(names)
 
     @field_validator("log_level", "log_format", mode="before")
     @classmethod
@@ -448,6 +470,10 @@ class RoleSettings(Settings, DisplayOptions):
         """Folder for the state of the metric sinks."""
         return self.data / "sinks"
 
+    def has_duty(self, duty: Duty) -> bool:
+        """Return whether this system has a duty: it is not in shadow mode, or it has taken the duty over."""
+        return not self.shadow or duty in self.duties.split(",")
+
     def process_name(self, role: str) -> str:
         """Return this process's name. The default is unique, even across containers with the same host name.
 
@@ -519,7 +545,7 @@ def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any)
         from rapid.system.camera_definitions import find_definition
 
         find_definition(settings.camera, data=settings.data, redis_url=settings.redis_url)
-    return settings
+    return withhold_duties(settings)
 
 
 def settings_table() -> list[tuple[str, str, str]]:

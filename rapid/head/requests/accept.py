@@ -70,6 +70,8 @@ class RequestIntake:
     ----------
     open_requests
         Collection for accepted requests.
+    accepts_jobs
+        Whether the jobs of OCPS are accepted.
     """
 
     def __init__(
@@ -80,6 +82,7 @@ class RequestIntake:
         open_requests: OpenRequests,
         *,
         max_open: int,
+        accepts_jobs: bool = True,
     ) -> None:
         self._context = context
         self._job_queue: AsyncJobQueue = context.job_queue
@@ -89,6 +92,7 @@ class RequestIntake:
         self._control = AsyncControlStore(context.job_queue.connection, context.camera, context.registry)
         self._open_requests = open_requests
         self._max_open = max_open
+        self._accepts_jobs = accepts_jobs
 
     async def restore(self) -> None:
         """Restore the requests that Redis has lost, and continue those that have not ended."""
@@ -190,6 +194,9 @@ class RequestIntake:
             finished_ms=now_ms,
         )
         try:
+            if source == "uws" and not self._accepts_jobs:
+                draft_record = draft_record.model_copy(update={"outside": entry.outside})
+                raise BadRequestError("request", "is not accepted in shadow mode; add `requests` to RAPID_DUTIES")
             if entry.is_too_large:
                 raise BadRequestError("request", f"is larger than {MAX_BYTES} bytes")
             if entry.fault is not None:

@@ -74,10 +74,18 @@ class RequestServer(LeaderService):
         )
         self.open_requests = context.open_requests
         self._max_open = max_open
+        self._answers_ocps = context.settings.answers_ocps
         self._intake = self._make_intake()
 
     def _make_intake(self) -> RequestIntake:
-        return RequestIntake(self._context, self._requests, self._archive, self.open_requests, max_open=self._max_open)
+        return RequestIntake(
+            self._context,
+            self._requests,
+            self._archive,
+            self.open_requests,
+            max_open=self._max_open,
+            accepts_jobs=self._answers_ocps,
+        )
 
     async def prepare(self) -> None:
         """Continue requests accepted earlier. Must be called before the first exposure is enqueued."""
@@ -97,6 +105,7 @@ class RequestServer(LeaderService):
         RefusedError
             Raised if another head is the leader.
         """
+        pushed_lists = PUSHED_LISTS if self._answers_ocps else ()
         async with self._job_queue.feed.follow(
             lambda event: event.kind in FOLLOWED_EVENTS, on_gap=self._handle_missed_events
         ) as follower:
@@ -106,7 +115,7 @@ class RequestServer(LeaderService):
                     self._repeat(self._intake.watch_inbox),
                     self._watch_events(follower),
                     self._repeat(self._advance_due),
-                    *(self._repeat(partial(self._intake.watch_pushed, pushed_list)) for pushed_list in PUSHED_LISTS),
+                    *(self._repeat(partial(self._intake.watch_pushed, pushed_list)) for pushed_list in pushed_lists),
                 )
             finally:
                 await cancel(*(handler.task for handler in self.open_requests))

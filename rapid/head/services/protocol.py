@@ -41,6 +41,8 @@ class ServiceSettings:
         The alert rules and where their values are read; None for the default rules.
     analyses
         The stores and limits of analyses; None refuses requests for them.
+    answers_ocps
+        Whether to answer the requests that come through OCPS, in Redis lists or as jobs.
     build_calibs
         Whether to build calibs automatically from calibration sequences.
     control_backup
@@ -59,6 +61,7 @@ class ServiceSettings:
 
     alerts: AlertSettings | None = None
     analyses: AnalysisSettings | None = None
+    answers_ocps: bool = True
     build_calibs: bool = True
     control_backup: ControlBackup | None = None
     gaia: "GaiaCache | None" = None

@@ -24,7 +24,7 @@ class KafkaConfig(FrozenModel):
 
     servers: str = Field(min_length=1, description="host:port, comma separated.")
     notifications: tuple[str, ...] = Field(
-        default=(), description="Topics of bucket notifications, read by the ingest role."
+        default=(), description="Topics of bucket notifications, read by heads and by the ingest role."
     )
     visits: tuple[str, ...] = Field(
         default=(), description=f"Topics of announced visits, read by heads: {NEXT_VISIT_TOPIC}."

@@ -37,6 +37,8 @@ class Subscription:
     group
         The consumer group. Its members share the partitions; each record goes to one member. A new group starts with the
         broker's oldest record.
+    starts_at_end
+        Whether a new group starts with the next record instead.
 
     Raises
     ------
@@ -44,7 +46,7 @@ class Subscription:
         Raised if confluent-kafka is not installed, or refuses an option.
     """
 
-    def __init__(self, config: KafkaConfig, topics: Sequence[str], *, group: str) -> None:
+    def __init__(self, config: KafkaConfig, topics: Sequence[str], *, group: str, starts_at_end: bool = False) -> None:
         self._confluent_kafka = confluent_kafka()
         self._last_error: str | None = None
         self._lock = threading.Lock()
@@ -54,7 +56,7 @@ class Subscription:
             "group.id": group,
             # Commit an offset only after the record is stored safely, so that a crash cannot lose a record.
             "enable.auto.commit": False,
-            "auto.offset.reset": "earliest",
+            "auto.offset.reset": "latest" if starts_at_end else "earliest",
             "error_cb": self._record_error,
         }
         try:

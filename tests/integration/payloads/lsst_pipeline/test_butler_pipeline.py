@@ -18,6 +18,7 @@ from payloads.lsst_pipeline.pipeline import load_pipeline
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.repository import _insert_records
 from payloads.mask import MASK_PLANES
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.errors import PayloadError, PayloadRetryError
 from rapid.gather.visit_pipeline import VisitPipelineStep
@@ -291,3 +292,15 @@ def test_tasks_are_told_how_many_cores_they_may_use(repository):
     task.runQuantum = lambda context, *refs: (seen.append(context.resources.num_cores), run_quantum(context, *refs))
     quick.run(make_frame(None))
     assert seen == [4]
+
+
+def test_in_shadow_mode_a_pipeline_runs_but_writes_nothing(repository, monkeypatch):
+    monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "1")
+    frame = make_frame(None)
+    payload(repository, output_chain="shadow").run(frame)
+    assert frame.metrics["quick_summary_n"] == 2
+    with Butler.from_config(repository) as butler:
+        assert not butler.collections.query("shadow*")
+    of_the_visit = RepositoryPipeline(repository, PIPELINE, collections=["shadow"], overrides={}, output_chain="shadow")
+    with pytest.raises(PayloadError, match="skipped in shadow mode"):
+        of_the_visit.open()

@@ -1,0 +1,109 @@
+"""`rapid sinks compare`: compare a night's results with those that another system has written to ConsDB."""
+
+import sys
+import threading
+import time
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores
+from rapid.errors import ConfigurationError, NotFoundError, StoreError
+
+if TYPE_CHECKING:
+    from rapid.publish.consdb_comparison import ConsDBReader, Delays, NightComparison
+
+WATCH_INTERVAL_S = 1.0
+"""Time between two queries while ConsDB is watched, which limits the precision of the delays [s]."""
+
+MAX_LISTED = 20
+"""Maximum number of sequence numbers in a line of the text."""
+
+
+def compare(
+    night: Annotated[int, typer.Argument(parser=read_day, metavar="DAY", help="The night, such as 20261120.")],
+    consdb: Annotated[str | None, typer.Option(help="ConsDB's REST server [RAPID_PUBLISH_CONSDB].")] = None,
+    watch_s: Annotated[
+        float, typer.Option("--watch", min=0, help="First watch ConsDB for this time, to measure its delays [s].")
+    ] = 0.0,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+    as_json: AsJson = False,
+) -> None:
+    """Compare a night's numbers and delays with those of the system that fills ConsDB. It writes nothing.
+
+    Example: rapid sinks compare 20261120 --consdb http://consdb-pq.consdb:8080/consdb --watch 600
+    """
+    from rapid.config import load_settings
+    from rapid.publish.consdb_comparison import ConsDBReader, compare_night
+    from rapid.publish.rubintv.channels import load_catalogue
+    from rapid.system.settings import RoleSettings
+
+    with Stores(camera, data=data) as stores:
+        settings, name, results = stores.settings, stores.camera.name, stores.results
+        url = consdb or load_settings(RoleSettings).publish_consdb  # shadow mode has removed it from `settings`
+        if not url:
+            raise ConfigurationError("consdb", "give --consdb, or set RAPID_PUBLISH_CONSDB")
+        if not (instrument := load_catalogue(name, None, settings.publish_channels).consdb):
+            raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
+        token = settings.publish_consdb_token
+        reader = ConsDBReader(url, instrument, token=token.get_secret_value() if token else "")
+        appeared_at = watch(reader, night, duration_s=watch_s) if watch_s else {}
+        report = compare_night(results, reader, camera=name, day_obs=night, appeared_at=appeared_at)
+    if not (report.n_common or report.only_ours or report.only_theirs):
+        raise NotFoundError("night", night, name)
+    if as_json:
+        print_json(report)
+    else:
+        print(format_comparison(report))
+
+
+def watch(reader: "ConsDBReader", day_obs: int, *, duration_s: float) -> dict[int, datetime]:
+    """Return when the rows of exposures appear, by sequence number. Rows that appear during an outage are left out."""
+    known: set[int] | None = reader.list_summarised(day_obs)
+    appeared_at: dict[int, datetime] = {}
+    end_s, never = time.monotonic() + duration_s, threading.Event()
+    while (remaining_s := end_s - time.monotonic()) > 0:
+        never.wait(min(WATCH_INTERVAL_S, remaining_s))
+        try:
+            current = reader.list_summarised(day_obs)
+        except StoreError as error:
+            if known is not None:
+                print(f"rapid: {error.message}", file=sys.stderr)
+            known = None
+            continue
+        appeared_at |= dict.fromkeys(() if known is None else current - known, datetime.now(UTC))
+        known = current
+    return appeared_at
+
+
+def format_comparison(report: "NightComparison") -> str:
+    """Return a report as text."""
+    width = max((len(entry.column) for entry in report.columns), default=6)
+    lines = [
+        f"Night {report.day_obs}. Exposures in both systems: {report.n_common}",
+        f"Only ours:   {_format_numbers(report.only_ours)}",
+        f"Only theirs: {_format_numbers(report.only_theirs)}",
+        f"Our delay:   {_format_delays(report.our_delay, 'unknown')}",
+        f"Their delay: {_format_delays(report.their_delay, 'unknown; use --watch while the telescope observes')}",
+        "",
+        f"{'column':<{width}} {'n':>5} {'ours':>11} {'theirs':>11} {'difference':>11} {'scatter':>11}",
+    ]
+    for entry in report.columns:
+        values = (entry.our_median, entry.their_median, entry.median_difference, entry.scatter)
+        lines.append(f"{entry.column:<{width}} {entry.n_exposures:>5} " + " ".join(f"{x:>11.4g}" for x in values))
+    return "\n".join(lines)
+
+
+def _format_numbers(seq_nums: list[int]) -> str:
+    more = f" and {len(seq_nums) - MAX_LISTED} more" if len(seq_nums) > MAX_LISTED else ""
+    return (", ".join(map(str, seq_nums[:MAX_LISTED])) or "none") + more
+
+
+def _format_delays(delays: "Delays | None", if_unknown: str) -> str:
+    if delays is None:
+        return if_unknown
+    return f"median {delays.median_s:.1f} s, at most {delays.max_s:.1f} s (n = {delays.n_exposures})"

@@ -1,0 +1,31 @@
+"""The duties towards an observatory, which a system in shadow mode leaves to another one."""
+
+from enum import StrEnum
+
+READ_ONLY_BUTLER_VARIABLE = "RAPID_READ_ONLY_BUTLER"
+"""Environment variable that tells payloads to write nothing to a Butler repository. It is derived from the settings."""
+
+
+class Duty(StrEnum):
+    """A way in which the system acts on others."""
+
+    METRICS = "metrics"
+    """Sending metrics to InfluxDB, Sasquatch and the destinations of plugins."""
+
+    ALERTS = "alerts"
+    """Notifying receivers of alerts."""
+
+    CONSDB = "consdb"
+    """Writing rows to ConsDB."""
+
+    RUBINTV = "rubintv"
+    """Filling RubinTV's bucket and cluster status, and obeying its admin page."""
+
+    BUTLER = "butler"
+    """Ingesting raws into a Butler repository, and publishing our results to one."""
+
+    REQUESTS = "requests"
+    """Answering the requests that come through OCPS."""
+
+    ACTIVE_OPTICS = "active_optics"
+    """Writing to the chain that MTAOS polls: wavefront tables, and the outputs of the observatory's pipelines."""

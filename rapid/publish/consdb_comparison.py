@@ -1,0 +1,187 @@
+"""Compare our results of a night with those that another system has written to ConsDB. Nothing is written.
+
+ConsDB does not record when a row was written. So the other system's delay is known only for rows that are seen to appear.
+"""
+
+import json
+import re
+import statistics
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import Any
+
+from pydantic import Field
+
+from rapid.base.http.http_client import HttpClient
+from rapid.base.text.plain_text import strip_credentials
+from rapid.definitions.exposure.times import as_utc, tai_to_utc
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.documents import FrozenModel
+from rapid.errors import ConfigurationError, StoreError
+from rapid.publish.consdb_rows import load_columns, make_tables
+from rapid.publish.science_detectors import is_science_summary
+from rapid.stores.results.store import ResultsStore
+
+TABLES = ("visit1_quicklook", "exposure_quicklook")
+"""The tables that are compared. They have one row for each exposure."""
+
+COUNT_COLUMN = "n_inputs"
+"""The column that is filled once the detectors of a visit are summarised. Other writers create the row earlier."""
+
+MAD_TO_SIGMA = 1.4826
+
+_NOT_COMPARED = re.compile(r".*_(id|min|max|mean)")
+
+Numbers = dict[int, dict[str, float]]
+"""Values by sequence number and column."""
+
+
+class ColumnComparison(FrozenModel):
+    """One column, over the exposures for which both systems have a value."""
+
+    column: str
+    n_exposures: int
+    our_median: float
+    their_median: float
+    median_difference: float = Field(description="Of ours minus theirs.")
+    scatter: float = Field(description="Of the differences: their median absolute deviation, scaled to a sigma.")
+
+
+class Delays(FrozenModel):
+    """The times from the end of exposures to their results."""
+
+    n_exposures: int
+    median_s: float
+    max_s: float
+
+
+class NightComparison(FrozenModel):
+    """The report of one night."""
+
+    day_obs: int
+    n_common: int
+    only_ours: list[int] = Field(description="Sequence numbers.")
+    only_theirs: list[int] = Field(description="Sequence numbers.")
+    columns: list[ColumnComparison]
+    our_delay: Delays | None = Field(description="Until the summary; of the watched exposures if there are any.")
+    their_delay: Delays | None = Field(description="Until the row was seen; None unless rows were seen to appear.")
+
+
+class ConsDBReader:
+    """Reads the rows of one instrument. Its methods raise `StoreError` if the server gives no usable answer."""
+
+    def __init__(self, url: str, instrument: str, *, token: str = "") -> None:
+        if not url.startswith(("http://", "https://")):
+            raise ConfigurationError("consdb", f"{strip_credentials(url)!r} is not http:// or https://")
+        self._url, self._instrument, self._http = url.rstrip("/"), instrument, HttpClient()
+        self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
+
+    def list_summarised(self, day_obs: int) -> set[int]:
+        """Return the sequence numbers of a night's exposures that have been summarised."""
+        return {seq_num for seq_num, row in self._select(TABLES[0], [COUNT_COLUMN], day_obs).items() if row}
+
+    def read(self, day_obs: int, columns: set[str]) -> Numbers:
+        """Return a night's values in those of the columns that exist."""
+        numbers: Numbers = {}
+        for table in TABLES:
+            if names := sorted(columns & self._request(f"schema/{self._instrument}/{table}").keys()):
+                for seq_num, row in self._select(table, names, day_obs).items():
+                    if row:
+                        numbers.setdefault(seq_num, {}).update(row)
+        return numbers
+
+    def _select(self, table: str, names: list[str], day_obs: int) -> Numbers:
+        # The server cannot serialise NaN or infinity, which PostgreSQL sorts above all numbers.
+        finite = ", ".join(f'CASE WHEN abs("{name}") < 1e30 THEN "{name}" END' for name in names)
+        sql = f'SELECT seq_num, {finite} FROM "cdb_{self._instrument}"."{table}" WHERE day_obs = {day_obs:d}'  # noqa: S608 - names from the schema
+        return {
+            seq_num: {name: float(value) for name, value in zip(names, values, strict=True) if value is not None}
+            for seq_num, *values in self._request("query?commit=0", {"query": sql}).get("data", [])
+        }
+
+    def _request(self, path: str, body: object | None = None) -> dict[str, Any]:
+        method, data = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
+        response = self._http.request(method, f"{self._url}/{path}", data, self._headers)
+        if not response.is_ok or not isinstance(document := response.json(), dict):
+            raise StoreError(f"ConsDB at {strip_credentials(self._url)} cannot be read: {response.description}")
+        return document
+
+
+def compare_night(
+    results: ResultsStore, consdb: ConsDBReader, *, camera: str, day_obs: int, appeared_at: Mapping[int, datetime]
+) -> NightComparison:
+    """Compare the rows that we would write with those in ConsDB.
+
+    Parameters
+    ----------
+    appeared_at
+        By sequence number, when the rows were seen to appear that did so while ConsDB was watched.
+    """
+    ours, ended_at, summarised_at = _read_our_night(results, camera, day_obs)
+    names = {name for row in ours.values() for name in row}
+    theirs = consdb.read(day_obs, names | {COUNT_COLUMN})
+    watched = {seq_num: summarised_at[seq_num] for seq_num in appeared_at.keys() & summarised_at.keys()}
+    return NightComparison(
+        day_obs=day_obs,
+        n_common=len(ours.keys() & theirs.keys()),
+        only_ours=sorted(ours.keys() - theirs.keys()),
+        only_theirs=sorted(theirs.keys() - ours.keys()),
+        columns=list(_compare_columns(sorted(names), ours, theirs)),
+        our_delay=_summarise_delays(watched or summarised_at, ended_at),
+        their_delay=_summarise_delays(appeared_at, ended_at),
+    )
+
+
+def _read_our_night(
+    results: ResultsStore, camera: str, day_obs: int
+) -> tuple[Numbers, dict[int, datetime], dict[int, datetime]]:
+    """Return by sequence number our values, the end of the exposure, and the time of its first whole summary."""
+    columns, numbers, ended_at, summarised_at = load_columns(), Numbers(), {}, {}
+    for summary in results.summaries(camera, day_obs=day_obs, limit=None):
+        if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished:
+            continue
+        detector_results = results.results(summary.exposure, camera=camera, run=summary.run, pipeline=summary.pipeline)
+        tables = make_tables(summary, detector_results, columns, None)
+        numbers.setdefault(summary.seq_num, {}).update(
+            (name, float(value))
+            for table in TABLES
+            for name, value in tables.get(table, {}).get("", {}).items()
+            if isinstance(value, int | float) and not _NOT_COMPARED.fullmatch(name)
+        )
+        if not is_science_summary(summary) or (end := tai_to_utc(summary.info.get("end"))) is None:
+            continue
+        ended_at[summary.seq_num] = end
+        times = [
+            as_utc(version.gathered_at)
+            for version in results.summary_versions(camera, summary.exposure)
+            if version.run == summary.run and version.gathered_at and version.has_ended and is_science_summary(version)
+        ]
+        if times:
+            summarised_at[summary.seq_num] = min(times)
+    return numbers, ended_at, summarised_at
+
+
+def _compare_columns(names: list[str], ours: Numbers, theirs: Numbers) -> Iterable[ColumnComparison]:
+    for name in names:
+        pairs = [
+            (row[name], theirs[key][name]) for key, row in ours.items() if name in row.keys() & theirs.get(key, {})
+        ]
+        if not pairs:
+            continue
+        differences = [our_value - their_value for our_value, their_value in pairs]
+        median = statistics.median(differences)
+        yield ColumnComparison(
+            column=name,
+            n_exposures=len(pairs),
+            our_median=statistics.median(pair[0] for pair in pairs),
+            their_median=statistics.median(pair[1] for pair in pairs),
+            median_difference=median,
+            scatter=MAD_TO_SIGMA * statistics.median(abs(difference - median) for difference in differences),
+        )
+
+
+def _summarise_delays(ready_at: Mapping[int, datetime], ended_at: Mapping[int, datetime]) -> Delays | None:
+    delays_s = [(ready_at[key] - as_utc(ended_at[key])).total_seconds() for key in ready_at.keys() & ended_at.keys()]
+    if not delays_s:
+        return None
+    return Delays(n_exposures=len(delays_s), median_s=statistics.median(delays_s), max_s=max(delays_s))

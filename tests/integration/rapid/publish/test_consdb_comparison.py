@@ -1,0 +1,83 @@
+"""`rapid sinks compare` reads ConsDB, whose stand-in here runs the queries in SQLite."""
+
+import json
+import math
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+from typer.testing import CliRunner
+
+from rapid.cli import app
+from rapid.cli.sinks_compare import watch
+from rapid.errors import StoreError
+from rapid.publish.consdb_comparison import ConsDBReader, compare_night
+from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.records import make_result, make_summary
+
+NIGHT = 20261120
+END = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
+END_TAI = "2026-11-21T03:00:37"
+COLUMNS = {"visit1_quicklook": ["n_inputs", "psf_sigma_median"], "exposure_quicklook": ["postisr_pixel_median_median"]}
+THEIR_VISITS = [(1, 189, 1.9), (2, 189, 1.8), (3, 189, math.inf), (5, 189, 2.0), (6, None, None)]
+
+
+@pytest.fixture
+def consdb_url() -> Iterator[str]:
+    with closing(sqlite3.connect(":memory:", check_same_thread=False)) as database:
+        database.execute("ATTACH ':memory:' AS cdb_lsstcam")
+        for table, names in COLUMNS.items():
+            database.execute(f"CREATE TABLE cdb_lsstcam.{table} (day_obs, seq_num, {', '.join(names)})")
+        database.executemany("INSERT INTO visit1_quicklook VALUES (20261120, ?, ?, ?)", THEIR_VISITS)
+        database.execute("PRAGMA query_only = ON")
+
+        def answer(request) -> tuple[int, str]:
+            if request.path.startswith("/schema/lsstcam/"):
+                return 200, json.dumps({name: ["FLOAT", ""] for name in COLUMNS[request.path.rpartition("/")[2]]})
+            rows = database.execute(json.loads(request.body)["query"]).fetchall()
+            return 200, json.dumps({"data": rows}, allow_nan=False)
+
+        with serve_web(answer) as web:
+            yield web.url
+
+
+@pytest.fixture
+def night(results):
+    """Return a store with four exposures, each summarised ``seq_num`` seconds after its end and again later."""
+    for seq_num in (1, 2, 3, 4):
+        results.put_result(make_result(seq_num, metrics={"psf_sigma_px": 2.0}))
+        for version, delay_s in ((1, seq_num), (2, 500)):
+            times = {"info": {"end": END_TAI}, "gathered_at": END + timedelta(seconds=delay_s)}
+            results.put_summary(make_summary(seq_num, version, **times))
+    return results
+
+
+def test_the_report_has_differences_missing_exposures_and_delays(night, consdb_url, tmp_path):
+    reader, appeared_at = ConsDBReader(consdb_url, "lsstcam"), {2: END + timedelta(seconds=40)}
+    assert reader.list_summarised(NIGHT) == {1, 2, 3, 5}
+    report = compare_night(night, reader, camera="LSSTCam", day_obs=NIGHT, appeared_at=appeared_at)
+    assert (report.n_common, report.only_ours, report.only_theirs) == (3, [4], [5])
+    (width,) = (entry for entry in report.columns if entry.column == "psf_sigma_median")
+    assert (width.n_exposures, width.our_median, width.median_difference) == (2, 2.0, pytest.approx(0.15))
+    assert (report.our_delay.median_s, report.their_delay.median_s) == (2.0, 40.0)
+
+    settings = {"RAPID_SHADOW": "true", "RAPID_PUBLISH_CONSDB": consdb_url, "RAPID_READ_ONLY_BUTLER": ""}
+    result = CliRunner().invoke(app, ["sinks", "compare", str(NIGHT), "--data", str(tmp_path)], env=settings)
+    assert "Our delay:   median 2.5 s, at most 4.0 s (n = 4)\nTheir delay: unknown" in result.output
+    assert "psf_sigma_median     2           2        1.85        0.15" in result.output
+
+
+def test_only_rows_that_are_seen_to_appear_get_a_time(monkeypatch):
+    answers = [{1}, {1, 2}, StoreError("down"), {1, 2, 3}, {1, 2, 3, 4}]
+
+    def list_summarised(_day_obs: int) -> set[int]:
+        if isinstance(answer := answers.pop(0), StoreError):
+            raise answer
+        return answer
+
+    monkeypatch.setattr("rapid.cli.sinks_compare.WATCH_INTERVAL_S", 0.0)
+    monkeypatch.setattr("rapid.cli.sinks_compare.time", SimpleNamespace(monotonic=lambda: 0.0 if answers else 9.0))
+    assert watch(SimpleNamespace(list_summarised=list_summarised), NIGHT, duration_s=1.0).keys() == {2, 4}
