@@ -1,5 +1,6 @@
 """`rapid night`: print a night's report, its log or the grades that observers set, or regrade it with other limits."""
 
+import sys
 from pathlib import Path
 from typing import Annotated
 
@@ -7,7 +8,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.night_choice import OptionalDayObs, find_newest_night
+from rapid.cli.night_choice import OptionalDayObs, find_newest_night, find_requirements
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
@@ -32,7 +33,7 @@ def report(
 
     Example: rapid night report 20261120 --camera LSSTCam --html report.html
     """
-    from rapid.stores.nightlog.hindsight import judge_with_hindsight
+    from rapid.stores.nightlog.hindsight import HindsightCache
     from rapid.stores.nightlog.page import render_report
     from rapid.stores.nightlog.report import night_report
     from rapid.stores.nightlog.thumbnails import make_thumbnails
@@ -40,9 +41,11 @@ def report(
 
     with Stores(camera, data=data) as stores:
         day_obs = day_obs or find_newest_night(stores)
-        hindsight = judge_with_hindsight(
-            stores.results, stores.camera.name, day_obs, requirements=stores.settings.requirements
+        hindsight = HindsightCache(stores.results, stores.camera.name, requirements=find_requirements(stores)).get(
+            day_obs
         )
+        if hindsight.problem:
+            print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
         report_data = night_report(stores.camera, stores.results, day_obs, hindsight=hindsight)
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
@@ -130,7 +133,7 @@ def judge(
     is_default_night = day_obs is None
     with Stores(camera, data=data) as stores:
         day_obs = day_obs or find_newest_night(stores)
-        requirements_file = requirements or stores.settings.requirements
+        requirements_file = requirements or find_requirements(stores)
         summaries_with_new_verdicts = list(
             judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
         )

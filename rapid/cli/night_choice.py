@@ -1,6 +1,7 @@
 """The night that the commands of `rapid night` are about."""
 
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -29,3 +30,10 @@ def find_newest_night(stores: Stores) -> int:
     if day_obs is None:
         raise NotFoundError("night", "with exposures")
     return day_obs
+
+
+def find_requirements(stores: Stores) -> Path | None:
+    """Return the site's requirements: those in the settings, or else those with which `rapid up` last ran."""
+    from rapid.system.running_system import recall_requirements
+
+    return stores.settings.requirements or recall_requirements(stores.settings.data)

@@ -10,6 +10,8 @@ from pathlib import Path
 from rapid.errors import StoreError
 
 RUNNING_FILE = "running.json"
+REQUIREMENTS_FILE = "requirements.path"
+"""The file with the path of the site's requirements with which the roles were last started. It outlasts them."""
 
 DISK_TIMEOUT_S = 7.0
 """Timeout after which the data folder counts as unresponsive [s]. The roles use the same value."""
@@ -29,6 +31,22 @@ def write_running_settings(data: Path, settings: Mapping[str, str]) -> Iterator[
         with contextlib.suppress(OSError, StoreError):
             check_data_folder(data)
             path.unlink()
+
+
+def remember_requirements(data: Path, requirements: Path | None) -> None:
+    """Record in the data folder which requirements the roles use, so that a report grades with the same limits."""
+    with contextlib.suppress(OSError):  # a full disk must not stop the start
+        (data / REQUIREMENTS_FILE).unlink(missing_ok=True)
+        if requirements is not None:
+            (data / REQUIREMENTS_FILE).write_text(f"{requirements.absolute()}\n", encoding="utf-8")
+
+
+def recall_requirements(data: Path) -> Path | None:
+    """Return the site's requirements with which the roles of a data folder were last started; None if there were none."""
+    with contextlib.suppress(OSError, ValueError):
+        if path := (data / REQUIREMENTS_FILE).read_text(encoding="utf-8").removesuffix("\n"):
+            return Path(path)
+    return None
 
 
 def check_data_folder(data: Path) -> None:

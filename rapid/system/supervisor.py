@@ -24,6 +24,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.system.pools import find_dedicated_pools, list_general_pools
+from rapid.system.running_system import remember_requirements
 from rapid.system.settings import RoleSettings, has_destinations, needs_ingest
 from rapid.system.supervisor_pipe import SupervisorPipe
 
@@ -291,6 +292,7 @@ class Supervisor:
     def start(self) -> None:
         """Start Valkey and all roles."""
         (self.data / "logs").mkdir(parents=True, exist_ok=True)
+        remember_requirements(self.data, self.settings.requirements)
         self._supervisor_pipe = SupervisorPipe()
         if self._valkey:
             self._start_valkey(self._valkey)

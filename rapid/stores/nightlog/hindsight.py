@@ -58,7 +58,7 @@ class Hindsight:
         return summary.model_copy(update={"verdict": revised})
 
 
-def judge_with_hindsight(
+def judge_whole_night(
     results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None
 ) -> Hindsight:
     """Judge every exposure of a night against the whole night.
@@ -126,7 +126,7 @@ class HindsightCache(SqlStore):
 
     def _judge(self, day_obs: int, choices: object, n_changes: int) -> Hindsight:
         start_s = self._clock()
-        hindsight = judge_with_hindsight(self._results, self._camera, day_obs, requirements=self._requirements)
+        hindsight = judge_whole_night(self._results, self._camera, day_obs, requirements=self._requirements)
         min_expiry_s = start_s + (self._clock() - start_s) / MAX_BUSY_FRACTION
         others = [item for item in self._nights.items() if item[0] != day_obs][1 - MAX_CACHED_NIGHTS :]
         self._nights = dict([*others, (day_obs, _CachedNight(hindsight, choices, n_changes, min_expiry_s))])

@@ -8,7 +8,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.nightlog.hindsight import judge_with_hindsight
+from rapid.stores.nightlog.hindsight import judge_whole_night
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
@@ -52,7 +52,7 @@ def graded_exposures(
     """
     overrides = collect_overrides(NightLog(results.engine).entries(camera, day_obs=day_obs))
     exclusions = BadExposureStore(results.engine)
-    hindsight = judge_with_hindsight(results, camera, day_obs, requirements=requirements)
+    hindsight = judge_whole_night(results, camera, day_obs, requirements=requirements)
     summaries = select_main_pipeline_summaries(results.summaries(camera, day_obs=day_obs, limit=None, run="prompt"))
     summaries.sort(key=lambda summary: str(summary.info.get("begin") or ""))
     graded = []

@@ -14,6 +14,7 @@ from rapid.stores.nightlog.keepers import graded_exposures
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from rapid.stores.results.verdicts import judge_summary
+from rapid.system.running_system import remember_requirements
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 CAMERA, DAY_OBS, NOW = "LATISS", 20261120, datetime(2026, 11, 21, 12, tzinfo=UTC)
@@ -64,6 +65,15 @@ def test_the_report_uses_the_sites_limits_and_shows_what_the_observers_saw(resul
     assert {summary.verdict.judgement for summary in results.summaries(CAMERA)} == {GOOD}
 
 
+def test_the_report_recalls_the_limits_with_which_the_system_ran(results, tmp_path, strict_limits):
+    remember_requirements(tmp_path, strict_limits)
+    assert json.loads(run_night(tmp_path, "report", "--json").stdout)["verdicts"] == {"good": 2, "bad": 1}
+    strict_limits.unlink()
+    assert "without hindsight" in run_night(tmp_path, "report").stderr
+    remember_requirements(tmp_path, None)
+    assert not run_night(tmp_path, "report").stderr
+
+
 def test_an_override_wins_and_an_exposure_without_features_keeps_its_verdict(results, strict_limits):
     def read_grades():
         exposures = graded_exposures(results, CAMERA, DAY_OBS, requirements=strict_limits)
@@ -84,8 +94,8 @@ def test_a_page_judges_a_night_again_only_after_a_change_and_not_all_the_time(re
         judged.append(judge(*arguments, **options))
         return judged[-1]
 
-    times_s, judged, judge = [0.0], [], hindsight_module.judge_with_hindsight
-    monkeypatch.setattr(hindsight_module, "judge_with_hindsight", judge_in_ten_seconds)
+    times_s, judged, judge = [0.0], [], hindsight_module.judge_whole_night
+    monkeypatch.setattr(hindsight_module, "judge_whole_night", judge_in_ten_seconds)
     cache = HindsightCache(results, CAMERA, requirements=strict_limits, clock=lambda: times_s[-1])
     first = cache.get(DAY_OBS)
     newest = expose(results, 4, loss_mag=0.2)
