@@ -33,6 +33,9 @@ COMMANDS = {
     "alerts": CommandEntry("Show, acknowledge and silence alerts; test rules.", "rapid.cli.alerts:alerts_app"),
     "jobs": CommandEntry("List and retry failed jobs.", "rapid.cli.jobs:jobs_app"),
     "night": CommandEntry("Pause or end the night; print its report and its log.", "rapid.cli.night:night_app"),
+    "baselines": CommandEntry(
+        "Show what the verdict has learned; forget a part of it.", "rapid.cli.baselines:baselines_app"
+    ),
     "control": CommandEntry("Show and change how the next exposures are processed.", "rapid.cli.control:control_app"),
     "exclude": CommandEntry("Exclude bad detectors, amplifiers and exposures.", "rapid.cli.exclude:exclude_app"),
     "request": CommandEntry("Request extra processing of chosen exposures.", "rapid.cli.request:request_app"),
@@ -60,7 +63,7 @@ COMMANDS = {
 }
 
 SECTIONS = {
-    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "camera"),
+    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "baselines", "camera"),
     "Calibration": ("calib", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "control", "jobs", "pipeline", "patterns", "visit"),
     "Operations": ("config", "cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),

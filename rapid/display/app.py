@@ -72,6 +72,7 @@ from rapid.display.live.available_roles import poll_available_roles
 from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.display.metrics import metrics_routes
+from rapid.display.pages.baselines import baseline_routes
 from rapid.display.pages.handover import handover_routes
 from rapid.display.pages.report import report_routes
 from rapid.display.pages.routes import alert_page_routes, monitoring_page_routes, page_routes, wants_page
@@ -324,6 +325,7 @@ def create_app(
         dependencies=[Depends(make_url_validator(archive))],
     )
     app.include_router(handover_routes(settings, archive, reader, results, control_store, hindsight))
+    app.include_router(baseline_routes(settings, archive, reader, results.engine, access))
     app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))
     app.include_router(monitoring_page_routes(settings, archive))
     app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))

@@ -39,7 +39,7 @@ class Forgetting(FrozenModel):
     """The exposures of a field or a night, from which the verdict no longer learns."""
 
     id: int
-    subject: str = Field(description="What was forgotten, such as `night 20261120` or `field M13 in r`.")
+    subject: str = Field(description="What was forgotten, such as `night 20261120` or `field M13`.")
     n_exposures: int
     reason: str = ""
     author: str
@@ -103,7 +103,7 @@ class ForgettingStore(SoftDeleteStore):
         n_ended = self._end(forgetting, *conditions, by=by, now=now, reason="")
         entry = self.get(camera, forgetting_id)
         if not n_ended:
-            raise EndedAlreadyError(f"{entry.ended_by} has already restored {entry.subject}", forgetting=entry.id)
+            raise EndedAlreadyError(f"{entry.ended_by} has already restored the {entry.subject}", forgetting=entry.id)
         return entry
 
     def get(self, camera: str, forgetting_id: int) -> Forgetting:
@@ -115,21 +115,24 @@ class ForgettingStore(SoftDeleteStore):
         rows = self._fetch(sa.select(forgetting).where(_COLUMNS.camera == camera).order_by(_COLUMNS.id.desc()))
         return [_row_to_forgetting(row) for row in rows]
 
+    def list_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
+        """Return the exposures that are forgotten. Those before ``first_day_obs`` may be left out."""
+        forgotten = sa.select(_COLUMNS.exposures).where(
+            _COLUMNS.camera == camera, _COLUMNS.last_exposure >= first_day_obs * 100_000, _COLUMNS.ended_at.is_(None)
+        )
+        return frozenset(exposure for row in self._fetch(forgotten) for exposure in row.exposures)
+
     def excluded_or_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
         """Return the exposures that are forgotten, or excluded for all detectors."""
-        first_exposure, exclusion = first_day_obs * 100_000, exposure_exclusion.c
-        excluded = sa.select(exclusion.exposure).where(
-            exclusion.camera == camera,
-            exclusion.exposure >= first_exposure,
-            exclusion.detector == ALL_DETECTORS,
-            exclusion.ended_at.is_(None),
+        columns = exposure_exclusion.c
+        excluded = sa.select(columns.exposure).where(
+            columns.camera == camera,
+            columns.exposure >= first_day_obs * 100_000,
+            columns.detector == ALL_DETECTORS,
+            columns.ended_at.is_(None),
         )
-        forgotten = sa.select(_COLUMNS.exposures).where(
-            _COLUMNS.camera == camera, _COLUMNS.last_exposure >= first_exposure, _COLUMNS.ended_at.is_(None)
-        )
-        return frozenset(row.exposure for row in self._fetch(excluded)).union(
-            *(row.exposures for row in self._fetch(forgotten))
-        )
+        forgotten = self.list_forgotten(camera, first_day_obs=first_day_obs)
+        return forgotten.union(row.exposure for row in self._fetch(excluded))
 
 
 def _row_to_forgetting(row: sa.Row[Any]) -> Forgetting:

@@ -32,6 +32,7 @@ PAGES = {
     "handover": f"/handover/{DAY_OBS}",
     "requests": "/requests",
     "campaigns": "/campaigns",
+    "baselines": "/baselines",
     "control": "/control",
     "report": f"/night/{DAY_OBS}/report",
     "error": "/exposure/2026112000099",

@@ -57,5 +57,5 @@ def test_forgetting_is_recorded_and_can_be_undone_once(results):
     assert read_observer_input(results.engine, "Cam") == ObserverInput()
     [kept] = store.history("Cam")
     assert (kept.author, kept.created_at, kept.n_exposures, kept.ended_by) == ("ana", NOW, 2, "ben")
-    with pytest.raises(EndedAlreadyError, match="ben has already restored field M13"):
+    with pytest.raises(EndedAlreadyError, match="ben has already restored the field M13"):
         store.undo("Cam", entry.id, by="ana", now=NOW)

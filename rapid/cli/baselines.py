@@ -1,0 +1,158 @@
+"""`rapid baselines`: show what the verdict has learned, forget a field or a night, and undo that."""
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores, whoami
+
+if TYPE_CHECKING:
+    from rapid.stores.results.learned_models import Learned, LearnedConfiguration
+
+baselines_app = typer.Typer(help="Show what the verdict has learned; forget a field or a night.", no_args_is_help=True)
+
+
+@baselines_app.command("show")
+def show(
+    target: Annotated[str, typer.Option(help="List only the fields whose target contains this text.")] = "",
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+) -> None:
+    """Print the usual values of each filter, the clear level of each field, and what has been forgotten.
+
+    Example: rapid baselines show --target M13
+    """
+    from rapid.stores.results.learned import LearnedStore
+
+    with Stores(camera, data=data) as stores:
+        learned = LearnedStore(stores.results.engine, stores.camera.name).read(target=target)
+    if as_json:
+        print_json(learned)
+    else:
+        print("\n\n".join(_format_sections(learned, target)))
+
+
+@baselines_app.command("forget")
+def forget(
+    field: Annotated[
+        str | None, typer.Option(help="A target's name, for all filters; or the id of any exposure of one field.")
+    ] = None,
+    night: Annotated[
+        int | None, typer.Option(parser=read_day, metavar="DAY_OBS", help="An observing day, such as 20261120.")
+    ] = None,
+    reason: Annotated[str, typer.Option(help="Reason; it is recorded with your name.")] = "",
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+) -> None:
+    """Stop learning from the exposures that a field or a night has so far. Nothing is deleted.
+
+    Example: rapid baselines forget --field M13 --reason 'stuck filter wheel'
+    """
+    from rapid.stores.results.learned import LearnedStore
+
+    if (field is None) == (night is None):
+        raise typer.BadParameter("give either --field or --night")
+    with Stores(camera, data=data) as stores:
+        store = LearnedStore(stores.results.engine, stores.camera.name)
+        if night is not None:
+            entry = store.forget_night(night, author=whoami(), now=stores.now, reason=reason)
+        else:
+            entry = store.forget_field(field or "", author=whoami(), now=stores.now, reason=reason)
+    if as_json:
+        print_json(entry)
+        return
+    print(f"Forgot {pluralize(entry.n_exposures, 'exposure')} of the {one_line(entry.subject)}.")
+    print(f"To undo this: rapid baselines undo {entry.id}")
+
+
+@baselines_app.command("undo")
+def undo(
+    number: Annotated[int, typer.Argument(min=1, max=2**53, help="The id that `rapid baselines show` lists.")],
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+) -> None:
+    """Learn from a forgotten field or night again.
+
+    Example: rapid baselines undo 1
+    """
+    from rapid.stores.results.observer_input import ForgettingStore
+
+    with Stores(camera, data=data) as stores:
+        entry = ForgettingStore(stores.results.engine).undo(stores.camera.name, number, by=whoami(), now=stores.now)
+    if as_json:
+        print_json(entry)
+    else:
+        print(f"Restored {pluralize(entry.n_exposures, 'exposure')} of the {one_line(entry.subject)}.")
+
+
+def _format_sections(learned: "Learned", target: str) -> Iterator[str]:
+    if not learned.configurations:
+        yield f"The verdict has no baselines for {learned.camera}. It learns them from exposures of the sky."
+    else:
+        has_several_pipelines = len({row.pipeline for row in learned.configurations}) > 1
+        yield _format_table(
+            ("filter", "FWHM", "ellipticity", "clear sky", "learned from", "known faulty amplifiers"),
+            [_format_configuration(row, with_pipeline=has_several_pipelines) for row in learned.configurations],
+        )
+    if learned.fields:
+        rows = [
+            (
+                row.target or "-",
+                _name_configuration(row.physical_filter, row.readout_mode),
+                str(row.reference),
+                str(row.n_exposures),
+                str(row.last_day_obs),
+                "-" if row.clear_dimming_mag is None else f"{row.clear_dimming_mag:+z.2f} mag, from {row.n_clear}",
+            )
+            for row in learned.fields
+        ]
+        more = "\nOlder fields are left out; select them with --target." if learned.has_more_fields else ""
+        yield _format_table(("field", "filter", "reference", "exposures", "last night", "clear sky"), rows) + more
+    elif target:
+        yield f"No field has a target with {target!r} in its name."
+    if learned.nights:
+        nights = [(str(row.day_obs), str(row.n_exposures), str(row.n_ignored)) for row in learned.nights]
+        yield _format_table(("night", "exposures", "ignored"), nights)
+    if learned.forgotten:
+        entries = [
+            (
+                str(entry.id),
+                entry.subject,
+                str(entry.n_exposures),
+                f"{entry.author} {entry.created_at:%Y-%m-%d %H:%M}",
+                f"{entry.ended_by} {entry.ended_at:%Y-%m-%d %H:%M}" if entry.ended_at else "-",
+                entry.reason,
+            )
+            for entry in learned.forgotten
+        ]
+        yield _format_table(("id", "forgotten", "exposures", "by (UTC)", "undone", "reason"), entries)
+
+
+def _format_configuration(row: "LearnedConfiguration", *, with_pipeline: bool) -> tuple[str, ...]:
+    sources = f"{pluralize(row.n_exposures, 'exposure')} in {pluralize(row.n_nights, 'night')}"
+    return (
+        _name_configuration(row.physical_filter, row.readout_mode) + (f" ({row.pipeline})" if with_pipeline else ""),
+        "-" if row.fwhm is None else f"{row.fwhm:.2f} {row.fwhm_unit}",
+        "-" if row.ellipticity is None else f"{row.ellipticity:.2f}",
+        "-" if row.clear_dimming_mag is None else f"{row.clear_dimming_mag:+z.2f} mag",
+        sources + (", and other filters" if row.is_pooled else ""),
+        " ".join(row.faulty_amplifiers) or "none",
+    )
+
+
+def _name_configuration(physical_filter: str, readout_mode: str) -> str:
+    return f"{physical_filter or 'no filter'} {readout_mode}".strip()
+
+
+def _format_table(headings: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    lines = [[one_line(cell) for cell in row] for row in (headings, *rows)]
+    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
+    return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)

@@ -1,0 +1,92 @@
+"""What the verdict has learned, as JSON and as a page. Forgetting a field or a night requires an access token."""
+
+import asyncio
+from datetime import UTC, datetime
+from typing import Annotated, Any
+
+import sqlalchemy as sa
+from fastapi import APIRouter, Depends, Path, Query, Response
+from pydantic import Field
+
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES
+from rapid.display.live.archive import NightArchive
+from rapid.display.live.reader import EventReader
+from rapid.display.pages.routes import PageRenderer, page_router
+from rapid.display.settings import DisplaySettings
+from rapid.documents import NoExtraFieldsModel
+from rapid.errors import BadRequestError
+from rapid.stores.exclusions.models import MAX_NAME_LENGTH, MAX_REASON_LENGTH
+from rapid.stores.results.learned import LearnedStore
+from rapid.stores.results.learned_models import Learned
+from rapid.stores.results.observer_input import Forgetting, ForgettingStore
+
+_CHANGE_ERRORS: dict[int | str, dict[str, Any]] = WRITE_ERROR_RESPONSES | {
+    404: document_error_response("There is no such field, night or entry."),
+    409: document_error_response("Another user has already made this change."),
+}
+
+
+class ForgetRequest(NoExtraFieldsModel):
+    """Either a field or a night to forget."""
+
+    field: str | None = Field(
+        default=None,
+        max_length=MAX_NAME_LENGTH,
+        coerce_numbers_to_str=True,
+        description="A target's name, for all filters; or the id of any exposure of one field.",
+    )
+    night: int | None = Field(default=None, ge=19900101, le=99991231, description="An observing day.")
+    reason: str = Field(default="", max_length=MAX_REASON_LENGTH)
+
+
+def baseline_routes(
+    settings: DisplaySettings, archive: NightArchive, reader: EventReader, engine: sa.Engine, access: Access
+) -> APIRouter:
+    """Return the routes of the baselines."""
+    router = APIRouter(tags=["baselines"], responses=COMMON_ERROR_RESPONSES)
+    html_router, render, camera = page_router(archive), PageRenderer(settings, archive), archive.camera.name
+
+    @router.get("/api/baselines", summary="What the verdict has learned")
+    async def baselines(
+        target: Annotated[
+            str, Query(max_length=MAX_NAME_LENGTH, description="List only the fields whose target contains this text.")
+        ] = "",
+    ) -> Learned:
+        """Return the usual values of each filter, the clear level of each field, and what has been forgotten."""
+        return await reader.query_results(lambda: LearnedStore(engine, camera, run=settings.run).read(target=target))
+
+    @router.post(
+        "/api/baselines/forgotten", status_code=201, summary="Forget a field or a night", responses=_CHANGE_ERRORS
+    )
+    async def forget(request: ForgetRequest, user: Annotated[Principal, Depends(access.may_change)]) -> Forgetting:
+        """Stop learning from the exposures that a field or a night has so far. Nothing is deleted."""
+        if (request.field is None) == (request.night is None):
+            raise BadRequestError("field", "give either a field or a night")
+
+        def store_change() -> Forgetting:
+            store, now = LearnedStore(engine, camera, run=settings.run), datetime.now(UTC)
+            if request.night is not None:
+                return store.forget_night(request.night, author=user.name, now=now, reason=request.reason)
+            return store.forget_field(request.field or "", author=user.name, now=now, reason=request.reason)
+
+        return await asyncio.to_thread(store_change)
+
+    @router.delete(
+        "/api/baselines/forgotten/{forgetting_id}", summary="Restore a field or a night", responses=_CHANGE_ERRORS
+    )
+    async def undo(
+        forgetting_id: Annotated[int, Path(gt=0, le=2**53, description="The id of an entry in `forgotten`.")],
+        user: Annotated[Principal, Depends(access.may_change)],
+    ) -> Forgetting:
+        """Learn from a forgotten field or night again. The entry stays in the history."""
+        store = ForgettingStore(engine)
+        return await asyncio.to_thread(store.undo, camera, forgetting_id, by=user.name, now=datetime.now(UTC))
+
+    @html_router.get("/baselines")
+    async def baselines_page() -> Response:
+        return render("baselines")
+
+    router.include_router(html_router)
+    return router
