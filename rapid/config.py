@@ -23,6 +23,7 @@ from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import read_text, read_yaml
 from rapid.base.text.validation_errors import find_line, locate_first_error
 from rapid.errors import ConfigurationError
+from rapid.redaction import remember_environment, remember_password, remember_setting
 
 PREFIX = "RAPID_"
 """Prefix of the environment variables of all settings."""
@@ -150,7 +151,7 @@ def load_settings(
     values.update(_replace_former_names(settings_class, command_line_values))
     _refuse_unknown_settings(settings_class, values, None)
     try:
-        return settings_class(**values)
+        settings = settings_class(**values)
     except ValidationError as error:
         field, reason = locate_first_error(error)
         if field in file_values.keys() & values.keys() and values[field] is file_values[field]:
@@ -161,6 +162,18 @@ def load_settings(
         # pydantic-settings names a field with invalid JSON only in the text of its message.
         field_name = next((name for name in settings_class.model_fields if f'"{name}"' in str(error)), "settings")
         raise ConfigurationError(field_name, f"{_variable_name(field_name)} is not valid JSON") from None
+    _remember_secrets(settings)
+    return settings
+
+
+def _remember_secrets(settings: BaseSettings) -> None:
+    """Keep the secrets of the settings and of the environment out of this process's errors and logs."""
+    remember_environment()
+    for name, value in settings:
+        if isinstance(value, SecretStr):
+            remember_password(value.get_secret_value())
+        else:
+            remember_setting(name, value)
 
 
 def read_table(model: type[ModelT], values: Mapping[str, Any], *, field: str) -> ModelT:

@@ -22,12 +22,15 @@ a pure function, `TypeError` for a wrong type. Never raise bare `Exception` or `
 from enum import StrEnum
 from typing import Any, ClassVar
 
+import rapid.redaction
+
 MAX_MESSAGE, MAX_NAME = 8000, 500
 """Maximum length of a message and of a quoted name [characters]. Errors go into logs, responses and stores."""
 
 
-def _shorten(text: str, limit: int) -> str:
-    """Return the text, with its middle removed if it is longer than the limit."""
+def _make_printable(text: str, limit: int) -> str:
+    """Return the text without known secrets, and with its middle removed if it is longer than the limit."""
+    text = rapid.redaction.hide_known_secrets(text)
     return text if len(text) <= limit else f"{text[: limit // 2]} ... {text[-limit // 2 :]}"
 
 
@@ -62,7 +65,7 @@ class RapidError(Exception):
     retry: ClassVar[Retry] = Retry.NEVER
 
     def __init__(self, message: str, **facts: Any) -> None:
-        self.message = _shorten(str(message), MAX_MESSAGE)
+        self.message = _make_printable(str(message), MAX_MESSAGE)
         super().__init__(self.message)
         self.facts = facts
 
@@ -85,7 +88,7 @@ class FieldError(RapidError):
     code = "bad_value"
 
     def __init__(self, field: str, reason: str, **facts: Any) -> None:
-        field, reason = _shorten(str(field), MAX_NAME), _shorten(str(reason), MAX_MESSAGE)
+        field, reason = _make_printable(str(field), MAX_NAME), _make_printable(str(reason), MAX_MESSAGE)
         super().__init__(f"{field}: {reason}" if field else reason, field=field, **facts)
         self.field = field
         self.reason = reason
@@ -242,7 +245,7 @@ class NotFoundError(RapidError):
     code = "not_found"
 
     def __init__(self, kind: str, name: object, known: str = "", *, owner: str = "", advice: str = "") -> None:
-        name = _shorten(str(name), MAX_NAME)
+        name = _make_printable(str(name), MAX_NAME)
         hint = f" (known: {known})" if known else ""
         prefix = f"there is no {kind}" if name.isdecimal() else f"no {kind} named"
         prefix = f"{owner} has no {kind}" if owner else prefix

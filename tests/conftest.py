@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from rapid.redaction import forget_secrets
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.leftovers import stop_leftovers
 from tests.support.new_stores import copied_stores
@@ -61,6 +62,11 @@ def same_environment() -> Iterator[None]:
     yield
     after = {name: value for name, value in os.environ.items() if name.startswith("RAPID_")}
     assert after == before, "a module must leave the environment as it found it"
+
+
+def pytest_runtest_setup() -> None:
+    """Forget the passwords of earlier tests, which would be hidden in the error messages of this one."""
+    forget_secrets()
 
 
 @pytest.hookimpl(wrapper=True)

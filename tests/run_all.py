@@ -101,6 +101,7 @@ def install_programs() -> None:
     if os.geteuid() != 0:  # Under root, the server runs as a user who cannot enter root's folders.
         installed["postgresql"] = has_postgres()
     install_from_conda_forge([package for package, is_installed in installed.items() if not is_installed])
+    install_from_conda_forge([] if shutil.which("ntfy") else ["ntfy"])
     install_from_conda_forge([package for program, package in CONTROL_PLANE.items() if not shutil.which(program)])
     if missing := [program for program in CONTROL_PLANE if not shutil.which(program)]:
         print(

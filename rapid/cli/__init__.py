@@ -10,6 +10,7 @@ import typer
 from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import RapidGroup
 from rapid.errors import RapidError
+from rapid.redaction import RedactedOutput
 
 REDIS_ADVICE = {
     "ConnectionError": "Redis is not reachable at that address. If the system is not running, start `rapid up`. It prints the URL for --redis or RAPID_REDIS_URL",
@@ -53,6 +54,7 @@ def rapid(
 def main() -> None:
     """Run `rapid`. An error prints one sentence on standard error; the exit status is 2 for wrong usage, otherwise 1."""
     sys.stdout = cast(TextIO, PlainOutput(sys.stdout))
+    sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     try:
         app()
     except RapidError as error:

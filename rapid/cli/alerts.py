@@ -289,16 +289,12 @@ def try_on_nights(
 
 @alerts_app.command("test")
 def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
-    """Send a test alert to each receiver.
+    """Send a test alert with a picture to each receiver.
 
     Example: rapid alerts test --rules alerts.yaml
     """
     from rapid.definitions.camera.store import camera_name
-    from rapid.publish.alerts.compose import AlertMessageComposer
-    from rapid.publish.alerts.decide import RESOLVED_STATE, Notification
-    from rapid.publish.alerts.sender import send_safely
-    from rapid.stores.alerts.messages import Status
-    from rapid.stores.alerts.models import Alert, AlertCondition, Severity
+    from rapid.publish.alerts.trial import try_receiver
     from rapid.system.alerts import display_url, read_alerts
     from rapid.system.settings import make_settings
 
@@ -308,28 +304,11 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
         raise ConfigurationError(
             "alerts", "there is no receiver: add `receivers:` to a file, and pass that file with --rules"
         )
-    condition = AlertCondition(
-        key="test", rule="test", severity=Severity.WARNING, text=f"This is a test by {whoami()}. Nothing is wrong."
-    )
-    alert = Alert(id=0, camera=camera_name(settings.camera), trouble=condition, begun_at=datetime.now(UTC))
-    composer, n_failed = AlertMessageComposer(display_url(settings)), 0
-    notifications = [
-        (Notification(Status.TRIGGER, condition.severity), None),
-        (Notification(Status.RESOLVE, RESOLVED_STATE), condition.severity),
-    ]
+    has_failed = False
     for receiver in receivers:
-        failures: dict[str, str] = {}
-        try:
-            # A pager keeps an incident open until it is resolved. Other receivers need only the first message.
-            for notification, previous_severity in notifications if receiver.keeps_incidents else notifications[:1]:
-                message = composer.compose(alert, notification, receiver_key=receiver.key, sent=previous_severity)
-                refused_recipients = send_safely(receiver, message, receiver.recipients)
-                failures |= {f" to {recipient}": reason for recipient, reason in refused_recipients.items()}
-        except RapidError as error:
-            failures[""] = error.message
-        n_failed += len(failures)
-        for outcome in [f"NOT sent{recipient_suffix}: {reason}" for recipient_suffix, reason in failures.items()] or [
-            "sent"
-        ]:
-            print(one_line(f"{receiver.name}: {outcome}"))
-    raise typer.Exit(1 if n_failed else 0)
+        is_sent, lines = try_receiver(
+            receiver, camera=camera_name(settings.camera), display_url=display_url(settings), by=whoami()
+        )
+        has_failed |= not is_sent
+        print(*(one_line(f"{receiver.name}: {line}") for line in lines), sep="\n")
+    raise typer.Exit(1 if has_failed else 0)

@@ -65,6 +65,7 @@ def up(
     from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.metrics import check_site_metrics
     from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
+    from rapid.redaction import hide_known_secrets
     from rapid.system.alerts import read_alerts
     from rapid.system.camera import load_and_register_camera
     from rapid.system.camera_definitions import save_definition
@@ -179,10 +180,10 @@ def up(
                     "          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET",
                     flush=True,
                 )
-        print(f"raws      {raws}", flush=True)
+        print(f"raws      {hide_known_secrets(str(raws))}", flush=True)
         if needs_ingest(settings):
-            print(f"butler    {settings.butler}", flush=True)
-        print(f"redis     {strip_credentials(supervisor.redis_url)}", flush=True)
+            print(f"butler    {hide_known_secrets(settings.butler)}", flush=True)
+        print(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}", flush=True)
         print("Ctrl-C stops all roles.", flush=True)
         end_startup()
         stop.wait()

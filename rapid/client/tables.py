@@ -10,10 +10,8 @@ Tables are astropy tables with units; missing values are masked, never 0. `as_fr
 """
 
 import json
-import urllib.error
 import urllib.parse
 from collections.abc import Iterable, Mapping
-from http.client import HTTPException
 from typing import Any
 
 from astropy.table import Table
@@ -21,12 +19,15 @@ from astropy.table import Table
 from payloads.tables import as_frame as as_frame
 from payloads.tables import make_table as make_table
 from payloads.tables import table_of_rows, with_units
-from rapid.base.http.site_network import open_url
+from rapid.base.http.http_client import HttpResponse, open_url
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
 
 __all__ = ["DataError", "RapidData", "as_frame", "make_table"]
+
+_MAX_RESPONSE_BYTES = 2 << 30
+"""Maximum size of a response. Tables of whole nights can be much larger than the responses of other services."""
 
 
 class DataError(RapidError):
@@ -90,14 +91,14 @@ class RapidData:
         address = f"{self._url}{urllib.parse.quote(path)}" + (
             f"?{urllib.parse.urlencode(parameters)}" if parameters else ""
         )
+        headers = {"Accept": "application/json"}
+        response = open_url(address, headers, timeout_s=self._timeout_s, max_bytes=_MAX_RESPONSE_BYTES)
+        if response.status >= 300:
+            raise _convert_http_error(response, path)
         try:
-            with open_url(address, {"Accept": "application/json"}, timeout_s=self._timeout_s) as response:
-                return json.load(response)
-        except urllib.error.HTTPError as error:
-            with error:
-                raise _convert_http_error(error, path) from None
-        except (OSError, HTTPException, ValueError) as error:
-            raise StoreError(f"display at {strip_credentials(self._url)}: {error}") from error
+            return json.loads(response.text)
+        except ValueError:
+            raise StoreError(f"display at {strip_credentials(self._url)}: {response.description}") from None
 
     def nights(self) -> Table:
         """Return all nights: ``day_obs``, ``n_exposures``; newest first."""
@@ -224,11 +225,11 @@ def _flatten_row(row: Mapping[str, Any]) -> dict[str, Any]:
     return flat
 
 
-def _convert_http_error(error: urllib.error.HTTPError, path: str) -> RapidError:
-    try:
-        details = json.load(error)["error"]
-    except (ValueError, KeyError, TypeError, OSError):
-        details = {"code": "http", "message": f"the display answered {error.code}"}
-    if error.code == 404:
+def _convert_http_error(response: HttpResponse, path: str) -> RapidError:
+    if response.status == 404:
         return NotFoundError("resource of the display", path)
-    return DataError(error.code, str(details.get("code", "http")), str(details.get("message", error.reason)))
+    try:
+        details = response.json()["error"]
+        return DataError(response.status, str(details["code"]), str(details["message"]))
+    except (KeyError, TypeError):
+        return DataError(response.status, "http", f"the display answered {response.status}")

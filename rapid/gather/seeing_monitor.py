@@ -5,16 +5,17 @@ background, so that no summary waits for it.
 """
 
 import threading
-import urllib.error
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from datetime import datetime, timedelta
 from pathlib import Path
 
 import structlog
 
+from rapid.base.http.http_client import open_url
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError
 from rapid.gather.seeing_table import parse_seeing_values
+from rapid.redaction import describe_server, hide_secrets, list_url_secrets
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -54,7 +55,7 @@ class SeeingMonitor:
     def __init__(self, source: str) -> None:
         scheme = source.partition("://")[0].lower() if "://" in source else ""
         if scheme not in {"", "http", "https"}:
-            raise ConfigurationError("seeing_monitor", f"{source} is neither a file nor an HTTP URL")
+            raise ConfigurationError("seeing_monitor", f"{describe_server(source)} is neither a file nor an HTTP URL")
         self._location, self._is_url = source, bool(scheme)
         self._samples: list[tuple[datetime, float]] = []
         self._stopped = threading.Event()
@@ -78,9 +79,11 @@ class SeeingMonitor:
         """Read the newest values. If the monitor cannot be read, keep the previous ones."""
         try:
             self._samples, self._last_error_type = sorted(parse_seeing_values(self._read_text())), None
-        except (OSError, urllib.error.URLError, ValueError) as error:
+        except (OSError, ValueError) as error:
             if self._last_error_type is not type(error):
-                log.warning("seeing monitor cannot be read", source=self._location.partition("?")[0], reason=str(error))
+                source = describe_server(self._location) if self._is_url else self._location
+                reason = hide_secrets(str(error), list_url_secrets(self._location) if self._is_url else ())
+                log.warning("seeing monitor cannot be read", source=source, reason=reason)
             self._last_error_type = type(error)
 
     def check(self) -> None:
@@ -99,12 +102,11 @@ class SeeingMonitor:
 
     def _read_text(self) -> str:
         if self._is_url:
-            request = urllib.request.Request(self._location, headers={"Accept": "text/csv, text/plain, */*;q=0.1"})  # noqa: S310 - http, checked above
-            with urllib.request.urlopen(request, timeout=HTTP_TIMEOUT_S) as response:  # noqa: S310 - http, checked in __init__
-                data = response.read(MAX_BYTES + 1)
-            if len(data) > MAX_BYTES:
-                raise ValueError(f"the response is larger than {MAX_BYTES} bytes; request only the last few hours")
-            return _decode(data)
+            headers = {"Accept": "text/csv, text/plain, */*;q=0.1"}
+            response = open_url(self._location, headers, timeout_s=HTTP_TIMEOUT_S, max_bytes=MAX_BYTES)
+            if not response.is_ok:
+                raise OSError(response.description)
+            return _decode(response.body)
         with Path(self._location).open("rb") as file:
             size = file.seek(0, 2)
             file.seek(0)

@@ -37,6 +37,7 @@ from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import ConfigurationError, PayloadError, StoreError
+from rapid.redaction import describe_server
 
 HANDLERS = "rapid.ingest_handlers"
 BUILT_IN_HANDLERS = ("dataset", "ignore", "webhook")
@@ -59,7 +60,9 @@ class FileRule(FrozenModel):
         default="{name}",
         description="Distinguishes files of the same type and day; may contain {fields}; default: the file's name.",
     )
-    url: str = Field(default="", description="For webhook: URL that receives the file's path and fields as JSON.")
+    url: str = Field(
+        default="", repr=False, description="For webhook: URL that receives the file's path and fields as JSON."
+    )
     options: dict[str, Any] = Field(default_factory=dict, description="Options for an installed handler.")
 
     @field_validator("pattern")
@@ -211,11 +214,11 @@ def post_to_webhook(file: FoundFile) -> None:
         Raised if the server refuses the request itself (4xx).
     """
     body = json.dumps({"uri": file.uri, "size_bytes": file.size_bytes, "fields": file.fields}).encode()
-    url, client = file.rule.url, HttpClient(connect_s=WEBHOOK_TIMEOUT_S, read_s=WEBHOOK_TIMEOUT_S)
-    response = client.post(url, body, {"Content-Type": "application/json"})
+    server, client = describe_server(file.rule.url), HttpClient(connect_s=WEBHOOK_TIMEOUT_S, read_s=WEBHOOK_TIMEOUT_S)
+    response = client.post(file.rule.url, body, {"Content-Type": "application/json"})
     if 400 <= response.status < 500 and response.status not in {408, 429}:
-        raise PayloadError(f"{url} refuses the file: HTTP {response.status}")
+        raise PayloadError(f"{server} refuses the file: HTTP {response.status}")
     if not response.is_ok:
         raise StoreError(
-            f"{url}: HTTP {response.status}" if response.status else f"{url} does not respond: {response.text}"
+            f"{server}: HTTP {response.status}" if response.status else f"{server} does not respond: {response.text}"
         )

@@ -31,6 +31,7 @@ from rapid.ingest.models import FinalState, IngestItem, IngestStatus
 from rapid.ingest.other_files import NonRawFileSource
 from rapid.ingest.outcomes import OutcomeRecorder
 from rapid.ingest.sources import RawSource, follow_source, read_list
+from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()
 
@@ -95,7 +96,7 @@ class Ingester:
         self._camera = camera
         self._job_queue = job_queue
         self._writer = writer
-        self._repository = repository
+        self._repository = hide_known_secrets(repository)
         self._sources = sources
         self._non_raw_sources = non_raw_sources
         self._queues = (store.own_queue(job_queue.prefix, name), *queues)

@@ -20,7 +20,6 @@ from urllib.parse import quote
 import structlog
 
 from rapid.base.http.http_client import HttpClient
-from rapid.base.text.plain_text import strip_credentials
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError, RefusedError, StoreError
@@ -28,6 +27,7 @@ from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, load_col
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.rubintv.night import dump
+from rapid.redaction import describe_server, hide_secrets, list_url_secrets
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
@@ -67,8 +67,9 @@ class ConsDBClient(ResultsDestination):
         self, url: str, *, token: str = "", instrument: str = "", products: ProductsStore | None = None
     ) -> None:
         if not url.startswith(("http://", "https://")):
-            raise ConfigurationError("publish_consdb", f"{strip_credentials(url)!r} is not http:// or https://")
+            raise ConfigurationError("publish_consdb", "is not http:// or https://")
         self._url = url.rstrip("/")
+        self._secrets = [token, *list_url_secrets(url)]
         self.instrument = instrument
         self._products = products
         self._column_metrics = load_columns()
@@ -155,7 +156,7 @@ class ConsDBClient(ResultsDestination):
         sql = f'SELECT {selection} FROM "cdb_{self.instrument}"."{table}" WHERE {where}'  # noqa: S608 - names from the schema
         status, response = self._request("POST", "query", {"query": sql})
         if status >= 300 or not isinstance(response, dict):
-            raise RefusedError(f"{status} {json.dumps(response)[:200]}")
+            raise self._make_refusal(status, response)
         cleared = {name: 0 if column_types[name] in INTEGER_TYPES else math.nan for name in names}
         return {
             str(filled_flags[len(names)]) if len(filled_flags) > len(names) else "": {
@@ -175,10 +176,10 @@ class ConsDBClient(ResultsDestination):
             if status < 300:
                 return
             if response == ROUTE_NOT_FOUND_BODY:
-                raise StoreError(f"there is no ConsDB at {strip_credentials(self._url)}")
+                raise StoreError(f"there is no ConsDB at {describe_server(self._url)} under the configured path")
             unknown_columns = _parse_unknown_columns(response) if status in {400, 404, 422} else set()
             if not unknown_columns & row.keys():
-                raise RefusedError(f"{status} {json.dumps(response)[:200]}")
+                raise self._make_refusal(status, response)
             self._report_dropped(table, unknown_columns)
             schema_columns = (row.keys() if schema_columns is None else schema_columns) - unknown_columns
         raise RefusedError(f"the columns of {table} change with every response")
@@ -194,7 +195,7 @@ class ConsDBClient(ResultsDestination):
                     self._request("POST", f"{path}/addkey", {"key": key, "dtype": "str", "doc": VERDICT_KEYS[key]})
             status, response = self._request("POST", f"{path}/obs/{exposure}?u=1", {"values": values})
         if status >= 300:
-            raise RefusedError(f"{status} {json.dumps(response)[:200]}")
+            raise self._make_refusal(status, response)
 
     def _drop_unknown(self, table: str, values: Row, schema_columns: Set[str] | None) -> Row:
         if schema_columns is None:
@@ -226,7 +227,7 @@ class ConsDBClient(ResultsDestination):
     def _request(self, method: str, path: str, body: object | None) -> tuple[int, Any]:
         """Return the status and body of a response. Raise `StoreError` or `DeferredError` for a transient error."""
         encoded_body = json.dumps(body).encode() if body is not None else None  # may contain NaN, which ConsDB accepts
-        response = self._http.request(method, f"{self._url}/{path}", encoded_body, self._headers)
+        response = self._http.request(method, f"{self._url}/{path}", encoded_body, self._headers, base_url=self._url)
         if not response.status:
             raise StoreError(f"ConsDB does not answer: {response.text.partition(':')[0]}")
         if response.status >= 500 or response.status in {401, 403, 408, 425, 429}:
@@ -240,7 +241,10 @@ class ConsDBClient(ResultsDestination):
         document = response.json()
         if isinstance(document, dict) and document.get("message") in UNKNOWN_EXPOSURE_MESSAGES:
             raise DeferredError(f"ConsDB answers {response.description}")
-        return response.status, response.text[:200] if document is None else document
+        return response.status, response.quote(response.text) if document is None else document
+
+    def _make_refusal(self, status: int, document: Any) -> RefusedError:
+        return RefusedError(f"{status} {hide_secrets(json.dumps(document), self._secrets)[:200]}")
 
 
 def _parse_unknown_columns(response: Any) -> set[str]:

@@ -34,6 +34,7 @@ from rapid.publish.backoff import OutageBackoff
 from rapid.publish.messages import Destination, OutboxMessage, checksum
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.threads import in_thread
+from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()
 
@@ -339,7 +340,8 @@ class Outbox:
     def _record_failure(self, entry: _QueueEntry, error: Exception, *, is_destination_error: bool) -> None:
         """Schedule a retry of a failed message, or make it a dead letter."""
         message = entry.message
-        reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"[:300]
+        is_deliberate = isinstance(error, RapidError)
+        reason = str(error) if is_deliberate else hide_known_secrets(f"{type(error).__name__}: {error}")[:300]
         self._metrics.failures.labels(destination=self._destination.name).inc()
         self._checksums.pop(message.key, None)  # it may have arrived nevertheless, or in part
         retry = error.retry if isinstance(error, RapidError) else None if is_destination_error else Retry.NEVER

@@ -26,6 +26,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.errors import RapidError, StoreError
+from rapid.publish.alerts.failures import report_failing_receivers
+from rapid.publish.alerts.sender import AlertSender
 from rapid.publish.destinations import CatchingUpSink, RowSink
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -33,6 +35,7 @@ from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, pu
 from rapid.publish.rubintv.decide import make_queued_exposure
 from rapid.publish.rubintv.publisher import RubinTVPublisher
 from rapid.publish.threads import in_thread
+from rapid.redaction import hide_known_secrets
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -196,6 +199,8 @@ class Publisher:
         if self._outbox is not None:
             self._outbox.wake()
         leader_tasks = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
+        senders = [sink for sink in self._sinks if isinstance(sink, AlertSender)]
+        leader_tasks += [report_failing_receivers(self._job_queue, self._name, senders)] if senders else []
         return leader_tasks + [sink.catch_up() for sink in self._catching_up_sinks]
 
     async def _recheck_bucket(self) -> None:
@@ -353,7 +358,7 @@ class Publisher:
 
     def _report_problem(self, text: str) -> None:
         self._metrics.unreadable.inc()
-        self._problems.appendleft(f"{datetime.now(UTC):%H:%M:%S} {text}"[:300])
+        self._problems.appendleft(f"{datetime.now(UTC):%H:%M:%S} {hide_known_secrets(text)}"[:300])
 
     # The night's report
 

@@ -5,7 +5,7 @@ import socket
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rapid.config import read_table
 from rapid.outside.kafka.models import parse_kafka
@@ -67,19 +67,29 @@ def make_alert_senders(
     settings: RoleSettings, results: "ResultsStore", *, camera: str, may_send: Callable[[], bool]
 ) -> "list[AlertSender]":
     """Return a sender for each receiver."""
+    from rapid.base.runtime.served_metrics import get_served_metrics
     from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.sender import AlertSender
     from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
+    from rapid.publish.metrics import PublishMetrics
     from rapid.stores.alerts.store import AlertStore
     from rapid.stores.products.store import open_products
 
     store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
     composer = AlertMessageComposer(display_url(settings), results, partial(open_products, settings.products))
+    options: dict[str, Any] = {"camera": camera, "may_send": may_send, "metrics": get_served_metrics(PublishMetrics)}
     senders = [
-        AlertSender(f"alerts_{number}_{receiver.kind}", receiver, store, composer, camera=camera, may_send=may_send)
+        AlertSender(
+            f"alerts_{number}_{receiver.kind}",
+            receiver,
+            store,
+            composer,
+            title=f"alert receiver {number} ({receiver.kind})",
+            **options,
+        )
         for number, receiver in enumerate(receivers, 1)
     ]
     if settings.publish_webhook:
         webhook = SeriesWebhook.model_construct(webhook=settings.publish_webhook, read_summary=composer.read_summary)
-        senders.append(SeriesSender("webhook", webhook, store, composer, camera=camera, may_send=may_send))
+        senders.append(SeriesSender("webhook", webhook, store, composer, title="alert receiver (webhook)", **options))
     return senders

@@ -11,6 +11,8 @@ from typing import TextIO
 
 import structlog
 
+from rapid.redaction import hide_known_secrets
+
 WRITE_TIMEOUT_S = 1.0
 """Time for which a log call waits for its line to be written [s]. After a timeout, calls do not wait until writing resumes."""
 
@@ -41,7 +43,7 @@ class _NonBlockingStream(io.StringIO):
         with self._changed:
             if not self._line_fragments:
                 return
-            self._queued.append("".join(self._line_fragments))
+            self._queued.append(hide_known_secrets("".join(self._line_fragments)))
             self._line_fragments.clear()
             self._is_idle = False
             if self._writer is None or not self._writer.is_alive():  # threads do not survive a fork
@@ -65,7 +67,7 @@ class _NonBlockingStream(io.StringIO):
 
 
 def configure_logs(*, format_: str = "json", level: str = "INFO") -> None:
-    """Send logs to standard error.
+    """Send logs to standard error, without the secrets of the settings.
 
     Parameters
     ----------
@@ -95,3 +97,5 @@ def configure_logs(*, format_: str = "json", level: str = "INFO") -> None:
         cache_logger_on_first_use=True,
     )
     logging.basicConfig(level=logging.WARNING, stream=stream)
+    # The warnings of urllib3 quote whole URLs and responses. Every failed request is reported by its caller.
+    logging.getLogger("urllib3").setLevel(logging.ERROR)

@@ -1,15 +1,22 @@
-"""An HTTP client with timeouts and size limits, which uses the site's proxy and certificate authorities."""
+"""An HTTP client with timeouts and size limits, which uses the site's proxy and certificate authorities.
 
+Servers and proxies quote requests in their errors. Show a response only through `HttpResponse.description` or
+`HttpResponse.quote`, which leave out the secrets of the request.
+"""
+
+import binascii
+import contextlib
 import json
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
+from urllib.parse import unquote, urljoin, urlsplit
 
 import urllib3
 
 from rapid.base.http.site_network import find_proxy, make_ssl_context, split_credentials
-from rapid.base.text.plain_text import strip_credentials
+from rapid.redaction import describe_server, hide_secrets, list_login_secrets, list_url_secrets
 
 CONNECT_TIMEOUT_S = 5.0
 READ_TIMEOUT_S = 30.0
@@ -21,6 +28,10 @@ MAX_RETRY_AFTER_S = 600.0
 """Maximum delay that a server may request with Retry-After [s]."""
 
 MAX_DESCRIPTION_LENGTH = 300
+MAX_REDIRECTS = 5
+
+PUBLIC_HEADERS = frozenset({"accept", "content-type", "idempotency-key"})
+"""The request headers whose values are not secret."""
 
 RETRYABLE_STATUSES = frozenset({401, 403, 404, 407, 408, 425, 429})
 """Status codes besides 5xx after which a retry may succeed, because the cause is not the data but, for example, an
@@ -32,8 +43,11 @@ class HttpResponse:
     """A server's response. ``status`` is 0 if none was received, and ``wait_s`` is its Retry-After delay."""
 
     status: int
-    text: str = ""
+    text: str = field(default="", repr=False)
     wait_s: float | None = None
+    body: bytes = field(default=b"", repr=False)
+    secrets: tuple[str, ...] = field(default=(), repr=False)
+    """The secrets of the request, which ``text`` and ``body`` may contain."""
 
     @property
     def is_ok(self) -> bool:
@@ -55,9 +69,15 @@ class HttpResponse:
 
     @property
     def description(self) -> str:
-        """The status and the beginning of the body, on one line."""
-        excerpt = " ".join(self.text.split())[:MAX_DESCRIPTION_LENGTH]
+        """The status and the beginning of the body, on one line and without secrets."""
+        excerpt = self.quote(self.text)
         return f"{self.status}: {excerpt}" if self.status else excerpt
+
+    def quote(self, text: str) -> str:
+        """Return the beginning of a text from this response, on one line and without secrets."""
+        # Cut off more only after the secrets are gone, or the beginning of one could remain.
+        beginning = " ".join(text[: 100 * MAX_DESCRIPTION_LENGTH].split())
+        return hide_secrets(beginning, self.secrets)[:MAX_DESCRIPTION_LENGTH]
 
     def json(self) -> Any:
         """Return the JSON document; None if it is not valid."""
@@ -68,62 +88,128 @@ class HttpResponse:
 
 
 class HttpClient:
-    """Sends requests to one server over persistent connections."""
+    """Sends requests to one server over persistent connections.
 
-    def __init__(self, *, connect_s: float = CONNECT_TIMEOUT_S, read_s: float = READ_TIMEOUT_S) -> None:
+    Parameters
+    ----------
+    follows_redirects
+        Whether to follow redirects, which suits queries. A delivery must not, because its POST would become a GET.
+        Logins and secret headers are not passed on to another server.
+    max_bytes
+        Maximum size of a response; `MAX_RESPONSE_BYTES` by default.
+    """
+
+    def __init__(
+        self,
+        *,
+        connect_s: float = CONNECT_TIMEOUT_S,
+        read_s: float = READ_TIMEOUT_S,
+        follows_redirects: bool = False,
+        max_bytes: int | None = None,
+    ) -> None:
         self._timeout = urllib3.Timeout(connect=connect_s, read=read_s)
+        self._max_redirects = MAX_REDIRECTS if follows_redirects else 0
+        self._max_bytes = max_bytes or MAX_RESPONSE_BYTES
         self._pools: dict[tuple[str | None, bool], urllib3.PoolManager] = {}
 
-    def _choose_pool(self, url: str) -> urllib3.PoolManager:
-        proxy = find_proxy(url)
+    def _choose_pool(self, url: str, proxy: str | None) -> urllib3.PoolManager:
         # Loading the CA certificates takes tens of milliseconds, so it is skipped for plain HTTP.
         uses_tls = any(address.lower().startswith("https:") for address in (url, proxy or ""))
         if (proxy, uses_tls) not in self._pools:
             options: dict[str, Any] = {"maxsize": 2, "timeout": self._timeout, "retries": False}
             options |= {"ssl_context": make_ssl_context()} if uses_tls else {}
-            if proxy is None:
-                self._pools[proxy, uses_tls] = urllib3.PoolManager(**options)
-            else:
-                address, auth_header = split_credentials(proxy, "Proxy-Authorization")
-                self._pools[proxy, uses_tls] = urllib3.ProxyManager(
-                    address, proxy_headers=auth_header, proxy_ssl_context=options.get("ssl_context"), **options
-                )
+            self._pools[proxy, uses_tls] = _make_pool(proxy, options)
         return self._pools[proxy, uses_tls]
 
-    def post(self, url: str, body: bytes, headers: Mapping[str, str]) -> HttpResponse:
-        """Send a POST request without retries. An unreachable server gives a response with status 0."""
-        return self.request("POST", url, body, headers)
+    def post(self, url: str, body: bytes, headers: Mapping[str, str], *, base_url: str = "") -> HttpResponse:
+        """Send a POST request; see `request`."""
+        return self.request("POST", url, body, headers, base_url=base_url)
 
     def request(
-        self, method: str, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
+        self,
+        method: str,
+        url: str,
+        body: bytes | None = None,
+        headers: Mapping[str, str] | None = None,
+        *,
+        base_url: str = "",
     ) -> HttpResponse:
-        """Send a request without retries. Credentials in the URL are used unless ``headers`` has an Authorization."""
+        """Send a request without retries. An unreachable server gives a response with status 0.
+
+        A login in the URL is used unless ``headers`` has an Authorization. ``base_url`` is the part of the URL that the
+        site has configured, if the rest is a public route. By default the whole path and query count as secrets.
+        """
+        secrets = [*list_url_secrets(base_url or url), *_list_header_secrets(headers or {})]
         try:
             url, auth_header = split_credentials(url)
-            response = self._choose_pool(url).request(
-                method,
-                url,
-                body=body,
-                headers={**auth_header, **(headers or {})},
-                redirect=False,
-                preload_content=False,
-            )
-            text = read_body(response).decode(errors="replace")
+            headers = {**auth_header, **(headers or {})}
+            for n_redirects in range(self._max_redirects + 1):
+                proxy = find_proxy(url)
+                secrets += list_url_secrets(proxy or "")
+                response = self._choose_pool(url, proxy).request(
+                    method, url, body=body, headers=headers, redirect=False, preload_content=False
+                )
+                data = read_body(response, self._max_bytes)
+                if n_redirects == self._max_redirects or not (location := response.get_redirect_location()):
+                    break
+                url, previous_url = urljoin(url, location), url
+                if not _is_same_server(previous_url, url):
+                    headers = {name: value for name, value in headers.items() if name.lower() in PUBLIC_HEADERS}
+                if response.status == 303:  # the result is there; after the other redirects, the service itself is
+                    method, body = "GET", None
         except (urllib3.exceptions.HTTPError, OSError, ValueError) as error:
-            return HttpResponse(0, f"{type(error).__name__}: {error}")
-        if 300 <= response.status < 400:
-            text = describe_redirect(response)
-        return HttpResponse(response.status, text, parse_retry_after(response))
+            return HttpResponse(0, hide_secrets(f"{type(error).__name__}: {error}", secrets))
+        is_redirect = 300 <= response.status < 400
+        text = describe_redirect(response) if is_redirect else data.decode(errors="replace")
+        return HttpResponse(response.status, text, parse_retry_after(response), data, tuple(secrets))
 
 
-def read_body(response: urllib3.BaseHTTPResponse) -> bytes:
+def open_url(url: str, headers: Mapping[str, str], *, timeout_s: float, max_bytes: int | None = None) -> HttpResponse:
+    """GET a URL with a connection of its own, following redirects."""
+    client = HttpClient(connect_s=timeout_s, read_s=timeout_s, follows_redirects=True, max_bytes=max_bytes)
+    return client.request("GET", url, headers=headers)
+
+
+def _make_pool(proxy: str | None, options: dict[str, Any]) -> urllib3.PoolManager:
+    if proxy is None:
+        return urllib3.PoolManager(**options)
+    address, auth_header = split_credentials(proxy, "Proxy-Authorization")
+    if not proxy.startswith("socks"):
+        tls_context = options.get("ssl_context")
+        return urllib3.ProxyManager(address, proxy_headers=auth_header, proxy_ssl_context=tls_context, **options)
+    from urllib3.contrib.socks import SOCKSProxyManager  # deferred, because few sites need it
+
+    user, password = (part and unquote(part) for part in (urlsplit(proxy).username, urlsplit(proxy).password))
+    return SOCKSProxyManager(address, username=user, password=password, **options)
+
+
+def _is_same_server(url: str, target: str) -> bool:
+    """Return whether a redirect stays on its server. It may go from HTTP to HTTPS on the standard ports."""
+    server = describe_server(url)
+    return describe_server(target) in {server, server.replace("http:", "https:", urlsplit(url).port is None)}
+
+
+def _list_header_secrets(headers: Mapping[str, str]) -> list[str]:
+    secrets = []
+    for name, value in headers.items():
+        scheme, _, credentials = value.partition(" ")
+        if name.lower() == "authorization" and credentials:
+            secrets.append(credentials)
+            with contextlib.suppress(ValueError):  # a server may quote the decoded login
+                secrets += list_login_secrets(binascii.a2b_base64(credentials).decode()) if scheme == "Basic" else []
+        elif name.lower() not in PUBLIC_HEADERS:
+            secrets.append(value)
+    return secrets
+
+
+def read_body(response: urllib3.BaseHTTPResponse, max_bytes: int) -> bytes:
     """Return the body of a response. Raises `OSError` if it is too large or arrives too slowly."""
     data, deadline_s = bytearray(), time.monotonic() + RESPONSE_TIMEOUT_S
     while chunk := response.read1(1 << 16, decode_content=True):
         data += chunk
-        if len(data) > MAX_RESPONSE_BYTES or time.monotonic() > deadline_s:
+        if len(data) > max_bytes or time.monotonic() > deadline_s:
             response.close()
-            raise OSError(f"the response exceeds the limit of {MAX_RESPONSE_BYTES} bytes or {RESPONSE_TIMEOUT_S:g} s")
+            raise OSError(f"the response exceeds the limit of {max_bytes} bytes or {RESPONSE_TIMEOUT_S:g} s")
     response.release_conn()
     return bytes(data)
 
@@ -134,10 +220,9 @@ def is_web_page(text: str) -> bool:
 
 
 def describe_redirect(response: urllib3.BaseHTTPResponse) -> str:
-    """Describe a redirect. Redirects are not followed, because a POST would become a GET or leak its token."""
-    return (
-        f"the address redirects to {strip_credentials(response.headers.get('Location', 'nowhere')).partition('?')[0]}"
-    )
+    """Describe a redirect that is not followed. The path is left out, because it may be the successor of a secret one."""
+    location = response.headers.get("Location", "")
+    return f"the address redirects to {describe_server(location) if '://' in location else 'another path'}"
 
 
 def parse_retry_after(response: urllib3.BaseHTTPResponse) -> float | None:

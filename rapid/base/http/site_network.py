@@ -3,11 +3,8 @@
 import ipaddress
 import os
 import ssl
-import urllib.request
 from base64 import b64encode
-from collections.abc import Mapping
 from functools import lru_cache
-from http.client import HTTPResponse
 from urllib.parse import unquote_to_bytes, urlsplit
 
 CA_VARIABLES = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
@@ -39,19 +36,44 @@ def _load_context(paths: tuple[str, ...]) -> ssl.SSLContext:
 
 def find_proxy(url: str) -> str | None:
     """Return the proxy for a URL from ``http_proxy``, ``https_proxy`` or ``all_proxy``, unless ``no_proxy`` exempts it."""
-    proxies, parts = urllib.request.getproxies_environment(), urlsplit(url)
-    proxy = proxies.get(parts.scheme) or proxies.get("all")
-    if not proxy or urllib.request.proxy_bypass(parts.netloc.rpartition("@")[2]):
+    parts = urlsplit(url)
+    proxy = _read_proxy_variable(parts.scheme) or _read_proxy_variable("all")
+    exemptions = (entry.strip().lower() for entry in _read_proxy_variable("no").split(","))
+    if not proxy or any(_is_exempt(parts.hostname or "", parts.port, entry) for entry in exemptions):
         return None
-    if any(_is_in_network(parts.hostname or "", entry) for entry in proxies.get("no", "").split(",")):
-        return None
-    return proxy if "://" in proxy else f"http://{proxy}"
+    return complete_proxy_url(proxy)
+
+
+def complete_proxy_url(proxy: str) -> str:
+    """Return the URL of a proxy with a scheme that urllib3 knows. Desktops write ``socks://`` for SOCKS 5.
+
+    Examples
+    --------
+    >>> complete_proxy_url("proxy:3128"), complete_proxy_url("socks://proxy:1080/")
+    ('http://proxy:3128', 'socks5h://proxy:1080/')
+    """
+    scheme, separator, address = proxy.partition("://")
+    return (
+        f"{'socks5h' if scheme.lower() == 'socks' else scheme.lower()}://{address}" if separator else f"http://{proxy}"
+    )
+
+
+def _read_proxy_variable(kind: str) -> str:
+    """Return ``KIND_proxy``. As in curl, the name in lower case has precedence, even if its value is empty."""
+    return os.environ.get(f"{kind}_proxy", os.environ.get(f"{kind.upper()}_PROXY", "")).strip()
+
+
+def _is_exempt(host: str, port: int | None, entry: str) -> bool:
+    """Return whether an entry of ``no_proxy`` covers a server: ``*``, its host or a domain of it, or its network."""
+    domain = entry.lstrip("*.")
+    is_named = bool(domain) and any(f".{name}".endswith(f".{domain}") for name in (host, f"{host}:{port}"))
+    return entry == "*" or is_named or _is_in_network(host, entry.strip("[]"))
 
 
 def _is_in_network(host: str, network: str) -> bool:
     """Return whether a host is an address in a network such as ``10.0.0.0/8``, a form that clusters put in ``no_proxy``."""
     try:
-        return ipaddress.ip_address(host) in ipaddress.ip_network(network.strip(), strict=False)
+        return ipaddress.ip_address(host) in ipaddress.ip_network(network, strict=False)
     except ValueError:
         return False
 
@@ -70,16 +92,3 @@ def split_credentials(url: str, header: str = "Authorization") -> tuple[str, dic
     user_and_password = b":".join(unquote_to_bytes(part) for part in (parts.username, parts.password or ""))
     bare_url = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
     return bare_url, {header: f"Basic {b64encode(user_and_password).decode()}"}
-
-
-def open_url(url: str, headers: Mapping[str, str], *, timeout_s: float) -> HTTPResponse:
-    """GET a URL, following redirects without forwarding credentials. Raises like `urllib.request.urlopen`."""
-    url, auth_header = split_credentials(url)
-    request = urllib.request.Request(url, headers=dict(headers))  # noqa: S310 - callers have checked the scheme
-    for name, value in auth_header.items():
-        request.add_unredirected_header(name, value)
-    proxy = find_proxy(url)
-    handlers: list[urllib.request.BaseHandler] = [urllib.request.ProxyHandler({request.type: proxy} if proxy else {})]
-    handlers.append(urllib.request.HTTPSHandler(context=make_ssl_context()))
-    response: HTTPResponse = urllib.request.build_opener(*handlers).open(request, timeout=timeout_s)
-    return response

@@ -17,6 +17,7 @@ from weakref import WeakSet
 import structlog
 
 from rapid.errors import StoreError
+from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()
 
@@ -81,7 +82,7 @@ class StoreProbe:
         try:
             self._ping()
         except Exception as error:  # noqa: BLE001 - any error means that the store is unavailable
-            self._error = str(error).partition("\n")[0][:300] or type(error).__name__
+            self._error = hide_known_secrets(str(error)).partition("\n")[0][:300] or type(error).__name__
         else:
             self._error = self._no_success_since_s = None
 

@@ -17,6 +17,7 @@ import redis.connection
 from redis.backoff import NoBackoff
 
 from rapid.errors import ConfigurationError
+from rapid.redaction import remember_url
 
 SENTINEL_SUFFIX = "+sentinel"
 SENTINEL_PORT = 26379
@@ -43,6 +44,7 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     ConfigurationError
         Raised if the URL is not valid. The message leaves out the URL, because it may contain a password.
     """
+    remember_url(url)
     try:
         parts = _split(url)
         credentials, at_sign, hosts = parts.netloc.rpartition("@")

@@ -27,8 +27,9 @@ from payloads.astrometry.catalogue import (
     write_tile,
 )
 from rapid.base.http.http_client import HttpClient
-from rapid.base.text.plain_text import one_line, strip_credentials
+from rapid.base.text.plain_text import one_line
 from rapid.errors import StoreError
+from rapid.redaction import describe_server
 
 FAINTEST_G_MAG = 18.0
 MAX_STARS = 20_000
@@ -53,7 +54,7 @@ class GaiaCache:
     def __init__(self, folder: Path, url: str) -> None:
         self._folder = folder
         self._url = url.rstrip("/").removesuffix("/sync") + "/sync"
-        self._http = HttpClient(read_s=READ_TIMEOUT_S)
+        self._http = HttpClient(read_s=READ_TIMEOUT_S, follows_redirects=True)  # TAP allows a 303 to the result
 
     def missing_tiles(self, ra_deg: float, dec_deg: float, radius_deg: float) -> list[tuple[int, int]]:
         """Return the zone and number of the tiles of a field that are not fetched yet."""
@@ -109,5 +110,5 @@ class GaiaCache:
                 return np.asarray(table[np.isfinite(table[:, :2]).all(axis=1)])
         except (TypeError, ValueError, csv.Error):
             pass  # a truncated table; reported below
-        reason = one_line(response.text[:200])
-        raise StoreError(f"{strip_credentials(self._url)} gave no table of stars (status {response.status}): {reason}")
+        reason = one_line(response.quote(response.text))
+        raise StoreError(f"{describe_server(self._url)} gave no table of stars (status {response.status}): {reason}")

@@ -13,7 +13,6 @@ from pydantic import BaseModel, Field, ValidationError
 
 from payloads.mount.metrics import AxisSamples, HexapodSamples, mount_metrics
 from rapid.base.http.http_client import HttpClient
-from rapid.base.text.plain_text import strip_credentials
 from rapid.base.text.plurals import pluralize
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
@@ -21,6 +20,7 @@ from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatisti
 from rapid.errors import RapidError, Retry
 from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
 from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, TelemetryConfig, TimeScale
+from rapid.redaction import describe_server
 from rapid.stores.results.models import Scalar
 
 PAGE_SIZE = 100_000
@@ -185,12 +185,14 @@ class TelemetryReader:
         return [all_series[0] if all_series else _Series() for all_series in self._query_all_series(statements)]
 
     def _query_all_series(self, statements: Sequence[str]) -> list[list[_Series]]:
-        config, server = self.config, strip_credentials(self.config.url)
+        config, server = self.config, describe_server(self.config.url)
         fields = {"db": config.database, "q": "; ".join(statements), "epoch": "ns"}
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         if config.user and config.password is not None:
             headers |= urllib3.make_headers(basic_auth=f"{config.user}:{config.password.get_secret_value()}")
-        response = self._http.post(f"{config.url.rstrip('/')}/query", urlencode(fields).encode(), headers)
+        response = self._http.post(
+            f"{config.url.rstrip('/')}/query", urlencode(fields).encode(), headers, base_url=config.url
+        )
         if not response.status:
             raise TelemetryError(f"{server} does not answer: {response.text.partition(':')[0]}")
         if (document := response.json()) is None:
@@ -205,7 +207,7 @@ class TelemetryReader:
             ) from None
         problem = parsed.error or next((result.error for result in parsed.results if result.error), "")
         if response.status >= 400 or problem:
-            raise TelemetryError(f"{server}: {response.status}: {(problem or 'refused')[:200]}")
+            raise TelemetryError(f"{server}: {response.status}: {response.quote(problem or 'refused')}")
         if len(parsed.results) != len(statements):
             raise TelemetryError(f"{server} gave a response that does not fit the query")
         return [result.series for result in parsed.results]

@@ -5,6 +5,7 @@ import io
 import re
 from collections.abc import Callable
 from functools import partial
+from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 import structlog
@@ -13,13 +14,16 @@ from payloads.measured import as_finite_float
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
-from rapid.publish.alerts.decide import Notification, read_severity
+from rapid.publish.alerts.decide import Notification, is_silenced, read_severity
 from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert, Resolution
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+
+if TYPE_CHECKING:
+    from PIL import Image
 
 log = structlog.get_logger()
 
@@ -73,16 +77,19 @@ class AlertMessageComposer:
         sentence, state_text = condition.text, f"{condition.severity}{', final verdict' * (status is Status.UPDATE)}"
         if not status.is_firing:
             may_persist = alert.resolution in {Resolution.EXPIRED, Resolution.NOT_OBSERVING}
-            state_text = ("closed" if may_persist else "resolved") if status is Status.RESOLVE else "acknowledged"
+            state_text = ("closed" if may_persist else "resolved") if status is Status.RESOLVE else status.participle
             sentence = cause = _describe_status_change(alert, status, title)
             action, summary = "", None
         mosaic_key = summary.products.get("mosaic", "") if summary else ""
         incident = f"{alert.camera} {alert.id} {alert.begun_at.isoformat()}"
         reopened_suffix = f" {alert.reopened_at.isoformat()}" if alert.reopened_at else ""
+        # A trigger after a silence is a new message, although the receiver has had the same state before.
+        was_silenced = is_silenced(sent) and not notification.is_reminder
+        silence_suffix = f" {sent}" if was_silenced else ""
         return Message(
             alert=alert,
             status=status,
-            id=_digest(f"{receiver_key} {incident} {notification.state}{reopened_suffix}"),
+            id=_digest(f"{receiver_key} {incident} {notification.state}{reopened_suffix}{silence_suffix}"),
             incident_id=_digest(incident),
             subject=f"[{alert.camera}, {state_text}] {title}",
             sentence=sentence,
@@ -93,6 +100,7 @@ class AlertMessageComposer:
             picture_url=f"{self._display_url}/products/{quote(mosaic_key)}" if mosaic_key and self._display_url else "",
             read_picture=partial(self._read_picture, mosaic_key),
             previous_severity=read_severity(sent),
+            was_silenced=was_silenced,
         )
 
     def read_summary(self, alert: Alert) -> ExposureSummary | None:
@@ -112,12 +120,17 @@ class AlertMessageComposer:
             return None
         try:
             with Image.open(io.BytesIO(self._open_products().get(key))) as picture:
-                picture.thumbnail((MAX_IMAGE_SIDE_PX, MAX_IMAGE_SIDE_PX))
-                picture.save(thumbnail := io.BytesIO(), "JPEG", quality=80)
+                return encode_picture(picture)
         except (RapidError, OSError) as error:  # the message matters more than its picture
             log.warning("alert is sent without its picture", key=key, error=str(error))
             return None
-        return thumbnail.getvalue()
+
+
+def encode_picture(picture: "Image.Image") -> bytes:
+    """Shrink a picture in place to the size for a message, and return it as a JPEG file."""
+    picture.thumbnail((MAX_IMAGE_SIDE_PX, MAX_IMAGE_SIDE_PX))
+    picture.save(thumbnail := io.BytesIO(), "JPEG", quality=80)
+    return thumbnail.getvalue()
 
 
 def _digest(text: str) -> str:
@@ -148,6 +161,8 @@ def _describe_status_change(alert: Alert, status: Status, title: str) -> str:
     prefix = f"Alert {alert.id} of {alert.begun_at:%H:%M} UTC ({title})"
     if status is Status.ACKNOWLEDGE:
         return f"{prefix} was acknowledged by {alert.acknowledged_by}."
+    if status is Status.SILENCE and (silence := alert.silence):
+        return f"{prefix} was silenced by {silence.by} until {silence.ends_at:%H:%M} UTC: {silence.reason}"
     return f"{prefix} {RESOLUTION_TEXTS.get(alert.resolution or Resolution.RECOVERED, 'is resolved.')}"
 
 

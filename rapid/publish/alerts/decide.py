@@ -1,11 +1,11 @@
 """Decide which notifications about an alert are due for a receiver. This module uses no clock and no I/O.
 
 The last notification that a receiver was sent is recorded as a *state*: the severity, with the suffix
-`PROVISIONAL_SUFFIX` or the prefix `ACKNOWLEDGED_PREFIX`, or else `RESOLVED_STATE`. These strings are stored and shared
-with earlier releases, so they must not change.
+`PROVISIONAL_SUFFIX` or the prefix `ACKNOWLEDGED_PREFIX`, or with `SILENCE_SEPARATOR` and the number of a silence, or else
+`RESOLVED_STATE`. These strings are stored and shared with earlier releases, so they must not change.
 """
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from rapid.stores.alerts.messages import Status
@@ -13,6 +13,13 @@ from rapid.stores.alerts.models import Alert, Resolution, Severity
 from rapid.stores.alerts.receivers import Receiver
 
 RESOLVED_STATE, ACKNOWLEDGED_PREFIX, PROVISIONAL_SUFFIX = "over", "seen ", "?"
+SILENCE_SEPARATOR = "~"
+
+SILENCE_NUMBERS = 10**7
+"""A state has the number of a silence modulo this, so that it fits into the 16 characters of its column."""
+
+RESOLUTION_REPEAT_DURATION = timedelta(minutes=5)
+"""Time for which the end of an alert is repeated to a service that needs reminders, as Alertmanager asks of its clients."""
 
 
 class Notification(NamedTuple):
@@ -20,18 +27,30 @@ class Notification(NamedTuple):
 
     status: Status
     state: str
+    is_reminder: bool = False
+    """Whether it only repeats what the receiver has been sent."""
 
 
 def read_severity(state: str | None) -> Severity | None:
     """Return the severity that a receiver was last notified of; None if it was not notified, or the alert was resolved."""
-    return Severity.__members__.get(
-        (state or "").removeprefix(ACKNOWLEDGED_PREFIX).removesuffix(PROVISIONAL_SUFFIX).upper()
-    )
+    name = (state or "").removeprefix(ACKNOWLEDGED_PREFIX).removesuffix(PROVISIONAL_SUFFIX)
+    return Severity.__members__.get(name.partition(SILENCE_SEPARATOR)[0].upper())
+
+
+def is_silenced(state: str | None) -> bool:
+    """Return whether the last thing that a receiver was told is that the alert is silenced."""
+    return SILENCE_SEPARATOR in (state or "")
 
 
 def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, now: datetime) -> list[Notification]:
     """Return the notifications that are due, in order. ``last_sent_state`` is None if nothing was sent yet."""
     condition, notified_severity = alert.problem, read_severity(last_sent_state)
+    if notified_severity and alert.is_open and receiver.follows_silences:
+        if alert.silence:
+            state = f"{notified_severity}{SILENCE_SEPARATOR}{alert.silence.id % SILENCE_NUMBERS}"
+            return [] if state == last_sent_state else [Notification(Status.SILENCE, state)]
+        if is_silenced(last_sent_state):
+            return _find_due_after_silence(alert, notified_severity, receiver)
     due = []
     if _should_trigger(alert, last_sent_state, receiver, now):
         notified_severity = condition.severity
@@ -51,6 +70,34 @@ def find_due(alert: Alert, last_sent_state: str | None, receiver: Receiver, *, n
     ):
         due.append(Notification(Status.ACKNOWLEDGE, ACKNOWLEDGED_PREFIX + notified_severity))
     return due
+
+
+def _find_due_after_silence(alert: Alert, notified_severity: Severity, receiver: Receiver) -> list[Notification]:
+    """Return what makes a pager notify again, unless somebody has acknowledged the alert meanwhile."""
+    condition = alert.problem
+    if alert.acknowledged_by and receiver.acknowledge and condition.severity is notified_severity:
+        return [Notification(Status.ACKNOWLEDGE, ACKNOWLEDGED_PREFIX + notified_severity)]
+    if condition.is_provisional and not receiver.can_update:
+        return []
+    return [Notification(Status.TRIGGER, condition.severity + PROVISIONAL_SUFFIX * condition.is_provisional)]
+
+
+def find_reminder(
+    alert: Alert, last_sent_state: str | None, receiver: Receiver, *, sent_at: datetime | None, now: datetime
+) -> list[Notification]:
+    """Return the reminder that is due for a service that would otherwise forget a firing alert, or miss its end.
+
+    ``sent_at`` is the time of the last message about the alert; None if this process has sent none.
+    """
+    if not (receiver.repeat_s and last_sent_state) or (sent_at and (now - sent_at).total_seconds() < receiver.repeat_s):
+        return []
+    if alert.resolved_at is None:
+        return (
+            [Notification(Status.TRIGGER, last_sent_state, is_reminder=True)] if read_severity(last_sent_state) else []
+        )
+    # The last reminder is the first one after the duration, so that the whole of it is covered.
+    is_recent = (sent_at or now) - alert.resolved_at < RESOLUTION_REPEAT_DURATION
+    return [Notification(Status.RESOLVE, last_sent_state, is_reminder=True)] if is_recent else []
 
 
 def _should_trigger(alert: Alert, last_sent_state: str | None, receiver: Receiver, now: datetime) -> bool:

@@ -1,14 +1,16 @@
 """Send each receiver the notifications that it has not received yet.
 
-Deliveries are recorded in the alert store, so they continue after an outage or a restart. Each receiver (a chat, pager
-or mailing list) has its own task, so an unavailable one delays no other. Nor does a refused address delay the others.
+This works like `rapid.publish.delivery`: the alert store records what a receiver has, and an `Outbox` sends the rest, with
+its guarantees about outages and bad messages. Each receiver has an outbox of its own, so it delays no other. A message in
+the outbox stands for one alert. Its notifications are looked up at each attempt, so they are never out of date.
 """
 
 import asyncio
 import hashlib
 import threading
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -16,14 +18,17 @@ import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.tasks import cancel
 from rapid.board.publishing.status import DestinationStatus
-from rapid.errors import RefusedError, StoreError
+from rapid.errors import StoreError
+from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import AlertMessageComposer
-from rapid.publish.alerts.decide import Notification, find_due, read_severity
+from rapid.publish.alerts.decide import Notification, find_due, find_reminder, read_severity
+from rapid.publish.messages import DeferredError, OutboxMessage
+from rapid.publish.metrics import PublishMetrics
+from rapid.publish.outbox import Outbox
 from rapid.publish.threads import in_thread
-from rapid.stores.alerts.messages import Message, Status
-from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary
@@ -36,41 +41,48 @@ POLL_INTERVAL_S = 15.0
 SHUTDOWN_WAIT_S = 5.0
 """Time for which a shutdown waits for a delivery in progress [s]. An unconfirmed message is sent again after the restart."""
 
-INITIAL_BACKOFF, MAX_BACKOFF = timedelta(seconds=30), timedelta(minutes=15)
-"""Initial and maximum backoff for a refused recipient. A mail server's greylisting usually ends within five minutes."""
+MAX_FAILURES = 10
+"""Number of failures, while other messages succeed, after which a message is dropped."""
+
+DROPPED_NOTICE_DURATION = timedelta(hours=12)
+"""Time for which a dropped message needs attention, unless the receiver accepts a later one."""
 
 
-@dataclass
-class _DueNotification:
-    """A notification, and the recipients that need it next."""
+@dataclass(frozen=True)
+class _Due:
+    """The next notification about an alert, and the recipients that need it.
+
+    Attributes
+    ----------
+    sent
+        The state that these recipients were last sent; see `rapid.publish.alerts.decide`.
+    is_shared
+        Whether one state is recorded for the whole receiver. After a refused recipient, each one has its own.
+    """
 
     alert: Alert
     notification: Notification
     sent: str | None
-    """The state that these recipients were last sent; see `rapid.publish.alerts.decide`."""
-    has_per_recipient_states: bool
-    """Whether this alert's delivery state is recorded for each recipient, instead of once for the whole receiver."""
-    recipients: list[str] = field(default_factory=list)
-
-
-@dataclass(frozen=True)
-class _Refusal:
-    """Why a recipient did not get a message, and when to try again."""
-
-    reason: str
-    backoff: timedelta
-    retry_at: datetime
+    recipients: tuple[str, ...]
+    is_shared: bool
 
 
 class AlertSender:
-    """Sends a camera's alerts to one receiver.
+    """Sends a camera's alerts to one receiver. It is the `rapid.publish.messages.Destination` of its outbox.
 
     Parameters
     ----------
     name
         Its name among the destinations.
+    title
+        Its name for people. Everybody who can open the display sees it.
     may_send
         Returns whether this process is the leader among the publishers.
+
+    Attributes
+    ----------
+    clock
+        Returns the present time, which decides on escalations, silences and reminders.
     """
 
     def __init__(
@@ -80,22 +92,42 @@ class AlertSender:
         store: AlertStore,
         composer: AlertMessageComposer,
         *,
+        title: str,
         camera: str,
         may_send: Callable[[], bool],
+        metrics: PublishMetrics | None = None,
     ) -> None:
-        self.name = name
-        self.status = DestinationStatus(name=name)
+        self.name, self.title = name, title
+        self.clock: Callable[[], datetime] = partial(datetime.now, UTC)
+        self.outbox = Outbox(
+            self,
+            n_parallel=1,  # so that a chat shows the messages in their order
+            max_failures=MAX_FAILURES,
+            max_age_s=float("inf"),
+            pause_max_s=POLL_INTERVAL_S,
+            remember=1000,
+            stop_s=SHUTDOWN_WAIT_S,
+            may_send=may_send,
+            metrics=metrics,
+        )
         self._receiver = receiver
         self._composer = composer
         self._destination = f"{camera} {receiver.key}"
         self._store = store
         self._camera = camera
-        self._may_send = may_send
         self._wakeup = asyncio.Event()
-        self._send_lock = threading.Lock()
+        self._store_lock = threading.Lock()
         self._unrecorded_deliveries: list[Callable[[], None]] = []
-        self._refusals: dict[tuple[int, str], _Refusal] = {}
+        self._attempts: dict[str, tuple[_Due, Message]] = {}
+        """The notification that is being sent or has just failed, by the key of its outbox message."""
+
         self._sent_at: dict[int, datetime] = {}
+        self._refusals: dict[str, str] = {}
+        """The reason why each refused recipient does not get its messages."""
+
+        self._picture_error = ""
+
+    # The interface of a destination of the publish role
 
     def put(self, summary: ExposureSummary) -> None:
         """Ignore a new summary. Alerts are raised by the head, and read from the alert store."""
@@ -105,152 +137,160 @@ class AlertSender:
         self._wakeup.set()
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Wait until ``stop`` is set. The messages are sent by `catch_up`."""
-        await stop.wait()
+        """Send until ``stop`` is set."""
+        await self.outbox.run(stop)
 
     async def catch_up(self) -> None:
-        """Send until cancelled."""
-        outage = Outage(f"alerts cannot be sent to {self._receiver.name}", longest_s=POLL_INTERVAL_S)
+        """Queue the notifications that are due until cancelled. This runs only while the role is the leader."""
+        outage = Outage("the alerts that are due cannot be read")
+        self.outbox.wake()
         while True:
             self._wakeup.clear()
-            sending = asyncio.create_task(in_thread(partial(self.send_next, datetime.now(UTC))))
-            try:
-                has_sent = await asyncio.shield(sending)
-            except asyncio.CancelledError:
-                await asyncio.wait([sending], timeout=SHUTDOWN_WAIT_S)
-                await cancel(sending)
-                raise
-            except StoreError as error:
-                self._mark_unavailable(error.message)
-                await outage.back_off(error)
-                await asyncio.sleep(error.facts.get("wait_s") or 0.0)
-                continue
-            outage.record_success()
-            if not self._refusals:
-                self._update_status(is_up=True, down_since=None)
-            if not has_sent:
+            async with outage:
+                await self.offer_due()
                 await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
-    def send_next(self, now: datetime) -> bool:
-        """Send the oldest message that is due; return whether there was one. Raises `StoreError` in an outage."""
-        with self._send_lock:  # a thread from an earlier term as leader may still be sending
-            self._flush_deliveries()
-            deliveries = self._store.deliveries(self._camera, self._destination, now=now)
-            due = self._list_due(deliveries, now)
-            self._update_status(n_waiting=len(due) + len(self._refusals), n_behind=len(due) + len(self._refusals))
-            if not self._may_send():
-                return False
-            if not due:
-                return self._repeat_firing_alert(deliveries, now)
-            self._deliver(due[0], now)
-            self._flush_deliveries()
-            return True
+    async def offer_due(self) -> int:
+        """Queue the alerts for which something is due; return their number. Raises `StoreError` in an outage of the store."""
+        all_due = await in_thread(self._list_due)
+        for key, due in all_due.items():
+            if not self.outbox.holds(key):
+                is_urgent = due.alert.is_open and due.alert.problem.severity is Severity.CRITICAL
+                message = OutboxMessage(
+                    key,
+                    partial(self._prepare, key),
+                    rank=(not is_urgent, due.notification.is_reminder, due.alert.id),
+                    on_sent=self._wakeup.set,
+                    on_given_up=partial(self._drop, key),
+                )
+                self.outbox.enqueue(message)
+        return len(all_due)
+
+    @property
+    def status(self) -> DestinationStatus:
+        """The current state of the receiver."""
+        status = self.outbox.status
+        notes = [f"the last picture was left out: {self._picture_error}"] if self._picture_error else []
+        changes: dict[str, object] = {"n_behind": status.n_waiting, "notes": notes}
+        if refusals := self._refusals.copy():
+            changes |= {"is_up": False, "error": _describe_refusals(refusals)}
+        return status.model_copy(update=changes)
+
+    @property
+    def failure(self) -> str | None:
+        """Why alerts do not reach the receiver; None if they do, as far as is known."""
+        status = self.status
+        if not status.is_up and status.n_waiting:
+            return status.error or "no response"
+        dropped = max(status.dead, key=lambda message: message.at, default=None)
+        if dropped and dropped.at > max(filter(None, (status.last_sent, datetime.now(UTC) - DROPPED_NOTICE_DURATION))):
+            return f"it has refused {dropped.key}: {dropped.error}"
+        return None
+
+    # The interface of a destination of the outbox; these methods run in threads
+
+    def send(self, parcel: OutboxMessage, _data: bytes, /) -> None:
+        """Send the notification that `_prepare` has found, and those that follow it, such as the alert's resolution."""
+        alert_id = self._attempts[parcel.key][0].alert.id
+        while True:
+            self._deliver(*self._attempts[parcel.key])
+            del self._attempts[parcel.key]
+            try:
+                self._prepare(parcel.key)
+            except StoreError:
+                return  # the receiver is not at fault; `catch_up` records the delivery when the store is back
+            following = self._attempts.get(parcel.key)
+            if following is None or following[0].alert.id != alert_id or following[0].notification.is_reminder:
+                self._attempts.pop(parcel.key, None)
+                return
+
+    def remove(self, key: str) -> None:
+        """Do nothing: messages are never removed."""
+
+    def _prepare(self, key: str) -> bytes | None:
+        """Compose the message that is due for a key. Return None if there is none any more."""
+        self._attempts.pop(key, None)
+        if (due := self._list_due().get(key)) is None:
+            return None
+        alert = due.alert
+        problem = alert.problem
+        if problem.limits:  # `AlertStore.deliveries` omits the readings, so load the full alert
+            problem = problem.model_copy(update={"readings": self._store.get(self._camera, alert.id).problem.readings})
+        if due.notification.is_reminder and (severity := read_severity(due.sent)):
+            problem = problem.model_copy(update={"severity": severity})  # a silence may have held back a higher one
+        alert = alert.model_copy(update={"trouble": problem})
+        message = self._composer.compose(alert, due.notification, receiver_key=self._receiver.key, sent=due.sent)
+        self._attempts[key] = due, message
+        return (
+            uuid.uuid4().bytes
+        )  # the outbox skips contents that it has sent before, but only the store may decide that
+
+    def _deliver(self, due: _Due, message: Message) -> None:
+        outcome = attempt_delivery(self._receiver, message, due.recipients)
+        refused = outcome.refused_recipients
+        self._refusals = {name: why for name, why in self._refusals.items() if name not in due.recipients} | {**refused}
+        delivered_to = tuple(recipient for recipient in due.recipients if recipient not in refused)
+        if not delivered_to:
+            raise DeferredError(_describe_refusals(dict(refused)))
+        if outcome.picture_error and not self._picture_error:
+            log.warning("alert is sent without its picture", receiver=self._receiver.name, error=outcome.picture_error)
+        if outcome.picture_error or message.picture_url:
+            self._picture_error = outcome.picture_error
+        self._mark_delivered(replace(due, recipients=delivered_to, is_shared=due.is_shared and not refused))
+
+    def _drop(self, key: str) -> None:
+        """Record a notification that the receiver refuses as if it were sent, so that the following ones become due."""
+        if attempt := self._attempts.pop(key, None):  # there is none if our own store has failed
+            self._mark_delivered(attempt[0])
+            self._wakeup.set()
+
+    # The records in the alert store
 
     def _find_due(self, alert: Alert, sent: str | None, now: datetime) -> list[Notification]:
-        return find_due(alert, sent, self._receiver, now=now)
+        return find_due(alert, sent, self._receiver, now=now) or find_reminder(
+            alert, sent, self._receiver, sent_at=self._sent_at.get(alert.id), now=now
+        )
 
-    def _list_due(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> list[_DueNotification]:
-        """Return the next notification of each alert and recipient, except those that wait after a refusal."""
-        recipients = self._receiver.recipients
-        recipient_states = self._store.recipient_states(self._destination, [alert.id for alert, _ in deliveries])
-        due: dict[tuple[int, Notification], _DueNotification] = {}
-        refusals = {}
+    def _list_due(self) -> dict[str, _Due]:
+        """Return the notifications that are due next, by the key of their outbox message."""
+        with self._store_lock:
+            # During an outage of the store, deliveries stay in memory, so that they are not sent again.
+            while self._unrecorded_deliveries:
+                self._unrecorded_deliveries[0]()
+                del self._unrecorded_deliveries[0]
+            now = self.clock()
+            deliveries = self._store.deliveries(self._camera, self._destination, now=now)
+            alert_ids = [alert.id for alert, _ in deliveries]
+            recipient_states = self._store.recipient_states(self._destination, alert_ids)
+            for alert_id in self._sent_at.copy().keys() - alert_ids:
+                del self._sent_at[alert_id]
+        all_due: dict[str, _Due] = {}
         for alert, shared_state in deliveries:
             states = recipient_states.get(alert.id, {})
-            for recipient in recipients:
-                sent = states.get(_digest(recipient), shared_state)
+            subject = self._receiver.get_subject(alert)
+            groups = [(name,) for name in self._receiver.recipients] if states else [self._receiver.recipients]
+            for recipients in groups:
+                sent = states.get(_digest(recipients[0]), shared_state)
                 for notification in self._find_due(alert, sent, now)[:1]:
-                    if refusal := self._refusals.get((alert.id, recipient)):
-                        refusals[alert.id, recipient] = refusal
-                    if refusal is None or refusal.retry_at <= now:
-                        entry = _DueNotification(alert, notification, sent, has_per_recipient_states=bool(states))
-                        due.setdefault((alert.id, notification), entry).recipients.append(recipient)
-        self._refusals = refusals
-        return list(due.values())
+                    key = f"{subject} to {recipients[0]}" if states else subject
+                    all_due.setdefault(key, _Due(alert, notification, sent, recipients, is_shared=not states))
+        if not all_due:
+            self._refusals = {}
+        return all_due
 
-    def _compose(self, alert: Alert, notification: Notification, sent: str | None) -> Message:
-        if alert.problem.limits:  # `AlertStore.deliveries` omits the readings, so load the full alert
-            readings = self._store.get(self._camera, alert.id).problem.readings
-            alert = alert.model_copy(update={"trouble": alert.problem.model_copy(update={"readings": readings})})
-        return self._composer.compose(alert, notification, receiver_key=self._receiver.key, sent=sent)
-
-    def _deliver(self, due: _DueNotification, now: datetime) -> None:
-        alert, message = due.alert, self._compose(due.alert, due.notification, due.sent)
-        try:
-            refused = send_safely(self._receiver, message, due.recipients)
-        except RefusedError as error:
-            refused = {}
-            log.error("alert refused", receiver=self._receiver.name, alert=alert.id, error=error.message)
-            self._update_status(error=error.message, n_dead=self.status.n_dead + 1)
-        else:
-            self._record_refusals(alert.id, due.recipients, refused, now)
-            if not self._refusals:
-                self._update_status(error=None, n_sent=self.status.n_sent + 1, last_sent=now)
-        self._sent_at[alert.id] = now
-        delivered_to = [recipient for recipient in due.recipients if recipient not in refused]
-        is_shared = not due.has_per_recipient_states and len(delivered_to) == len(self._receiver.recipients)
-        destinations = (
-            [self._destination] if is_shared else [f"{self._destination} {_digest(name)}" for name in delivered_to]
-        )
-        record, state = self._store.record_delivery, due.notification.state
+    def _mark_delivered(self, due: _Due) -> None:
+        now = self._sent_at[due.alert.id] = self.clock()
+        if due.notification.is_reminder:
+            return
+        own_destinations = [f"{self._destination} {_digest(recipient)}" for recipient in due.recipients]
         self._unrecorded_deliveries += [
-            partial(record, alert.id, destination, state, now=now) for destination in destinations
+            partial(self._store.record_delivery, due.alert.id, destination, due.notification.state, now=now)
+            for destination in ([self._destination] if due.is_shared else own_destinations)
         ]
 
-    def _record_refusals(
-        self, alert_id: int, attempted_recipients: Sequence[str], refused: dict[str, str], now: datetime
-    ) -> None:
-        for recipient in attempted_recipients:
-            previous_refusal = self._refusals.pop((alert_id, recipient), None)
-            if recipient in refused:
-                backoff = min(2 * previous_refusal.backoff, MAX_BACKOFF) if previous_refusal else INITIAL_BACKOFF
-                self._refusals[alert_id, recipient] = _Refusal(refused[recipient], backoff, now + backoff)
-                log.error("alert not delivered", alert=alert_id, recipient=recipient, error=refused[recipient])
-                self._mark_unavailable(f"{recipient}: {refused[recipient]}")
 
-    def _repeat_firing_alert(self, deliveries: Sequence[tuple[Alert, str | None]], now: datetime) -> bool:
-        """Repeat one firing alert to a service that would otherwise forget it; return whether there was one."""
-        self._sent_at = {alert.id: self._sent_at[alert.id] for alert, _ in deliveries if alert.id in self._sent_at}
-        for alert, sent in deliveries if (repeat_s := self._receiver.repeat_s) else ():
-            last_sent_at, severity = self._sent_at.get(alert.id), read_severity(sent)
-            if (
-                severity
-                and alert.is_open
-                and (last_sent_at is None or (now - last_sent_at).total_seconds() >= (repeat_s or 0.0))
-            ):
-                alert_as_notified = alert.model_copy(
-                    update={"trouble": alert.problem.model_copy(update={"severity": severity})}
-                )
-                self._sent_at[alert.id] = now
-                message = self._compose(alert_as_notified, Notification(Status.TRIGGER, severity), sent)
-                try:
-                    send_safely(self._receiver, message, self._receiver.recipients)
-                except RefusedError as error:
-                    self._update_status(error=error.message)
-                return True
-        return False
-
-    def _flush_deliveries(self) -> None:
-        """Record finished deliveries in the store. During an outage they stay in memory, so that they are not sent again."""
-        while self._unrecorded_deliveries:
-            self._unrecorded_deliveries[0]()
-            del self._unrecorded_deliveries[0]
-
-    def _mark_unavailable(self, error: str) -> None:
-        self._update_status(is_up=False, error=error, down_since=self.status.down_since or datetime.now(UTC))
-
-    def _update_status(self, **changes: object) -> None:
-        self.status = self.status.model_copy(update=changes)
-
-
-def send_safely(receiver: Receiver, message: Message, recipients: Sequence[str]) -> dict[str, str]:
-    """Call `Receiver.send_to`. Any unexpected error becomes a `StoreError`, so that a plugin cannot stop the publisher."""
-    try:
-        return dict(receiver.send_to(message, recipients))
-    except (StoreError, RefusedError):
-        raise
-    except Exception as error:
-        raise StoreError(f"the channel {receiver.kind} has failed: {type(error).__name__}: {error}") from error
+def _describe_refusals(refusals: dict[str, str]) -> str:
+    return "; ".join(f"{recipient}: {reason}" for recipient, reason in refusals.items())
 
 
 def _digest(recipient: str) -> str:

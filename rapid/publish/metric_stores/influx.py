@@ -170,7 +170,9 @@ class InfluxSink:
 
     def _post_command(self, url: str, body: str) -> HttpResponse:
         """Post a query or deletion. A missing permission is only logged, so that new points are still written."""
-        response = self._http.post(url, body.encode(), self._headers | {"Content-Type": "application/json"})
+        response = self._http.post(
+            url, body.encode(), self._headers | {"Content-Type": "application/json"}, base_url=self._base_url
+        )
         if response.status in {401, 403}:
             log.warning(
                 "outdated points stay in InfluxDB: the login needs permission to read and delete",
@@ -184,7 +186,7 @@ class InfluxSink:
         if not indices:
             return SendResult()
         body = "\n".join(line for index in indices if (line := lines[index]) is not None)
-        response = self._http.post(self._url, body.encode(), self._headers)
+        response = self._http.post(self._url, body.encode(), self._headers, base_url=self._base_url)
         if response.is_ok and not response.is_html:
             return SendResult()
         if _is_transient(response):

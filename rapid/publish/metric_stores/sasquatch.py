@@ -28,7 +28,7 @@ from typing import Any
 
 from pydantic import Field, SecretStr
 
-from rapid.base.http.http_client import MAX_DESCRIPTION_LENGTH, HttpClient, HttpResponse
+from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -289,7 +289,9 @@ class SasquatchSink:
             "records": [{"value": record} for record in records.values()],
         }
         url = f"{self._config.url.rstrip('/')}/topics/{topic}"
-        response = self._http.post(url, json.dumps(body, allow_nan=False).encode(), self._headers)
+        response = self._http.post(
+            url, json.dumps(body, allow_nan=False).encode(), self._headers, base_url=self._config.url
+        )
         indices = list(records)
         if response.is_ok and not response.is_html:
             return _parse_record_outcomes(response, indices)
@@ -344,7 +346,7 @@ def _registry_reason(response: HttpResponse) -> str:
     """Return code and reason without the schema, which would fill the whole message."""
     code, message = _parse_error(response)
     first, _, reason = message.rpartition("\n")
-    return f"{code}: {' '.join((reason if first else message).split())}"[:MAX_DESCRIPTION_LENGTH]
+    return f"{code}: {response.quote(reason if first else message)}"
 
 
 def _parse_record_outcomes(response: HttpResponse, indices: list[int]) -> SendResult:
@@ -365,6 +367,6 @@ def _parse_record_outcomes(response: HttpResponse, indices: list[int]) -> SendRe
         elif code in NOT_PERMITTED_CODES:
             deferred.append(index)
         else:
-            rejected[index] = f"{code}: {offset.get('error') or 'no reason given'}"[:300]
+            rejected[index] = response.quote(f"{code}: {offset.get('error') or 'no reason given'}")
     error = "the proxy could not accept some records" if retry else "not permitted" if deferred else ""
     return SendResult(rejected, tuple(retry), error_message=error, deferred=tuple(deferred))

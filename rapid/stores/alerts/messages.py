@@ -19,6 +19,14 @@ class Status(StrEnum):
     ACKNOWLEDGE = "acknowledge"
     RESOLVE = "resolve"
 
+    SILENCE = "silence"
+    """A silence has begun for a firing alert. Only channels with ``follows_silences`` get this."""
+
+    @property
+    def participle(self) -> str:
+        """What has happened to the alert, such as ``resolved``; empty if it is firing."""
+        return "" if self.is_firing else f"{self.value}d"
+
     @property
     def is_firing(self) -> bool:
         """Whether the message describes the problem."""
@@ -49,6 +57,8 @@ class Message:
         Returns the exposure's preview image as a JPEG file, or None.
     previous_severity
         The severity in the last message to this receiver; None if this is the first one.
+    was_silenced
+        Whether the last message to this receiver had the status `Status.SILENCE`.
     """
 
     alert: Alert
@@ -64,6 +74,7 @@ class Message:
     picture_url: str = ""
     read_picture: Callable[[], bytes | None] = lambda: None
     previous_severity: Severity | None = None
+    was_silenced: bool = False
 
     @property
     def severity(self) -> Severity:
@@ -73,8 +84,7 @@ class Message:
     @property
     def text(self) -> str:
         """Camera, state and `sentence` in one line."""
-        state = {Status.RESOLVE: "resolved", Status.ACKNOWLEDGE: "acknowledged"}.get(self.status, self.severity)
-        return f"{self.alert.camera}, {state}: {self.sentence}"
+        return f"{self.alert.camera}, {self.status.participle or self.severity}: {self.sentence}"
 
     @property
     def body(self) -> str:

@@ -5,18 +5,28 @@ registers in the entry point group ``rapid.alert_channels``. A channel is import
 """
 
 import hashlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pkgutil import resolve_name
 from typing import Annotated, Any, ClassVar
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, AliasChoices, Field, PrivateAttr
+from pydantic import (
+    AfterValidator,
+    AliasChoices,
+    AnyUrl,
+    Field,
+    PrivateAttr,
+    SecretStr,
+    ValidationInfo,
+    field_validator,
+)
 
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
+from rapid.redaction import describe_server, list_url_secrets, remember_setting
 from rapid.stores.alerts.messages import Message
-from rapid.stores.alerts.models import Severity
+from rapid.stores.alerts.models import Alert, Severity
 
 BUILT_IN_CHANNELS = {
     "alertmanager": "rapid.publish.alerts.channels.alertmanager:Alertmanager",
@@ -63,6 +73,12 @@ class Receiver(FrozenModel):
     keeps_incidents: ClassVar[bool] = False
     """Whether the service keeps an alert open until it is resolved, so that a test alert must be resolved too."""
 
+    follows_silences: ClassVar[bool] = False
+    """Whether the service goes on notifying by itself, so that it must be sent `Status.SILENCE`."""
+
+    links_picture: ClassVar[bool] = True
+    """Whether it is sent `Message.picture_url`, so that a refused message is worth another attempt without it."""
+
     repeat_s: ClassVar[float | None] = None
     """The interval at which the service must be reminded of a firing alert, in seconds."""
 
@@ -76,6 +92,15 @@ class Receiver(FrozenModel):
         default=None, gt=0, le=86_400, description="Only alerts that nobody has acknowledged within this time [s]."
     )
     _kind: str = PrivateAttr(default="")
+
+    @field_validator("*", mode="before")
+    @classmethod
+    def _require_secrets_as_text(cls, value: Any, info: ValidationInfo) -> Any:
+        """Refuse a secret that YAML has read as a number. The usual error would quote it."""
+        field = cls.model_fields[str(info.field_name)]
+        if not field.repr and field.annotation is str and not isinstance(value, str):
+            raise ValueError("must be a text; put it in quotes")
+        return value
 
     def send(self, message: Message) -> None:
         """Deliver a message, within a timeout.
@@ -99,6 +124,23 @@ class Receiver(FrozenModel):
         self.send(message)
         return {}
 
+    def get_subject(self, alert: Alert) -> str:
+        """Return the name of what the service keeps about an alert. Messages with one subject are sent in their order."""
+        return f"alert {alert.id}"
+
+    @property
+    def secrets(self) -> list[str]:
+        """The texts that no error may show: those in its address, in its other URLs and in fields with ``repr=False``."""
+        secrets = []
+        for name, field in type(self).model_fields.items():
+            value = getattr(self, name)
+            for text in _list_texts(value):
+                if "://" in text:
+                    secrets += list_url_secrets(text)
+                elif name == self.kind or not field.repr or isinstance(value, SecretStr):
+                    secrets.append(text)
+        return secrets
+
     @property
     def kind(self) -> str:
         """The registered name of its channel."""
@@ -112,7 +154,7 @@ class Receiver(FrozenModel):
     @property
     def name(self) -> str:
         """A name without secrets."""
-        is_web = has_server(self.address, "http", "https")
+        is_web = has_server(self.address, "http", "https") and not describe_server(self.address).endswith("...")
         return f"{self.kind} {urlsplit(self.address).hostname}" if is_web else self.kind
 
     @property
@@ -124,6 +166,17 @@ class Receiver(FrozenModel):
     def threshold(self) -> Severity:
         """The minimum severity that applies."""
         return self.min_severity or (Severity.SERIOUS if self.escalate_after_s else Severity.WARNING)
+
+
+def _list_texts(value: object) -> Iterator[str]:
+    """Yield the texts in the value of a field, at any depth."""
+    if isinstance(value, SecretStr):
+        yield value.get_secret_value()
+    elif isinstance(value, str | AnyUrl):
+        yield str(value)
+    elif isinstance(value, Mapping | list | tuple):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _list_texts(item)
 
 
 def channel_names() -> list[str]:
@@ -156,6 +209,9 @@ def read_receiver(entry: Any) -> Receiver:
     )
     if not (isinstance(channel, type) and issubclass(channel, Receiver) and kind in channel.model_fields):
         raise ValueError(f"the channel {kind} must be a subclass of {__name__}.Receiver with a field `{kind}`")
+    if not all(str(key).isidentifier() for key in fields):  # such a key may be an address or a token
+        raise ValueError("has a key that is not the name of an option; put a space after each colon")
+    remember_setting(kind, fields)
     receiver = channel.model_validate(fields)
     receiver._kind = kind
     return receiver

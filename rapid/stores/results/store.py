@@ -17,6 +17,7 @@ from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.base.text.json_text import replace_non_finite
 from rapid.errors import NOT_A_RAW_CODES, LeaseLostError
+from rapid.redaction import remember_url
 from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
@@ -475,6 +476,7 @@ def open_results(url: str) -> ResultsStore:
     StoreError
         Raised if the database is unavailable.
     """
+    remember_url(url)
     return ResultsStore(open_engine(url))
 
 

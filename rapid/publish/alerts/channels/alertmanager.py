@@ -7,6 +7,7 @@ from urllib.parse import quote, urlencode
 from pydantic import Field
 
 from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.publish.alerts.decide import RESOLUTION_REPEAT_DURATION
 from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import WebAddress
@@ -22,6 +23,7 @@ class Alertmanager(WebReceiver):
     """An Alertmanager. It identifies an alert by its labels, so a new severity replaces the alert of the old one."""
 
     keeps_incidents: ClassVar[bool] = True
+    follows_silences: ClassVar[bool] = True
     repeat_s: ClassVar[float | None] = 60.0
 
     alertmanager: WebAddress = Field(repr=False, description="Its base URL, such as http://alertmanager:9093.")
@@ -35,17 +37,20 @@ class Alertmanager(WebReceiver):
         return self.alertmanager.rstrip("/").removesuffix("/alerts").removesuffix("/api/v2") + "/api/v2"
 
     def send(self, message: Message) -> None:
-        """Post the alert, or silence it if it is acknowledged."""
-        now, previous_severity = datetime.now(UTC), message.previous_severity
-        if message.status is Status.ACKNOWLEDGE:
-            self._silence(message, now)
+        """Post the alert, or silence it there if it is silenced or acknowledged here."""
+        now, alert = datetime.now(UTC), message.alert
+        if message.status in {Status.SILENCE, Status.ACKNOWLEDGE}:
+            silence_id = self._silence(message, now)
+            if message.was_silenced:  # only now, so that the alert notifies nobody in between
+                self._expire_silences(message, except_id=silence_id)
             return
-        alerts = []
-        if message.status is Status.RESOLVE or previous_severity not in {None, message.severity}:
-            if message.status is Status.RESOLVE and self.acknowledge and message.alert.acknowledged_by:
-                self._expire_silences(message)  # a silence would suppress the resolved notification
-            alerts.append(self._make_alert(message, previous_severity or message.severity, ends_at=now))
-        if message.status.is_firing:
+        is_resolved = message.status is Status.RESOLVE
+        was_acknowledged = bool(self.acknowledge and alert.acknowledged_by and message.previous_severity)
+        if message.was_silenced or (is_resolved and was_acknowledged):
+            self._expire_silences(message)  # a silence would suppress the resolved notification too
+        ended_at = min(alert.resolved_at or now, now)
+        alerts = [self._make_alert(message, severity, ends_at=ended_at) for severity in _list_ended(message, now)]
+        if not is_resolved:
             alerts.append(self._make_alert(message, message.severity, ends_at=now + ALERT_LIFETIME))
         self.post(f"{self._api_url}/alerts", alerts, message)
 
@@ -64,21 +69,37 @@ class Alertmanager(WebReceiver):
             **({"generatorURL": message.url} if message.url else {}),
         }
 
-    def _silence(self, message: Message, now: datetime) -> None:
+    def _silence(self, message: Message, now: datetime) -> str | None:
+        """Create a silence, and return its id. An acknowledgement covers one severity, and our own silence all of them."""
         labels = self._make_labels(message, message.previous_severity or message.severity)
+        names, ends_at, by = ["incident_id", "severity"], now + ACKNOWLEDGEMENT_SILENCE, message.alert.acknowledged_by
+        if message.status is Status.SILENCE and (own := message.alert.silence):
+            names, ends_at, by = ["incident_id"], own.ends_at, own.by
         silence = {
-            "matchers": [
-                {"name": name, "value": labels[name], "isRegex": False} for name in ("incident_id", "severity")
-            ],
+            "matchers": [{"name": name, "value": labels[name], "isRegex": False} for name in names],
             "startsAt": now.isoformat(),
-            "endsAt": (now + ACKNOWLEDGEMENT_SILENCE).isoformat(),
-            "createdBy": message.alert.acknowledged_by,
+            "endsAt": ends_at.isoformat(),
+            "createdBy": by,
             "comment": message.sentence,
         }
-        self.post(f"{self._api_url}/silences", silence, message)
+        reply = self.post(f"{self._api_url}/silences", silence, message).json()
+        return reply.get("silenceID") if isinstance(reply, dict) else None
 
-    def _expire_silences(self, message: Message) -> None:
+    def _expire_silences(self, message: Message, *, except_id: str | None = None) -> None:
         query = urlencode({"filter": f'incident_id="{message.incident_id}"'})
         for silence in self.request("GET", f"{self._api_url}/silences?{query}", None, message).json() or ():
-            if silence["status"]["state"] != "expired":
+            if silence["status"]["state"] != "expired" and silence["id"] != except_id:
                 self.request("DELETE", f"{self._api_url}/silence/{quote(silence['id'])}", None, message)
+
+
+def _list_ended(message: Message, now: datetime) -> list[Severity]:
+    """Return the severities under which Alertmanager may have the alert, and which have ended."""
+    previous, raised_at = message.previous_severity, message.alert.raised_at
+    lower = [severity for severity in Severity if 0 < severity.rank < message.severity.rank] if raised_at else []
+    if message.status is Status.RESOLVE:
+        return (
+            [previous] if previous else [*lower, message.severity]
+        )  # a reminder does not know the severity that was sent
+    if previous is not message.severity:
+        return [previous] if previous else []
+    return lower if raised_at and now - raised_at < RESOLUTION_REPEAT_DURATION else []

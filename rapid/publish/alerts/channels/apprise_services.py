@@ -1,23 +1,44 @@
 """Chat and phone services through Apprise: Telegram, Pushover, ntfy, Discord, Teams, SMS gateways and many more."""
 
+import logging
 import os
+import re
 import tempfile
+from dataclasses import replace
 from pathlib import Path
+from typing import ClassVar
+from urllib.parse import parse_qs
 
 import apprise
 from pydantic import Field, field_validator
 
-from rapid.base.http.site_network import CA_VARIABLES
+from rapid.base.http.site_network import CA_VARIABLES, complete_proxy_url
 from rapid.errors import StoreError
+from rapid.redaction import hide_secrets
 from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import Receiver
 
 TIMEOUT_S = 60.0
 
+MAX_BODY_BYTES = 2500
+"""Maximum size of a text in UTF-8. ntfy takes a longer one, or its JSON of more than 8000 bytes, for an attachment."""
+
+PRIORITIES = {
+    "ntfy": ("low", "default", "high", "max"),
+    "Gotify": ("low", "normal", "high", "emergency"),
+    "Pushover": ("low", "normal", "high", "high"),  # its "emergency" would sound on after our acknowledgement
+}
+"""The priorities of a follow-up message, and of the severities warning, serious and critical, by Apprise's name of a service."""
+
+# Apprise logs addresses and topics. What it has to say about a delivery is read from the result instead.
+logging.getLogger("apprise").propagate = False
+
 
 class AppriseService(Receiver):
     """One service, given by its Apprise URL."""
+
+    links_picture: ClassVar[bool] = False
 
     apprise: str = Field(repr=False, description="For example tgram://TOKEN/CHAT or ntfys://HOST/TOPIC.")
 
@@ -33,20 +54,22 @@ class AppriseService(Receiver):
         """The name shown in the status. It has only the URL's scheme, because even the host part can be a secret token."""
         return f"apprise {self.apprise.partition(':')[0]}"
 
+    @property
+    def secrets(self) -> list[str]:
+        """All parts of the URL after its scheme."""
+        return [*super().secrets, re.split("[/?]", self.apprise.partition("://")[2])[0]]
+
     def send(self, message: Message) -> None:
         """Send subject and body, and the exposure's image if the service accepts attachments."""
-        if ca_bundle := os.environ.get(CA_VARIABLES[0]):
-            os.environ.setdefault(
-                "REQUESTS_CA_BUNDLE", ca_bundle
-            )  # the only variable that Apprise's HTTP library reads
-        service = apprise.Apprise(self.apprise)
+        _adapt_environment()
+        service = apprise.Apprise(self._add_priority(message))
         picture = message.read_picture() if service[0].attachment_support else None
         with tempfile.TemporaryDirectory(prefix="rapid-alert-") as folder:
             path = Path(folder) / "exposure.jpg"
             if picture:
                 path.write_bytes(picture)
             result = service.notify(
-                message.body,
+                _shorten_body(message),
                 title=message.subject,
                 notify_type=_choose_type(message),
                 body_format=apprise.NotifyFormat.TEXT.value,
@@ -56,7 +79,34 @@ class AppriseService(Receiver):
         with result:
             if not result:
                 reasons = " ".join(entry.message for entry in result.logs()) or result.status.name.lower()
-                raise StoreError(f"Apprise could not deliver the message: {reasons[:300]}")
+                raise StoreError(f"Apprise could not deliver the message: {hide_secrets(reasons, self.secrets)[:300]}")
+
+    def _add_priority(self, message: Message) -> str:
+        """Return the URL with the priority of a message. A priority that the URL has already applies to firing alerts."""
+        priorities = PRIORITIES.get(str(apprise.Apprise(self.apprise)[0].service_name))
+        query = self.apprise.partition("?")[2]
+        if priorities is None or (message.status.is_firing and "priority" in parse_qs(query.lower())):
+            return self.apprise
+        priority = priorities[message.severity.rank if message.status.is_firing else 0]
+        return f"{self.apprise}{'&' if '?' in self.apprise else '?'}priority={priority}"
+
+
+def _adapt_environment() -> None:
+    """Give the site's certificate authorities and proxies the form in which Apprise's HTTP library reads them."""
+    if ca_bundle := os.environ.get(CA_VARIABLES[0]):
+        os.environ.setdefault("REQUESTS_CA_BUNDLE", ca_bundle)
+    for name, proxy in list(os.environ.items()):
+        if name.lower().endswith("_proxy") and proxy.startswith("socks://"):
+            os.environ[name] = complete_proxy_url(proxy)
+
+
+def _shorten_body(message: Message) -> str:
+    """Return the body within `MAX_BODY_BYTES`. The cause is shortened first, so that the action and the link remain."""
+    excess = len(message.body.encode()) - MAX_BODY_BYTES
+    if excess <= 0:
+        return message.body
+    cause = message.cause.encode()[: -excess - len("…".encode())].decode(errors="ignore") + "…"
+    return replace(message, cause=cause).body.encode()[:MAX_BODY_BYTES].decode(errors="ignore")
 
 
 def _choose_type(message: Message) -> apprise.NotifyType:

@@ -7,12 +7,14 @@ import ssl
 from collections.abc import Mapping, Sequence
 from email.message import EmailMessage
 from email.utils import formatdate
+from typing import ClassVar
 from urllib.parse import unquote, urlsplit
 
 from pydantic import Field, field_validator
 
 from rapid.base.http.site_network import make_ssl_context
 from rapid.errors import RefusedError, StoreError
+from rapid.redaction import hide_secrets, list_url_secrets
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.receivers import ENCODING_HINT, Receiver, has_server
 
@@ -29,6 +31,8 @@ _EMAIL_ADDRESS = re.compile(r"[!#-+\--9=?A-Z^-~]+@[A-Za-z0-9.-]+")
 
 class Mail(Receiver):
     """One or more email addresses. A message is retried for each address that the server has refused."""
+
+    links_picture: ClassVar[bool] = False
 
     email: str = Field(description="Mail addresses, as a list or separated by commas.")
     smtp: str = Field(
@@ -59,6 +63,11 @@ class Mail(Receiver):
         return f"email {self.email}"
 
     @property
+    def secrets(self) -> list[str]:
+        """The login of the mail server."""
+        return list_url_secrets(self.smtp)
+
+    @property
     def recipients(self) -> tuple[str, ...]:
         """The mailboxes."""
         return tuple(dict.fromkeys(self.email.split(", ")))
@@ -83,13 +92,13 @@ class Mail(Receiver):
         except smtplib.SMTPDataError as error:
             if error.smtp_code == SMTP_MESSAGE_TOO_LARGE:
                 raise RefusedError(f"mail server {host}: {error}") from error
-            reason = _describe_reply(error.smtp_code, error.smtp_error)
+            reason = self._describe_reply(error.smtp_code, error.smtp_error)
             return dict.fromkeys(
                 recipients, f"{reason} (if {host} refuses the sender {self._from_address}, set `sender`)"
             )
         except (OSError, UnicodeError) as error:
             raise StoreError(f"mail server {host}: {error}") from error
-        return {recipient: _describe_reply(*reply) for recipient, reply in refused.items()}
+        return {recipient: self._describe_reply(*reply) for recipient, reply in refused.items()}
 
     def _make_mail(self, message: Message) -> EmailMessage:
         mail, domain = EmailMessage(), self._from_address.rpartition("@")[2]
@@ -122,6 +131,6 @@ class Mail(Receiver):
         if server.username:
             connection.login(unquote(server.username), unquote(server.password or ""))
 
-
-def _describe_reply(code: int, text: bytes | str) -> str:
-    return f"{code} {text.decode(errors='replace') if isinstance(text, bytes) else text}"[:300]
+    def _describe_reply(self, code: int, text: bytes | str) -> str:
+        reply = text.decode(errors="replace") if isinstance(text, bytes) else text
+        return f"{code} {hide_secrets(reply, self.secrets)}"[:300]

@@ -1,10 +1,10 @@
 """Send alerts to PagerDuty, through its Events API v2."""
 
-from typing import Any, ClassVar
+from typing import Any
 
 from pydantic import Field
 
-from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.publish.alerts.channels.pager import Pager
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import WebAddress
@@ -13,15 +13,11 @@ SEVERITIES = {Severity.WARNING: "warning", Severity.SERIOUS: "error", Severity.C
 MAX_SUMMARY_LENGTH = 1024
 
 
-class PagerDuty(WebReceiver):
-    """A service of PagerDuty. All events of an alert have one ``dedup_key``, so they concern one incident."""
-
-    keeps_incidents: ClassVar[bool] = True
-    can_update: ClassVar[bool] = False  # a later trigger is only added to the incident's log
+class PagerDuty(Pager):
+    """A service of PagerDuty. The key of an incident is its ``dedup_key``."""
 
     pagerduty: str = Field(min_length=1, repr=False, description="The integration key (routing key).")
-    url: WebAddress = "https://events.pagerduty.com/v2/enqueue"
-    acknowledge: bool = True
+    url: WebAddress = Field(default="https://events.pagerduty.com/v2/enqueue", repr=False)
 
     def model_post_init(self, context: Any) -> None:
         """Validate the integration key, without including it in the error message."""
@@ -29,11 +25,11 @@ class PagerDuty(WebReceiver):
         if not self.pagerduty.replace("-", "").replace("_", "").isalnum():
             raise ValueError("`pagerduty` must be the integration key; another endpoint goes into `url`")
 
-    def send(self, message: Message) -> None:
+    def send_event(self, message: Message, key: str) -> None:
         """Post a trigger, acknowledge or resolve event."""
         event: dict[str, Any] = {
             "routing_key": self.pagerduty,
-            "dedup_key": message.incident_id,
+            "dedup_key": key,
             "event_action": "trigger" if message.status.is_firing else message.status.value,
         }
         if message.status.is_firing:

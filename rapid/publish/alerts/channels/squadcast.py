@@ -4,7 +4,7 @@ from typing import ClassVar
 
 from pydantic import Field
 
-from rapid.publish.alerts.channels.web import WebReceiver
+from rapid.publish.alerts.channels.pager import Pager
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import WebAddress
@@ -15,24 +15,22 @@ MAX_DESCRIPTION_LENGTH = 2000
 """Maximum length of a description. Even if every character is escaped, the body stays below the limit of 30 kB."""
 
 
-class Squadcast(WebReceiver):
+class Squadcast(Pager):
     """A service of Squadcast.
 
     The webhook can only trigger and resolve. An acknowledgement therefore resolves the incident, which stops its
     escalation; the Rubin Observatory's alarm system (the Watcher) de-escalates its alarms in the same way.
     """
 
-    keeps_incidents: ClassVar[bool] = True
-    can_update: ClassVar[bool] = False
+    links_picture: ClassVar[bool] = False
 
     squadcast: WebAddress = Field(repr=False, description="The webhook's URL, which contains its key.")
-    acknowledge: bool = True
 
-    def send(self, message: Message) -> None:
-        """Trigger an incident, or resolve all incidents of the alert."""
+    def send_event(self, message: Message, key: str) -> None:
+        """Trigger or resolve an incident."""
         document = {
             "status": "trigger" if message.status.is_firing else "resolve",
-            "event_id": message.incident_id,
+            "event_id": key,
             "message": message.subject,
             "description": message.body[:MAX_DESCRIPTION_LENGTH],
             "priority": PRIORITIES.get(message.severity, "P5"),

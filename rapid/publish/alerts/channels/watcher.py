@@ -6,6 +6,7 @@ from pydantic import Field
 
 from rapid.publish.alerts.channels.web import WebReceiver
 from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.receivers import WebAddress
 
 
@@ -13,14 +14,18 @@ class Watcher(WebReceiver):
     """A bridge that takes the fields of the Watcher's alarms as JSON."""
 
     keeps_incidents: ClassVar[bool] = True
+    links_picture: ClassVar[bool] = False
 
     watcher: WebAddress = Field(repr=False)
 
+    def get_subject(self, alert: Alert) -> str:
+        """Return the name of the alarm. It is the same for all alerts about one problem."""
+        return f"Rapid.{alert.camera}.{alert.first_key or alert.problem.key}"
+
     def send(self, message: Message) -> None:
         """Post the alarm's name, severity and reason."""
-        alert = message.alert
         document = {
-            "name": f"Rapid.{alert.camera}.{alert.first_key or alert.problem.key}",
+            "name": self.get_subject(message.alert),
             # The Watcher's AlarmSeverity counts from 1, which means no alarm.
             "severity": 1 if message.status is Status.RESOLVE else 1 + message.severity.rank,
             "reason": message.sentence,

@@ -232,7 +232,7 @@ def test_an_outage_is_waited_out(consdb, sink, results):
     [
         pytest.param((200, b"<!doctype html><p>Log in", {}), "200 with a web page", id="a page for a login"),
         pytest.param((404, b"\n<html>404 Not Found", {}), "404 with a web page", id="a proxy without the service"),
-        pytest.param((307, b"", {"Location": "/login?next=x"}), "redirects to /login", id="a redirect"),
+        pytest.param((307, b"", {"Location": "/login?next=x"}), "redirects to another path", id="a redirect"),
         pytest.param((404, b'{"detail": "Not Found"}', {}), "there is no ConsDB at http", id="another service"),
     ],
 )

@@ -146,6 +146,7 @@ export function showSources(sources) {
   const banner = $("#sources");
   const down = sources.filter((source) => !source.is_up);
   banner.hidden = !down.length;
-  document.body.dataset.sources = down.length ? "down" : "up";
+  // Receivers of alerts are listed too, but the page's data do not come through them.
+  document.body.dataset.sources = down.some(({ name }) => !name.startsWith("alert receiver")) ? "down" : "up";
   setText(banner, down.map((source) => `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC`).join("; "));
 }

@@ -39,7 +39,8 @@ class MockWebServer:
 
     url: str = ""
     requests: list[Request] = field(default_factory=list)
-    answers: list[tuple[int, str]] = field(default_factory=list)
+    answers: list[tuple] = field(default_factory=list)
+    """Each has a status, a text, and optionally headers."""
 
     @property
     def documents(self) -> list:
@@ -54,8 +55,10 @@ def serve_web(answer: Callable | None = None, tls: ssl.SSLContext | None = None)
         def do_POST(self) -> None:
             request = Request(self.path, dict(self.headers), self.rfile.read(int(self.headers["Content-Length"] or 0)))
             web.requests.append(request)
-            status, text = answer(request) if answer else web.answers.pop(0) if web.answers else (200, "ok")
+            status, text, *headers = answer(request) if answer else web.answers.pop(0) if web.answers else (200, "ok")
             self.send_response(status)
+            for name, value in dict(*headers).items():
+                self.send_header(name, value)
             self.end_headers()
             self.wfile.write(text.encode())
 
@@ -80,6 +83,11 @@ class PagerDuty:
 
     def __init__(self) -> None:
         self.incidents: dict[str, str] = {}
+        self.pages: list[str] = []
+
+    @property
+    def open(self) -> list[str]:
+        return [key for key, state in self.incidents.items() if state == "trigger"]
 
     def __call__(self, request: Request) -> tuple[int, str]:
         event = request.json
@@ -91,8 +99,11 @@ class PagerDuty:
             is_valid &= all(image["src"].startswith("https://") for image in event.get("images", ()))
         if not is_valid or action not in {"trigger", "acknowledge", "resolve"}:
             return 400, '{"status": "invalid event"}'
-        if action == "trigger" or key in self.incidents:
+        if self.incidents.get(key, "resolve") != "resolve":  # a trigger is only added to the log of an open incident
+            self.incidents[key] = self.incidents[key] if action == "trigger" else action
+        elif action == "trigger":
             self.incidents[key] = action
+            self.pages.append(payload["severity"])
         return 202, json.dumps({"status": "success", "dedup_key": key})
 
 
@@ -101,6 +112,7 @@ class Squadcast:
 
     def __init__(self) -> None:
         self.open: list[str] = []
+        self.pages: list[str] = []
 
     def __call__(self, request: Request) -> tuple[int, str]:
         event = request.json
@@ -110,13 +122,14 @@ class Squadcast:
             self.open = [event_id for event_id in self.open if event_id != event["event_id"]]
         elif event.get("status") == "trigger" and event.get("message") and event.get("description"):
             self.open.append(event["event_id"])
+            self.pages.append(event["priority"])
         else:
             return 400, ""
         return 202, ""
 
 
 class Mailbox:
-    """The handler of an SMTP server. ``refusals`` has the reply for some recipients, or for ``DATA``."""
+    """The handler of an SMTP server. ``refusals`` has the reply for some recipients, for ``DATA``, or for ``image/jpeg``."""
 
     def __init__(self) -> None:
         self.address = ""
@@ -129,6 +142,8 @@ class Mailbox:
         return self.refusals.get(address, "250 OK")
 
     async def handle_DATA(self, _server, _session, envelope) -> str:  # noqa: N802 - aiosmtpd's name
+        if "image/jpeg" in self.refusals and b"image/jpeg" in envelope.content:
+            return self.refusals["image/jpeg"]
         if "DATA" not in self.refusals:
             self.envelopes.append(envelope)
         return self.refusals.get("DATA", "250 OK")

@@ -4,13 +4,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from aiosmtpd.smtp import AuthResult
-from typer.testing import CliRunner
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.runtime.plugins import list_entry_points
-from rapid.cli.alerts import alerts_app
-from rapid.errors import ConfigurationError, StoreError
+from rapid.errors import ConfigurationError
 from rapid.stores.alerts.models import Severity
+from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
 from tests.integration.rapid.publish.alerts.services import (
     PagerDuty,
@@ -30,26 +29,93 @@ def acknowledge(results) -> None:
     AlertStore(results.engine).acknowledge("LSSTCam", 1, by="ann", now=datetime.now(UTC))
 
 
-@pytest.fixture
-def send_test(tmp_path):
-    def run(receiver: str):
-        (tmp_path / "alerts.yaml").write_text(f"receivers: [{receiver}]")
-        site = {"RAPID_ALERTS": str(tmp_path / "alerts.yaml"), "RAPID_CAMERA": "LSSTCam"}
-        result = CliRunner().invoke(alerts_app, ["test"], env=site, catch_exceptions=False)
-        return result.exit_code, result.stdout
-
-    return run
+def silence(results) -> int:
+    now = datetime.now(UTC)
+    return (
+        SilenceStore(results.engine)
+        .add("LSSTCam", "*", duration=timedelta(hours=1), by="bob", reason="Repair", now=now)
+        .id
+    )
 
 
-def test_pagerduty_has_one_incident_from_trigger_to_resolve(results, start_publisher):
+def unsilence(results, silence_id: int) -> None:
+    SilenceStore(results.engine).expire("LSSTCam", silence_id, now=datetime.now(UTC))
+
+
+@pytest.fixture(params=[PagerDuty, Squadcast])
+def pager(request, start_publisher):
+    """Return a mock of a paging service, and the function that sends to it."""
+    with serve_web(service := request.param()) as web:
+        address = f"pagerduty: {'k' * 32}, url" if request.param is PagerDuty else "squadcast"
+        yield service, start_publisher(f"{{{address}: '{web.url}'}}")
+
+
+def test_pagerduty_has_one_incident_for_each_severity(results, start_publisher):
     with serve_web(service := PagerDuty()) as web:
         send, course = start_publisher(f"{{pagerduty: {'k' * 32}, url: '{web.url}'}}"), []
         for troubles in ([BAD.model_copy(update={"is_provisional": True})], [BAD], [SERIOUS], None, []):
             acknowledge(results) if troubles is None else set_conditions(results, *troubles)
             send()
             course.append(list(service.incidents.values()))
-    assert course == [[], ["trigger"], ["trigger"], ["acknowledge"], ["resolve"]]
-    assert [event["payload"]["severity"] for event in web.documents[:2]] == ["warning", "error"]
+    assert course == [[], ["trigger"], ["resolve", "trigger"], ["resolve", "acknowledge"], ["resolve", "resolve"]]
+    assert service.pages == ["warning", "error"]
+
+
+def test_an_acknowledged_warning_that_becomes_serious_pages_again(results, pager):
+    service, send = pager
+    set_conditions(results, BAD)
+    acknowledge(results)
+    send()
+    assert (len(service.pages), service.open) == (1, [])
+    set_conditions(results, SERIOUS)
+    send()
+    assert (len(service.pages), len(service.open)) == (2, 1)
+    set_conditions(results)
+    send()
+    assert service.open == []
+
+
+@pytest.mark.parametrize(
+    ("meanwhile", "n_pages"),
+    [(lambda _: None, 2), (lambda results: set_conditions(results, SERIOUS), 2), (acknowledge, 1), (set_conditions, 1)],
+    ids=["nothing happens", "it becomes serious", "it is acknowledged", "it is resolved"],
+)
+def test_a_pager_is_quiet_during_a_silence_and_pages_after_it_if_still_needed(results, pager, meanwhile, n_pages):
+    service, send = pager
+    set_conditions(results, BAD)
+    send()
+    silence_id = silence(results)
+    send()
+    meanwhile(results)
+    send()
+    assert (len(service.pages), service.open) == (1, [])
+    unsilence(results, silence_id)
+    send()
+    assert (len(service.pages), len(service.open)) == (n_pages, n_pages - 1)
+
+
+def test_a_chat_hears_nothing_of_a_silence(results, web, start_publisher):
+    send = start_publisher(f"{{webhook: '{web.url}'}}")
+    set_conditions(results, BAD)
+    send()
+    silence_id = silence(results)
+    send()
+    unsilence(results, silence_id)
+    send()
+    assert len(web.requests) == 1
+
+
+def test_alertmanager_is_reminded_of_a_resolution_for_five_minutes(results, web, start_publisher):
+    send = start_publisher(f"{{alertmanager: '{web.url}'}}")
+    for conditions in ([BAD], []):
+        set_conditions(results, *conditions)
+        send()
+    resolved_at = datetime.now(UTC)
+    for step in range(1, 9):
+        send(resolved_at + timedelta(seconds=61 * step))
+    (firing,), (resolved,), *reminders = web.documents
+    assert resolved["labels"] == firing["labels"]
+    assert reminders == [[resolved]] * 5
 
 
 @pytest.mark.parametrize("end", [acknowledge, set_conditions])
@@ -81,24 +147,32 @@ def test_a_real_alertmanager_follows_an_alert_and_is_reminded_of_it(results, sta
         set_conditions(results, SERIOUS)
         send()
         assert [(alert["labels"]["severity"], alert["status"]["silencedBy"]) for alert in read()] == [("serious", [])]
-        acknowledge(results)
+        silence_id = silence(results)
         send()
         assert [alert["status"]["state"] for alert in read()] == ["suppressed"]
+        unsilence(results, silence_id)
+        send()
+        assert [alert["status"]["state"] for alert in read()] == ["active"]
+        silence_id = silence(results)
+        acknowledge(results)
+        send()
+        unsilence(results, silence_id)
+        send()
+        assert [len(alert["status"]["silencedBy"]) for alert in read()] == [1]
         set_conditions(results)
         send()
         assert read() == []
-        assert [(silence["createdBy"], silence["status"]["state"]) for silence in read("silences")] == [
-            ("ann", "expired")
+        assert sorted((entry["createdBy"], entry["status"]["state"]) for entry in read("silences")) == [
+            (name, "expired") for name in ("ann", "bob", "bob")
         ]
 
 
-def test_apprise_delivers_or_says_why_not(results, web, start_publisher):
-    send = start_publisher(f"{{apprise: '{web.url.replace('http', 'json')}hook'}}")
+def test_apprise_delivers_or_says_why_not(results, web, start_publisher, send_test):
+    receiver = f"{{apprise: '{web.url.replace('http', 'json')}hook'}}"
+    web.answers += [(500, "")] * 2
+    assert "NOT sent: Apprise could not deliver the message: Failed to send JSON" in send_test(receiver)[1]
     set_conditions(results, SERIOUS)
-    web.answers.append((500, ""))
-    with pytest.raises(StoreError, match="500"):
-        send()
-    send()
+    start_publisher(receiver)()
     sent = web.documents[-1]
     assert (sent["title"], sent["type"]) == (f"[LSSTCam, serious] {BAD.text}", "failure")
     assert "https://summit.example/alerts/1" in sent["message"]
@@ -157,15 +231,15 @@ def test_a_refused_recipient_is_reported_and_gets_its_mail_later_without_delayin
         mailbox.envelopes.clear()
         send = start_publisher(receiver)
         set_conditions(results, BAD)
-        send()
+        send(until=lambda: mailbox.read(ANN))
         set_conditions(results, LAST)
-        send()
+        send(until=lambda: len(mailbox.read(ANN)) == 3)
         status = send.senders[0].status
         assert (len(mailbox.read(ANN)), status.is_up, status.error) == (3, False, f"{BOB}: {reply}")
         mailbox.refusals.clear()
         start_publisher(receiver)()
     subjects = [[mail["Subject"] for mail in mailbox.read(recipient)] for recipient in (ANN, BOB)]
-    assert (subjects[0], len(subjects[0])) == (subjects[1], 3)
+    assert (sorted(subjects[0]), len(subjects[0])) == (sorted(subjects[1]), 3)
 
 
 def test_a_mail_whose_sender_is_refused_after_data_is_kept(results, start_publisher):
@@ -173,10 +247,10 @@ def test_a_mail_whose_sender_is_refused_after_data_is_kept(results, start_publis
         send = start_publisher(f"{{email: {ANN}, smtp: '{mailbox.address}'}}")
         mailbox.refusals["DATA"] = "554 SendAsDenied"
         set_conditions(results, BAD)
-        send()
+        send(until=lambda: send.senders[0].status.error)
         assert "set `sender`" in send.senders[0].status.error
         mailbox.refusals.clear()
-        send(datetime.now(UTC) + timedelta(minutes=1))
+        send()
     assert len(mailbox.read(ANN)) == 1
 
 
@@ -216,9 +290,15 @@ def test_port_465_starts_with_tls(read):
         ("{webhook: 'http://a.example', template: {a: $subjct}}", "0.template: .*did you mean subject"),
         ("{webhook: 'http://a.example', template: {a: '{{ subject }}'}}", r"0.template: .*\$subject"),
         ('{webhook: "http://a.example", headers: {Key: "SECRET\\n"}}', "0: .*header Key"),
+        ("{webhook: 'http://a.example', headers: 'Key: SECRET'}", "0.headers: must be a mapping"),
+        ("{webhook: 'http://a.example', headers: {Key:SECRET}}", "0.headers: .*space after the colon"),
+        ("{webhook: 'http://a.example', headers: {Key: 73541}}", "0.headers: .*in quotes"),
+        ("{webhook: 'http://a.example', 'http://b.example/SECRET': 1}", "0: .*space after each colon"),
+        ("{pagerduty: 73541}", "0.pagerduty: .*in quotes"),
     ],
 )
 def test_a_mistake_in_a_receiver_is_named_without_its_secret(read, receiver, message):
     with pytest.raises(ConfigurationError, match=f"alerts.yaml: receivers.{message}") as caught:
         read(f"receivers: [{receiver}]")
     assert "SECRET" not in str(caught.value)
+    assert "73541" not in str(caught.value)

@@ -1,23 +1,19 @@
 """Every receiver gets each message about an alert once, and the message is complete."""
 
-import asyncio
 import io
 from datetime import UTC, datetime, timedelta
-from queue import Queue
 
 import pytest
 from PIL import Image
 
-from rapid.base.runtime.tasks import background_tasks
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import AlertCondition, Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import open_products
 from tests.integration.rapid.publish.alerts.conftest import make_judged_summary, make_verdict
-from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
+from tests.integration.rapid.publish.alerts.services import serve_mail
 from tests.integration.rapid.publish.alerts.site import Site
-from tests.support.waiting import TIMEOUT_S
 
 BAD = AlertCondition(
     key="exposures", rule="bad_exposure", severity="warning", text="Bad: 1.6″ <!here>", exposure_id=2025112000003
@@ -43,19 +39,13 @@ def connect(site: Site, send) -> None:
     send(site.now)
 
 
-async def test_a_running_sender_repeats_a_message_until_it_is_delivered(results, start_publisher):
-    heard, statuses = Queue(), [200, 503]
-
-    def answer(request):
-        heard.put(request.headers["Idempotency-Key"])
-        return statuses.pop(), ""
-
+def test_a_message_is_repeated_with_the_same_id_until_it_is_delivered(results, web, start_publisher):
+    web.answers.append((503, ""))
     set_conditions(results, BAD)
-    with serve_web(answer) as web:
-        (sender,) = start_publisher(f"{{webhook: '{web.url}'}}").senders
-        async with background_tasks(sender.catch_up()):
-            first, second = [await asyncio.to_thread(heard.get, timeout=TIMEOUT_S) for _ in range(2)]
-    assert (first, sender.status.n_sent) == (second, 1)
+    send = start_publisher(f"{{webhook: '{web.url}'}}")
+    send(until=lambda: send.senders[0].status.n_sent)
+    first, second = (request.headers["Idempotency-Key"] for request in web.requests)
+    assert first == second
 
 
 def test_trigger_and_resolve_are_sent_once_across_restarts(results, web, start_publisher):
@@ -70,10 +60,10 @@ def test_trigger_and_resolve_are_sent_once_across_restarts(results, web, start_p
         ("rule", "bad_exposure"),
         ("exposure_id", 2025112000003),
     }
-    for conditions in ([], [BAD], [LAST]):  # while no publisher runs
+    for conditions in ([], [BAD], [LAST]):  # while no publisher runs; the critical one goes first
         set_conditions(results, *conditions)
     start_publisher(f"{{webhook: '{web.url}'}}")()
-    assert list_statuses(web) == [(2, "trigger"), (2, "resolve"), (3, "trigger"), (3, "resolve"), (4, "trigger")]
+    assert list_statuses(web) == [(2, "trigger"), (4, "trigger"), (2, "resolve"), (3, "trigger"), (3, "resolve")]
 
 
 def test_a_message_is_not_repeated_if_it_is_refused_or_its_record_fails(results, web, start_publisher, monkeypatch):
@@ -88,10 +78,9 @@ def test_a_message_is_not_repeated_if_it_is_refused_or_its_record_fails(results,
     web.answers.append((400, ""))
     set_conditions(results, BAD.model_copy(update={"key": "refused"}), BAD, LAST)
     send = start_publisher(f"{{webhook: '{web.url}'}}")
-    with pytest.raises(StoreError, match="away"):
-        send()
     send()
-    assert (list_statuses(web), send.senders[0].status.n_dead) == ([(n, "trigger") for n in (1, 2, 3)], 1)
+    assert (list_statuses(web), send.senders[0].status.n_dead) == ([(n, "trigger") for n in (3, 1, 2)], 1)
+    assert not failures
 
 
 def test_a_receiver_can_learn_of_an_acknowledgement_and_gets_the_action_only_once(results, web, start_publisher):

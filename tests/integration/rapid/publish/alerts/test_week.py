@@ -101,4 +101,5 @@ def test_five_faults_give_five_alerts(results, read, start_publisher):
         ("exposures: tracking", False),
         ("no_image", False),
     ]
-    assert list(pager.incidents.values()) == ["resolve"] * 5
+    # An alert that becomes more severe pages again, under its key with the severity as a suffix.
+    assert (len({key.partition("-")[0] for key in pager.incidents}), set(pager.incidents.values())) == (5, {"resolve"})

@@ -177,7 +177,7 @@ def test_a_response_from_another_service_counts_as_an_outage(recorder, caller, t
     ):
         sent = sink.send(documents)
         assert (sent.retry, sent.rejected) == ((0, 1), {})
-        assert "Log in" in sent.error_message or "redirects to /login" in sent.error_message
+        assert "Log in" in sent.error_message or "redirects to another path" in sent.error_message
     assert len(recorder.calls) == 2
 
 

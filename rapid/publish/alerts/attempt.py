@@ -1,0 +1,73 @@
+"""Make one attempt to hand a message to a receiver. Real alerts and `rapid alerts test` both take this way."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+
+from rapid.errors import RapidError, RefusedError, Retry, StoreError
+from rapid.redaction import hide_secrets
+from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.receivers import Receiver
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What a receiver has not taken of a message that it has otherwise accepted.
+
+    Attributes
+    ----------
+    refused_recipients
+        The reason for each recipient that did not get the message.
+    picture_error
+        Why the message was sent without its picture; empty if it was not.
+    """
+
+    refused_recipients: Mapping[str, str] = field(default_factory=dict)
+    picture_error: str = ""
+
+
+def attempt_delivery(receiver: Receiver, message: Message, recipients: Sequence[str]) -> Outcome:
+    """Send a message. If that fails and it has a picture, send its text alone. No error has a secret of the receiver.
+
+    Services refuse pictures in too many ways to recognize them all, and the text matters more. The picture is kept only
+    if the channel's error has the fact ``is_outage`` or ``wait_s``.
+
+    Raises
+    ------
+    StoreError
+        Raised if the message was not delivered, and should be tried again.
+    RefusedError
+        Raised if the receiver will never accept it.
+    """
+    read_picture = cache(message.read_picture)
+
+    def has_picture() -> bool:
+        was_attached = read_picture.cache_info().currsize > 0 and read_picture() is not None
+        return was_attached or (receiver.links_picture and bool(message.picture_url))
+
+    try:
+        refused = _send(receiver, replace(message, read_picture=read_picture), recipients)
+    except RapidError as error:
+        if error.facts.get("wait_s") or error.facts.get("is_outage") or not has_picture():
+            raise
+        picture_error = error.message
+    else:
+        if refused.keys() != set(recipients) or not has_picture():
+            return Outcome(refused)
+        picture_error = refused[recipients[0]]
+    refused = _send(receiver, replace(message, picture_url="", read_picture=lambda: None), recipients)
+    return Outcome(refused, "" if refused.keys() == set(recipients) else picture_error)
+
+
+def _send(receiver: Receiver, message: Message, recipients: Sequence[str]) -> dict[str, str]:
+    # The errors are raised without their causes, which a traceback would print with their secrets.
+    try:
+        refused = receiver.send_to(message, recipients)
+        return {recipient: hide_secrets(str(reason), receiver.secrets) for recipient, reason in refused.items()}
+    except (StoreError, RefusedError) as error:
+        error_class = StoreError if error.retry is Retry.LATER else RefusedError
+        facts = {name: error.facts.get(name) for name in ("wait_s", "is_outage")}
+        raise error_class(hide_secrets(error.message, receiver.secrets), **facts) from None
+    except Exception as error:  # noqa: BLE001 - a fault in a channel of another package must not stop the publisher
+        reason = hide_secrets(f"{type(error).__name__}: {error}", receiver.secrets)
+        raise StoreError(f"the channel {receiver.kind} has failed: {reason}") from None
