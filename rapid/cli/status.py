@@ -42,6 +42,7 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     from payloads.measured import as_finite_float
     from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
+    from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
     from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -66,11 +67,13 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     measured_fractions = [
         as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in batch_state.metrics.values()
     ]
+    stamp = ArrivalStamp.from_info(batch_state.info)
     return {
         "exposure_id": batch_state.key.exposure_id,
         "file_name": StoredMetadata(batch_state.info).single_file_name,
         "pipeline": batch_state.key.pipeline,
         "image_type": batch_state.image_type,
+        "is_archival": stamp is not None and stamp.is_archival,
         "verdict": verdict_fields,
         "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
         "rows_note": describe_measured_rows(
@@ -95,6 +98,8 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None)
     if newest_exposure["file_name"]:
         details = f"{one_line(newest_exposure['file_name'])}, {details}"
     lines = [f"Newest exposure {newest_exposure['exposure_id']} ({details}). CCDs: {counts}"]
+    if newest_exposure["is_archival"]:
+        lines.append("  It is from an archive, so it raises no alarm.")
     if (verdict := newest_exposure["verdict"]) is not None:
         lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {verdict['text']}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}

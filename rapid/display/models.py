@@ -67,7 +67,7 @@ class ExposureRow(NoExtraFieldsModel):
     exposure_id: int
     day_obs: int
     seq_num: int
-    place: int = Field(default=0, description="Sort key by time, valid even if the sequence number wrapped.")
+    place: int = Field(default=0, description="Sort key by time, valid even if a counter or a clock was set back.")
     image_type: str
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
     physical_filter: str | None = None
@@ -161,6 +161,7 @@ class LastImage(NoExtraFieldsModel):
     at: datetime = Field(description="Time at which it arrived, UTC.")
     late_at: datetime = Field(description="Time from which the next image is overdue, UTC.")
     quiet_at: datetime = Field(description="Time from which no image is expected, and the warning ends, UTC.")
+    is_archival: bool = Field(default=False, description="Whether it is old data, after which no image is expected.")
 
 
 class NowView(NoExtraFieldsModel):

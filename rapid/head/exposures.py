@@ -17,6 +17,7 @@ import structlog
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
@@ -106,6 +107,9 @@ class ArrivingExposure:
 
     first_raw: RawHeader | None = None
     """The raw that came first, or the latest one that replaced an earlier raw. It provides the exposure's metadata."""
+
+    stamp: ArrivalStamp | None = None
+    """Whether it is live or old, and its place in time; None until it is enqueued."""
 
     uris: dict[RawKey, str] = field(default_factory=dict)
     """URI of each raw that arrived."""

@@ -7,12 +7,14 @@ when another head has become the leader (`RefusedError`).
 
 import asyncio
 import time
+from datetime import UTC, datetime, timedelta
 
 import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.definitions.exposure.times import chronological_key
@@ -21,6 +23,7 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError
 from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, RawSource
 from rapid.head.batch_tracker import BatchTracker
+from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import (
     ProcessingChoice,
@@ -54,6 +57,8 @@ class FanOut:
         In-memory cache of the recently arrived exposures.
     chooser
         Chooses detectors and pipelines for an exposure.
+    camera_clock
+        Decides whether an exposure is live or old.
     requests
         The open requests. They are notified of every enqueued exposure, and may require all of its detectors.
     replaced_raw_reprocessor
@@ -70,6 +75,7 @@ class FanOut:
         *,
         exposures: RecentExposures,
         chooser: ProcessingChooser,
+        camera_clock: CameraClock,
         requests: OpenRequests,
         replaced_raw_reprocessor: ReplacedRawReprocessor,
         enqueued_raws: EnqueuedRawsStore,
@@ -83,6 +89,7 @@ class FanOut:
         self._registry = registry
         self._exposures = exposures
         self._chooser = chooser
+        self._camera_clock = camera_clock
         self._requests = requests
         self._replaced_raw_reprocessor = replaced_raw_reprocessor
         self._enqueued_raws = enqueued_raws
@@ -190,6 +197,7 @@ class FanOut:
             exposure.finished_by_pipeline = await asyncio.to_thread(
                 self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
             )
+        stamp = exposure.stamp = exposure.stamp or await self._find_stamp(exposure, info)
         enqueued_record = await self._enqueued_raws.record_new_raws(exposure)
         info = exposure.info or info  # if a raw's header was updated, use the new metadata
         choice = await self._get_choice(exposure, info)
@@ -219,6 +227,7 @@ class FanOut:
                 **info_to_json(info),
                 "file_name": exposure.name_files(self._camera),
                 "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
+                **stamp.to_info(),
                 **exposure.exclusions.metadata,
             }
             receipt = await self._batches.enqueue(
@@ -266,6 +275,22 @@ class FanOut:
         if exposure.quarantine_reasons:
             await self._quarantine.report_to_job_queue(exposure)
         self._requests.notify_exposure_enqueued(exposure.exposure_id)
+
+    async def _find_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp:
+        """Return the stamp that an earlier head has given to an exposure, or else a new one."""
+        for pipeline in exposure.finished_by_pipeline or ():
+            summary = await self._batches.summary(
+                BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline)
+            )
+            if summary is not None and (stamp := ArrivalStamp.from_info(summary.info)):
+                return stamp
+        version = next(iter(exposure.unrecorded_versions.values()), None)
+        return self._camera_clock.stamp(
+            info,
+            modified_at=get_modification_time(version),
+            size_bytes=version.size_bytes if version else 0,
+            now=datetime.now(UTC) - timedelta(seconds=time.monotonic() - exposure.first_arrival_s),
+        )
 
     def _record_enqueued_raws(
         self,

@@ -8,6 +8,7 @@ are listed in `rapid.head.services.registry`.
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime
 
 import structlog
 
@@ -21,6 +22,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import RefusedError, StoreError
 from rapid.head.arrival_queue import ArrivalQueue, RawSource
+from rapid.head.camera_clock import CameraClock
 from rapid.head.chooser import ControlSource, ProcessingChooser
 from rapid.head.decide import GatherTimeouts
 from rapid.head.exposures import EnqueuedRawsStore
@@ -29,6 +31,7 @@ from rapid.head.metrics import HeadMetrics
 from rapid.head.replaced_raws import ReplacedRawReprocessor
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
+from rapid.stores.results.newest import read_latest_summaries
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -144,6 +147,7 @@ class Head:
 
     async def _start_tasks(self, fencing_token: int, arrivals: ArrivalQueue) -> dict[str, asyncio.Task[None]]:
         """Prepare the services, then start them and the fan-out. Return the tasks by name."""
+        started_at = datetime.now(UTC)
         context = LeaderContext(
             self._camera, self._job_queue, self._results, self._registry, fencing_token, self._settings
         )
@@ -152,6 +156,12 @@ class Head:
             await service.prepare()
         chooser = ProcessingChooser(self._camera, self._job_queue, self._registry, self._control_source, self._timeouts)
         await chooser.resume()
+        camera_clock = CameraClock(
+            self._camera,
+            started_at=started_at,
+            max_age_s=self._settings.alerts.max_exposure_age_s if self._settings.alerts else None,
+            history=await asyncio.to_thread(read_latest_summaries, self._results, self._camera.name),
+        )
         replaced_raw_reprocessor = ReplacedRawReprocessor(self._camera, self._job_queue, self._results)
         fan_out = FanOut(
             context.batches,
@@ -159,6 +169,7 @@ class Head:
             self._registry,
             exposures=context.exposures,
             chooser=chooser,
+            camera_clock=camera_clock,
             requests=context.open_requests,
             replaced_raw_reprocessor=replaced_raw_reprocessor,
             enqueued_raws=self._enqueued_raws,

@@ -8,6 +8,7 @@ A *batch* is all jobs of one pipeline on one exposure, one job per detector. The
 batches, and a *gather* combines a batch's results into a summary. A *raw* is the camera's file for one detector.
 """
 
+import json
 import re
 import time
 from collections.abc import Iterable, Mapping
@@ -44,12 +45,16 @@ from rapid.board.dispatch.replies import (
 )
 from rapid.board.dispatch.settings import GATHER_FAILED, GATHER_LEASE_MS, GATHER_RETRY_MS
 from rapid.board.dispatch.worker_commands import WorkerCommands
+from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.times import chronological_key, exposure_id_to_day_obs, last_night
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import DetectorState
 
 MAX_CLOCK_RATE = 1000.0
 """Maximum speed of the job queue's clock, a night in half a minute. The processes could not keep up with more."""
+
+N_BATCHES_FOR_EPOCH = 10
+"""Number of the last batches that are searched for the current epoch of the camera's clock. Those of requests have none."""
 
 MAX_RECENT = 5000
 """Number of batches that Redis keeps in the list of recently enqueued ones."""
@@ -375,10 +380,24 @@ class JobQueueCommands(WorkerCommands):
     def newest(self) -> RedisOperation[list[BatchKey]]:
         """Return the batches of the exposure that was taken last, even if older exposures were enqueued after it."""
         keys = yield from JobQueueCommands.recent(self, MAX_RECENT)
-        night = last_night((exposure_id_to_day_obs(key.exposure_id) for key in keys), now=datetime.now(UTC))
-        keys_of_last_night = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]
-        newest_sort_key = max((chronological_key(key.exposure_id) for key in keys_of_last_night), default=None)
-        return [key for key in keys_of_last_night if chronological_key(key.exposure_id) == newest_sort_key]
+        last_epoch = 0
+        for key in keys[:N_BATCHES_FOR_EPOCH]:
+            last_epoch = max(last_epoch, (yield from self._read_clock_epoch(key)))
+        now = datetime.now(UTC)
+        while keys:
+            night = last_night((exposure_id_to_day_obs(key.exposure_id) for key in keys), now=now)
+            keys_of_night = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) == night]
+            # The highest ids are not the newest if they are from before the camera's clock was set back.
+            for key in sorted(keys_of_night, key=lambda key: chronological_key(key.exposure_id), reverse=True):
+                if (yield from self._read_clock_epoch(key)) >= last_epoch:
+                    newest = chronological_key(key.exposure_id)
+                    return [other for other in keys_of_night if chronological_key(other.exposure_id) == newest]
+            keys = [key for key in keys if exposure_id_to_day_obs(key.exposure_id) != night]
+        return []
+
+    def _read_clock_epoch(self, key: BatchKey) -> RedisOperation[int]:
+        info = yield Command(("HGET", f"{self.prefix}batch:{key.id}", "info"))
+        return get_clock_epoch(json.loads(info)) if info else 0
 
     @operation
     def status(self) -> RedisOperation[JobQueueStatus]:

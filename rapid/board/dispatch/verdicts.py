@@ -76,6 +76,11 @@ def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> Redis
     posted_ms
         The time at which the exposure was enqueued. Events from long before it are not searched.
     """
+
+    def rank(verdict: ExposureVerdict) -> tuple[bool, int]:
+        # Higher ids than that of the newest exposure are from before the camera's clock was set back.
+        return verdict.exposure_id <= exposure_id, verdict.exposure_id
+
     begin, end = f"{posted_ms - MAX_EARLIER_VERDICT_AGE_MS}", "+"
     newest_verdict: ExposureVerdict | None = None
     for _ in range(MAX_PAGES):  # several pages, because the jobs of older exposures may add many other events
@@ -83,7 +88,7 @@ def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> Redis
         events = (event for event_id, fields in entries for event in decode_events(event_id, fields))
         for verdict in filter(None, map(_get_new_or_revised_verdict, events)):
             is_same_night = exposure_id_to_day_obs(verdict.exposure_id) == exposure_id_to_day_obs(exposure_id)
-            if is_same_night and (newest_verdict is None or verdict.exposure_id > newest_verdict.exposure_id):
+            if is_same_night and (newest_verdict is None or rank(verdict) > rank(newest_verdict)):
                 newest_verdict = verdict
         if len(entries) < PAGE_SIZE or (newest_verdict is not None and newest_verdict.exposure_id == exposure_id):
             break

@@ -2,24 +2,27 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import UTC, datetime
 from urllib.parse import quote
 
 from fastapi import APIRouter
 from pydantic import Field
 
+from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.times import as_utc, exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES
 from rapid.display.expired_products import prune_records
 from rapid.display.headline import Headline, make_empty_headline, make_verdict_headline
-from rapid.display.live.image_age import describe_last_image
+from rapid.display.live.image_age import describe_last_image, make_beat
 from rapid.display.models import LastImage
 from rapid.display.site import ServedCamera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError
+from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
 
 N_RECENT_SUMMARIES = 8
 """Number of summaries read per camera: enough for all pipelines of one exposure."""
@@ -46,22 +49,34 @@ def make_camera_state(
     recent_summaries: list[ExposureSummary],
     *,
     base_path: str = "",
-    cadence_s: float = 40.0,
+    earlier: Sequence[Beat] | None = None,
+    visits: Sequence[AnnouncedVisit] = (),
 ) -> CameraState:
-    """Return the current state of a camera from its most recent summaries, which are given newest first.
+    """Return the current state of a camera from its most recent summaries.
 
     Parameters
     ----------
     base_path
         URL prefix under which the camera's products are served.
-    cadence_s
-        Typical time between the camera's exposures.
+    earlier
+        The rhythm of the exposures before the newest one; by default that of the summaries.
+    visits
+        The announced visits.
     """
     if not recent_summaries:
         return CameraState(camera=camera, address=display_url, headline=make_empty_headline(None))
-    summaries_by_pipeline = {
-        summary.pipeline: summary for summary in recent_summaries if summary.exposure == recent_summaries[0].exposure
-    }
+    now = datetime.now(UTC)
+    newest_summaries = select_newest_summaries(recent_summaries, now=now)
+    summaries_by_pipeline = {summary.pipeline: summary for summary in newest_summaries}
+    if earlier is None:
+        beats = {
+            summary.exposure: make_beat(
+                summary.info, arrived_at=as_utc(summary.gathered_at or now), is_sky=summary.is_sky
+            )
+            for summary in recent_summaries
+            if summary.exposure != newest_summaries[0].exposure
+        }
+        earlier = sorted(beats.values(), key=lambda beat: beat.ended_at)
     # An exposure has one summary per pipeline. The verdict is in that of its main pipeline, usually the quick look.
     main_pipeline_summary = summaries_by_pipeline[
         main_pipeline({name: summary.n_expected for name, summary in summaries_by_pipeline.items()})
@@ -84,7 +99,8 @@ def make_camera_state(
             arrived_at=None if main_pipeline_summary.gathered_at is None else as_utc(main_pipeline_summary.gathered_at),
             info=main_pipeline_summary.info,
             is_sky=main_pipeline_summary.is_sky,
-            cadence_s=cadence_s,
+            earlier=earlier,
+            visits=visits,
         ),
         picture=main_pipeline_summary.products.get("mosaic"),
         picture_url=f"{base_path}/products/{quote(mosaic_key)}"
@@ -123,15 +139,22 @@ def camera_routes(served_cameras: Sequence[ServedCamera]) -> APIRouter:
 
 
 async def _read_camera_state(served_camera: ServedCamera, camera: str, display_url: str) -> CameraState:
-    run = served_camera.settings.run
-    recent_summaries = await served_camera.reader.query_results(
-        lambda: served_camera.results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
+    run, reader, results = served_camera.settings.run, served_camera.reader, served_camera.results
+    recent_summaries = await reader.query_results(
+        lambda: (
+            read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES)
+            if run == PROMPT
+            else results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
+        )
     )
-    if camera == served_camera.settings.camera:  # Other cameras may keep their products in another store.
-        recent_summaries = await prune_records(served_camera.products, recent_summaries)
-    cadence_s = (
-        served_camera.reader.cadence_s if camera == served_camera.settings.camera else served_camera.settings.cadence_s
-    )
+    base_path = served_camera.settings.base_path
+    if camera != served_camera.settings.camera:  # Other cameras may keep their products in another store.
+        return make_camera_state(camera, display_url, recent_summaries, base_path=base_path)
     return make_camera_state(
-        camera, display_url, recent_summaries, base_path=served_camera.settings.base_path, cadence_s=cadence_s
+        camera,
+        display_url,
+        await prune_records(served_camera.products, select_newest_summaries(recent_summaries, now=datetime.now(UTC))),
+        base_path=base_path,
+        earlier=reader.night.earlier_beats,
+        visits=reader.announced_visits,
     )

@@ -12,6 +12,8 @@ import structlog
 from rapid.board.dispatch.models import JobQueueStatus
 from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.dispatch.worker_stats import count_starting_workers
+from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
+from rapid.board.next_visit.store import get_announced
 from rapid.display.headline import AvailableRoles
 from rapid.display.live.reader import EventReader
 from rapid.errors import StoreError
@@ -83,7 +85,7 @@ def available_roles(
 
 
 async def poll_available_roles(reader: EventReader, operations_store: ClusterOrderStore, *, every_s: float) -> None:
-    """Poll the running roles and pass them to the reader, until the task is cancelled."""
+    """Poll the running roles and the announced visits, and pass them to the reader, until the task is cancelled."""
     camera = reader.camera.name
     grace_period = StartupGracePeriod()
     while True:
@@ -103,6 +105,8 @@ async def poll_available_roles(reader: EventReader, operations_store: ClusterOrd
                 supervisors = []
             n_overdue = await reader.query_redis(reader.job_queue.execute(count_overdue_summaries, status))
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, n_overdue=n_overdue))
+            visits = await reader.query_redis(reader.job_queue.execute(get_announced, N_ANNOUNCED_VISITS))
+            reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.
         await asyncio.sleep(every_s)

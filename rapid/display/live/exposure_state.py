@@ -51,6 +51,8 @@ class LiveExposure:
     batches: dict[str, LiveBatch] = field(default_factory=dict)
     first_seen: datetime | None = None
     updated: datetime | None = None
+    clock_epoch: int = 0
+    """The epoch of the camera's clock; see `rapid.definitions.exposure.arrival_stamp.ArrivalStamp`."""
 
     def batch(self, pipeline: str) -> LiveBatch:
         """Return a pipeline's batch; create it if necessary."""

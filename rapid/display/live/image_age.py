@@ -2,24 +2,21 @@
 
 Once images stop arriving, the last verdict no longer describes the sky or the telescope. Pages then show the image's
 age: as a warning while more images are expected, and as neutral information by day or long after the dome has closed.
+An old night that is only looked at keeps its last verdict.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Any
 
 from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs, tai_to_utc
 from rapid.display.models import LastImage
-
-N_INTERVALS_UNTIL_OVERDUE = 2.0
-"""The next image is overdue after this many typical intervals between exposures."""
-
-MIN_OVERDUE_DELAY = timedelta(minutes=3)
-"""Minimum time before an image is overdue, because a slew or a filter change takes two minutes."""
+from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
 
 MAX_WARNING_DURATION = timedelta(hours=1)
 """Maximum duration of the warning. After that, the telescope is assumed to be closed."""
@@ -33,7 +30,8 @@ def describe_last_image(
     arrived_at: datetime | None,
     info: Mapping[str, Any],
     is_sky: bool,
-    cadence_s: float,
+    earlier: Sequence[Beat] = (),
+    visits: Iterable[AnnouncedVisit] = (),
 ) -> LastImage | None:
     """Return when the next image becomes overdue and when the warning ends; None if ``arrived_at`` is unknown.
 
@@ -49,17 +47,21 @@ def describe_last_image(
         The exposure's metadata, as in ``ExposureInfo``.
     is_sky
         Whether it is an on-sky exposure. After a daytime calibration, no further image is expected.
-    cadence_s
-        Usual time between exposures.
+    earlier
+        The earlier exposures of the night, oldest first.
+    visits
+        The announced visits.
     """
     if arrived_at is None:
         return None
-    metadata = StoredMetadata(info)
-    interval_s = max(cadence_s, metadata.exposure_time_s or 0.0)
-    overdue_delay = max(timedelta(seconds=N_INTERVALS_UNTIL_OVERDUE * interval_s), MIN_OVERDUE_DELAY)
-    # Use the time in the header rather than the arrival time, so that a replayed night ends like the real one.
-    observed_at = tai_to_utc(metadata.end or metadata.begin) or arrived_at
-    remaining_night = _find_remaining_night(observed_at, exposure_id_to_day_obs(exposure_id), camera, is_sky=is_sky)
+    newest, stamp = make_beat(info, arrived_at=arrived_at, is_sky=is_sky), ArrivalStamp.from_info(info)
+    overdue_delay = find_overdue_time([*earlier, newest], arrived_at=arrived_at, visits=visits) - arrived_at
+    # Use the exposure's own time rather than the arrival time, so that a replayed night ends like the real one.
+    day_obs = camera.day_obs_at(stamp.observed_at) if camera and stamp else exposure_id_to_day_obs(exposure_id)
+    is_archival = stamp is not None and stamp.is_archival
+    remaining_night = (
+        timedelta() if is_archival else _find_remaining_night(newest.ended_at, day_obs, camera, is_sky=is_sky)
+    )
     return LastImage(
         exposure_id=exposure_id,
         seq_num=exposure_id % 100_000,
@@ -67,7 +69,15 @@ def describe_last_image(
         at=arrived_at,
         late_at=arrived_at + overdue_delay,
         quiet_at=arrived_at + max(overdue_delay, min(remaining_night, overdue_delay + MAX_WARNING_DURATION)),
+        is_archival=is_archival,
     )
+
+
+def make_beat(info: Mapping[str, Any], *, arrived_at: datetime, is_sky: bool) -> Beat:
+    """Return what an exposure contributes to the night's rhythm. Without any other time, it ended at its arrival."""
+    metadata, stamp = StoredMetadata(info), ArrivalStamp.from_info(info)
+    ended_at = stamp.observed_at if stamp else tai_to_utc(metadata.end or metadata.begin) or arrived_at
+    return Beat.from_info(info, ended_at=ended_at, is_sky=is_sky)
 
 
 def _find_remaining_night(observed_at: datetime, day_obs: int, camera: Camera | None, *, is_sky: bool) -> timedelta:

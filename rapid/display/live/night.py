@@ -11,14 +11,18 @@ from itertools import pairwise
 from typing import Any
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
+from rapid.display.live.image_age import make_beat
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
 from rapid.errors import NOT_A_RAW_CODES
+from rapid.stores.alerts.rhythm import Beat
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
 
@@ -30,6 +34,9 @@ MIN_DROP_AT_COUNTER_WRAP = 5000
 
 Counters wrap at 9999 or later, and no night has this many exposures.
 """
+
+PLACES_PER_EPOCH = 1_000_000
+"""Step of the sort key from one epoch of the camera's clock to the next. It exceeds all differences within a night."""
 
 MAX_EXPOSURES_WITH_DETECTOR_DATA = 48
 """Number of exposures whose per-detector data stay in memory (15 MB for LSSTCam). Older ones are read from the store."""
@@ -76,6 +83,11 @@ class LiveNight:
         self._highest_numbered_id: int | None = None
         self._cached_rows: dict[int, tuple[AvailableRoles | None, ExposureRow]] = {}
         self._newest_id: int | None = None
+        self._clock_epoch = 0
+        """The latest epoch of the camera's clock."""
+        self.has_gone_back = False
+        """Whether a clock that was set back has led to an earlier night, whose stored exposures are missing here."""
+        self._earlier_beats: tuple[tuple[int | None, int], list[Beat]] = (None, 0), []
         self._median_interval_s: float | None = None
         self._is_interval_cached = False
 
@@ -98,9 +110,10 @@ class LiveNight:
         A finished detector stays finished, because this state may be older than an event that was already applied.
         Detectors that are no longer expected are removed if they are still waiting for their raws.
         """
-        if not self._select_night(exposure_id):
+        clock_epoch = self._clock_epoch if pipeline == NO_PIPELINE else get_clock_epoch(info)
+        if not self._select_night(exposure_id, get_clock_epoch(info)):
             return []
-        live_exposure = self._register_update(exposure_id, at)
+        live_exposure = self._register_update(exposure_id, at, clock_epoch)
         batch = live_exposure.batch(pipeline)
         batch.image_type = image_type
         batch.info.update(info)
@@ -191,16 +204,18 @@ class LiveNight:
 
     def put_summary(self, summary: ExposureSummary, *, at: datetime | None = None) -> list[LiveDetectorStatus] | None:
         """Record a summary; return the changed detector statuses, or `None` if it is not newer."""
-        if not self._select_night(summary.exposure):
+        clock_epoch = get_clock_epoch(summary.info)
+        if not self._select_night(summary.exposure, clock_epoch):
             return None
         event_time = at or summary.gathered_at
-        live_exposure = self._register_update(summary.exposure, event_time)
+        live_exposure = self._register_update(summary.exposure, event_time, clock_epoch)
         batch = live_exposure.batch(summary.pipeline)
         if batch.summary is not None and batch.summary.version == summary.version:
             added_products = summary.products.keys() - batch.summary.products.keys()
-            if not added_products and summary.n_afterburned == batch.summary.n_afterburned:
+            is_judged_again = summary.verdict != batch.summary.verdict
+            if not added_products and not is_judged_again and summary.n_afterburned == batch.summary.n_afterburned:
                 return None
-            # The version is the same, but later pipelines ("afterburners") or the plots have added to the summary.
+            # The version is the same, but later pipelines ("afterburners"), the plots or a new verdict have changed it.
             batch.summary = compact_summary(summary)
             return []
         if batch.summary is not None and batch.summary.version > summary.version:
@@ -245,6 +260,21 @@ class LiveNight:
             self._median_interval_s = intervals[len(intervals) // 2] if len(intervals) >= MIN_CADENCE_SAMPLES else None
             self._is_interval_cached = True
         return self._median_interval_s
+
+    @property
+    def earlier_beats(self) -> list[Beat]:
+        """The rhythm of the exposures before the newest one, oldest first."""
+        cache_key = self.newest, len(self.exposures)
+        if self._earlier_beats[0] != cache_key:  # Cached, because each message to the browsers needs it.
+            earlier = (self.exposures[exposure_id] for exposure_id in reversed(self.newest_first()[1:]))
+            batches = ((exposure.main_batch, exposure.first_seen) for exposure in earlier)
+            beats = [
+                make_beat(batch.info, arrived_at=first_seen, is_sky=is_on_sky(batch.image_type, batch.info))
+                for batch, first_seen in batches
+                if first_seen is not None and batch.info
+            ]
+            self._earlier_beats = cache_key, beats
+        return self._earlier_beats[1]
 
     @property
     def headline(self) -> Headline:
@@ -335,10 +365,14 @@ class LiveNight:
 
     # -- Helpers -----------------------------------------------------------------------------------
 
-    def _select_night(self, exposure_id: int) -> bool:
+    def _select_night(self, exposure_id: int, clock_epoch: int = 0) -> bool:
         """Switch to the exposure's night if that is newer, and return whether the exposure belongs to the shown night."""
         day_obs = exposure_id_to_day_obs(exposure_id)
-        if self.day_obs is None or last_night((day_obs, self.day_obs), now=self.now) != self.day_obs:
+        is_later_night = self.day_obs is None or last_night((day_obs, self.day_obs), now=self.now) != self.day_obs
+        is_newer = is_later_night if clock_epoch == self._clock_epoch else clock_epoch > self._clock_epoch
+        self._clock_epoch = max(self._clock_epoch, clock_epoch)
+        if day_obs != self.day_obs and (is_newer or self.day_obs is None):
+            self.has_gone_back = not is_later_night
             self.day_obs = day_obs
             self.exposures.clear()  # a new night has begun; the store keeps the old one
             self._ids_with_detector_data.clear()
@@ -348,8 +382,11 @@ class LiveNight:
         return day_obs == self.day_obs
 
     def _sort_key(self, exposure_id: int) -> tuple[int, int]:
-        """Return a key that sorts by time: the sequence number, corrected for a counter that wrapped during the night."""
+        """Return a key that sorts by time: the sequence number, corrected for a clock or a counter that was set back."""
         sequence_key, tiebreaker = order_in_night(exposure_id)
+        clock_epoch = self.exposures[exposure_id].clock_epoch if exposure_id in self.exposures else 0
+        if clock_epoch:
+            return sequence_key + PLACES_PER_EPOCH * clock_epoch, tiebreaker
         if (
             self._highest_numbered_id is None
             or chronological_key(self._highest_numbered_id) - sequence_key < MIN_DROP_AT_COUNTER_WRAP
@@ -378,8 +415,9 @@ class LiveNight:
                 if batch.summary is not None:
                     batch.detector_statuses = {}
 
-    def _register_update(self, exposure_id: int, at: datetime | None) -> LiveExposure:
+    def _register_update(self, exposure_id: int, at: datetime | None, clock_epoch: int = 0) -> LiveExposure:
         live_exposure = self.exposures.setdefault(exposure_id, LiveExposure(exposure_id))
+        live_exposure.clock_epoch = clock_epoch or live_exposure.clock_epoch
         self._newest_id = None
         self._cached_rows.pop(exposure_id, None)
         self._highest_numbered_id = max(self._highest_numbered_id or exposure_id, exposure_id, key=chronological_key)

@@ -8,7 +8,7 @@ Browsers are then told to reload their data.
 import asyncio
 import contextlib
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
@@ -22,8 +22,9 @@ from rapid.board.dispatch.event_pace import EventThrottle
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
 from rapid.board.dispatch.redis_operation import stream_position
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.models import is_on_sky
-from rapid.definitions.exposure.times import exposure_id_to_day_obs, last_night
+from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
+from rapid.definitions.exposure.models import is_on_sky, make_exposure_id
+from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.headline import AvailableRoles, Headline
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
@@ -35,8 +36,10 @@ from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveD
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
+from rapid.stores.alerts.rhythm import AnnouncedVisit
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
+from rapid.stores.results.newest import read_latest_summaries
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -138,6 +141,7 @@ class EventReader:
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self._is_night_loaded = False
         self._available_roles: AvailableRoles | None = None
+        self.announced_visits: Sequence[AnnouncedVisit] = ()
         self._last_polled_s: dict[str, float] = {}
         self.on_request: Callable[[str | None], None] = lambda _: None
         """Called with the id of each changed request; with None if changes may have been missed."""
@@ -175,7 +179,8 @@ class EventReader:
             arrived_at=live_exposure.first_seen,
             info=live_exposure.main_batch.info,
             is_sky=is_on_sky(live_exposure.main_batch.image_type, live_exposure.main_batch.info),
-            cadence_s=self.cadence_s,
+            earlier=self.night.earlier_beats,
+            visits=self.announced_visits,
         )
 
     async def run(self) -> None:
@@ -191,6 +196,8 @@ class EventReader:
                     outage.record_success()
                     if events:
                         await self._apply_events(events)
+                    if self.night.has_gone_back:
+                        await self._rebuild_night()
                     await throttle.after(events)
             except StoreError as error:
                 if not self.night.exposures:
@@ -246,16 +253,18 @@ class EventReader:
             await self.query_redis(self.job_queue.last_event_id()), EVENT_ID_EMPTY_STREAM, key=stream_position
         )
         recent_batch_keys = await self.query_redis(self.job_queue.recent(N_RECENT_BATCHES))
-        night = await self._load_stored_night(*(exposure_id_to_day_obs(key.exposure_id) for key in recent_batch_keys))
-        clock_offset_ms = await self.query_redis(self.job_queue.now_ms()) - round(datetime.now(UTC).timestamp() * 1000)
         batch_states = [
             await self.query_redis(self.job_queue.state(key))
             for key in reversed(recent_batch_keys)
-            if key.run == self._settings.run and exposure_id_to_day_obs(key.exposure_id) == night.day_obs
+            if key.run == self._settings.run
         ]
+        night = await self._load_stored_night(*filter(None, batch_states))
+        clock_offset_ms = await self.query_redis(self.job_queue.now_ms()) - round(datetime.now(UTC).timestamp() * 1000)
         # Do not await between these two steps, so that no request sees the night without its newest exposures.
         self._set_current_night(night)
         for batch_state in filter(None, batch_states):
+            if exposure_id_to_day_obs(batch_state.key.exposure_id) != night.day_obs:
+                continue
             # Convert from the Redis clock, which tests may have set ahead, to the real time that browsers use.
             self._record_batch_state(
                 batch_state, at=ms_to_datetime(batch_state.posted_ms) - timedelta(milliseconds=clock_offset_ms)
@@ -269,11 +278,18 @@ class EventReader:
         self.on_request(None)
         log.info("night rebuilt", day_obs=night.day_obs, n_exposures=len(night.exposures))
 
-    async def _load_stored_night(self, *days: int) -> LiveNight:
-        """Return the newest night among the stored ones and ``days``, filled with its stored summaries."""
+    async def _load_stored_night(self, *batches: BatchState) -> LiveNight:
+        """Return the newest night among the stored ones and those of some batches, filled with its stored summaries."""
         nights = await self.query_results(lambda: self._results.nights(self.camera.name))
+        latest = await self.query_results(lambda: read_latest_summaries(self._results, self.camera.name))
         now = datetime.now(UTC)
-        day_obs_shown = last_night([*days, *(day_obs for day_obs, _ in nights)], now=now)
+        epochs_and_ids = [
+            *((get_clock_epoch(batch.info), batch.key.exposure_id) for batch in batches),
+            *((get_clock_epoch(summary.info), summary.exposure) for summary in latest),
+            *((0, make_exposure_id(day_obs, 0)) for day_obs, _ in nights),
+        ]
+        newest = find_newest_exposure(epochs_and_ids, now=now)
+        day_obs_shown = None if newest is None else exposure_id_to_day_obs(newest)
         night = LiveNight(self.detector_names, day_obs=day_obs_shown, camera=self.camera)
         night.now = now
         if night.day_obs is not None:
@@ -304,7 +320,7 @@ class EventReader:
 
     async def _load_metrics(self) -> None:
         """Load the newest exposure's detector metrics from the store, if the job queue no longer has them."""
-        for exposure_id in sorted(self.night.exposures, reverse=True)[:1]:
+        for exposure_id in self.night.newest_first()[:1]:
             if all(
                 detector_status.metrics
                 for detector_status in self.night.view(exposure_id).detectors
@@ -413,6 +429,15 @@ class EventReader:
         newest = self.night.newest
         rows = [] if newest is None else [ExposureUpdate(row=self.night.row(newest), cells=[])]
         self._broadcaster.publish(ServerSentEvent.make("exposures", self._make_message(rows)))
+
+    def set_announced_visits(self, visits: Sequence[AnnouncedVisit]) -> None:
+        """Record the announced visits, and tell the browsers if that changes when the next image is overdue."""
+        if not visits and not self.announced_visits:
+            return
+        before, self.announced_visits = self.last_image, visits
+        after = self.last_image
+        if before and after and abs(after.late_at - before.late_at) > timedelta(seconds=1):
+            self._broadcaster.publish(ServerSentEvent.make("exposures", self._make_message([])))
 
     async def _apply_event(self, event: Event, changes: _PendingChanges) -> None:
         if event.kind in _MESSAGE_BY_EVENT:

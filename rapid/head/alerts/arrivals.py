@@ -1,4 +1,4 @@
-"""Distinguish damaged raws from files of other cameras, and find exposures whose raws never arrive."""
+"""Distinguish damaged raws from files of other cameras, note when the camera last delivered, and find lost exposures."""
 
 import asyncio
 import math
@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.board.next_visit.models import NextVisit
@@ -34,6 +35,11 @@ MISSING_REPORT_PERIOD = timedelta(minutes=30)
 
 MAX_IDS_SHOWN = 5
 
+FOREIGN_FILES_PERIOD = timedelta(minutes=10)
+"""Time after a file of another camera during which more of them are expected."""
+
+N_REMEMBERED_FOREIGN_EXPOSURES = 1000
+
 
 def is_foreign_file_error(code: object) -> bool:
     """Return whether an error code means that a file is intact but does not match this camera definition."""
@@ -53,6 +59,42 @@ def read_modification_time(uri: str) -> datetime | None:
         return datetime.fromtimestamp(Path(split_uri(uri)[0]).stat().st_mtime, UTC)
     except (OSError, ValueError, OverflowError):
         return None
+
+
+class ArrivalTracker:
+    """Notes when the camera last delivered a file, which may not have a summary yet.
+
+    A guide camera may write into the same folder, under the same name. Its files are then enqueued, and only a worker
+    finds that their pixels do not fit the camera.
+    """
+
+    def __init__(self) -> None:
+        self._damaged_at: datetime | None = None
+        self._enqueued_at: datetime | None = None
+        self._foreign_at: datetime | None = None
+        self._foreign_ids: LruCache[int, bool] = LruCache(N_REMEMBERED_FOREIGN_EXPOSURES)
+
+    @property
+    def last_at(self) -> datetime | None:
+        """The time of the last arrival; None if there was none."""
+        return max(filter(None, (self._damaged_at, self._enqueued_at)), default=None)
+
+    def add_damaged_file(self, at: datetime) -> None:
+        """Add a file that cannot be read. Another alert reports such files."""
+        self._damaged_at = at
+
+    def add_exposure(self, at: datetime) -> None:
+        """Add an enqueued exposure. While another camera is writing, it counts only once it has a summary."""
+        if self._foreign_at is None or at - self._foreign_at > FOREIGN_FILES_PERIOD:
+            self._enqueued_at = at
+
+    def add_foreign_exposure(self, exposure_id: int, at: datetime) -> None:
+        """Record that an enqueued exposure is not of this camera."""
+        self._foreign_ids[exposure_id], self._foreign_at, self._enqueued_at = True, at, None
+
+    def is_foreign(self, exposure_id: int) -> bool:
+        """Whether a file of an exposure did not fit the camera."""
+        return exposure_id in self._foreign_ids
 
 
 class MissingExposureFinder:

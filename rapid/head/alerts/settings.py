@@ -25,7 +25,7 @@ class AlertSettings:
     worker_start_timeout_s
         Time allowed for the first worker to start before "no workers" is reported [s].
     max_exposure_age_s
-        Exposures and files that are older than this on arrival count as archival data [s]; None for no limit.
+        Age up to which a header or a file counts as recent [s]; None if nothing is to count as archival data.
     missing_after_s
         Time after its announcement at which an exposure without raws is missing [s].
     """

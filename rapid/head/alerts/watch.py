@@ -15,6 +15,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
+from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
@@ -23,6 +24,7 @@ from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
+    ArrivalTracker,
     MissingExposureFinder,
     is_damaged_file_error,
     is_foreign_file_error,
@@ -45,9 +47,6 @@ log = structlog.get_logger()
 RETRY_DELAY_S = 10.0
 """Delay before the alerting restarts after an unexpected error."""
 
-N_ANNOUNCED_VISITS = 20
-"""Number of the newest announced visits that are compared with the exposures."""
-
 N_RECENT_SUMMARIES = 20
 """Number of most recently stored summaries that a new leader reads."""
 
@@ -66,8 +65,7 @@ class AlertService(LeaderService):
         self._night_states = NightStateStore(context.results.engine)
         self._settings = settings
         self._recent_exposures = context.exposures
-        self._started_at = datetime.now(UTC)
-        self._monitor = AlertMonitor(context.camera, settings.rules, now=self._started_at)
+        self._monitor = AlertMonitor(context.camera, settings.rules, now=datetime.now(UTC))
         self._missing_exposure_finder = MissingExposureFinder(
             context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
         )
@@ -76,7 +74,7 @@ class AlertService(LeaderService):
         self._external_reader = ExternalValueReader(
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
-        self._last_arrival_at: datetime | None = None
+        self._arrivals = ArrivalTracker()
         self._n_unreadable = 0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
         self._stored_conditions: list[AlertCondition] | None = None
@@ -116,7 +114,8 @@ class AlertService(LeaderService):
         await self._read_night_state()
         for rule in rules:
             if rule.system is SystemValue.N_UNREADABLE_RAWS and (last_reading := self._monitor.engine.newest(rule)):
-                self._n_unreadable, self._last_arrival_at = int(last_reading.value or 0), last_reading.at
+                self._n_unreadable = int(last_reading.value or 0)
+                self._arrivals.add_damaged_file(last_reading.at)
         for alert in alerts:
             await self._start_analysis(alert)
 
@@ -133,20 +132,10 @@ class AlertService(LeaderService):
         ]
 
     def _mark_if_archival(self, exposure: AlertExposure) -> AlertExposure:
-        """Return the exposure, marked as not current if it is archival data.
-
-        A simulated night can have any date. Its exposures count as current unless their files predate this service.
-        """
-        if not self._is_archival(exposure.taken_at, now=exposure.summarised_at):
-            return exposure
-        if exposure.values.get("simulated") and (
-            arriving_exposure := self._recent_exposures.find(exposure.exposure_id)
-        ):
-            written_at = (
-                read_modification_time(arriving_exposure.first_raw.uri) if arriving_exposure.first_raw else None
-            )
-            return replace(exposure, is_current=written_at is not None and written_at >= self._started_at)
-        return replace(exposure, is_current=False)
+        """Return the exposure, marked as not current if it is archival data. Without a stamp, its header decides."""
+        if exposure.stamp is not None:
+            return replace(exposure, is_current=not exposure.stamp.is_archival)
+        return replace(exposure, is_current=not self._is_archival(exposure.taken_at, now=exposure.summarised_at))
 
     def _is_archival(self, moment: datetime | None, *, now: datetime) -> bool:
         limit_s = self._settings.max_exposure_age_s
@@ -166,7 +155,9 @@ class AlertService(LeaderService):
                     await self._add_summary(summary)
 
     async def _add_summary(self, summary: ExposureSummary) -> None:
-        exposure = await asyncio.to_thread(self._mark_if_archival, AlertExposure.from_summary(summary))
+        if self._arrivals.is_foreign(summary.exposure) and has_no_results(summary):
+            return
+        exposure = self._mark_if_archival(AlertExposure.from_summary(summary))
         self._monitor.add_exposure(exposure, now=datetime.now(UTC))
         await self._evaluate()
         await self._resume_night_if_observing()
@@ -189,12 +180,15 @@ class AlertService(LeaderService):
         changed: dict[BatchKey, None] = {}
         for event in events:
             if event.kind is EventKind.RAW_QUARANTINED:
-                self._last_arrival_at = datetime.now(UTC)
-                await self._count_unreadable(event.data.get("code"), event.data.get("reason"), event.data.get("uri"))
+                code, reason, uri = (event.data.get(name) for name in ("code", "reason", "uri"))
+                if await self._count_unreadable(code, reason, uri):
+                    self._arrivals.add_damaged_file(datetime.now(UTC))
             if not event.batch_id or not event.batch_id.startswith(f"{PROMPT}."):
                 continue
             key, code = BatchKey.parse(event.batch_id), event.data.get("code")
-            if event.kind is EventKind.JOB_FAILED and not is_foreign_file_error(code):
+            if event.kind is EventKind.JOB_FAILED and is_foreign_file_error(code):
+                self._arrivals.add_foreign_exposure(key.exposure_id, datetime.now(UTC))
+            elif event.kind is EventKind.JOB_FAILED:
                 self._errors_by_exposure[key.exposure_id] = str(event.data.get("message") or code)[:160]
                 raw = (
                     arriving_exposure.first_raw
@@ -205,18 +199,24 @@ class AlertService(LeaderService):
             elif event.kind is EventKind.JOB_FINISHED and self._n_unreadable:
                 self._set_unreadable(0, "")
             elif event.kind is EventKind.EXPOSURE_POSTED and self._monitor.recent.is_new(key.exposure_id):
-                self._last_arrival_at = datetime.now(UTC)
+                arriving_exposure = self._recent_exposures.find(key.exposure_id)
+                if arriving_exposure and arriving_exposure.stamp and not arriving_exposure.stamp.is_archival:
+                    self._arrivals.add_exposure(datetime.now(UTC))
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
                 changed[key] = None
         return list(changed)
 
-    async def _count_unreadable(self, code: object, reason: object, uri: object) -> None:
-        if is_damaged_file_error(code):
-            written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
-            if not self._is_archival(written_at, now=datetime.now(UTC)):
-                if uri and len(self._camera.detectors) == 1:
-                    reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
-                self._set_unreadable(self._n_unreadable + 1, reason)
+    async def _count_unreadable(self, code: object, reason: object, uri: object) -> bool:
+        """Count a file if it is damaged and new, and return whether it is."""
+        if not is_damaged_file_error(code):
+            return False
+        written_at = await asyncio.to_thread(read_modification_time, str(uri)) if uri else None
+        if self._is_archival(written_at, now=datetime.now(UTC)):
+            return False
+        if uri and len(self._camera.detectors) == 1:
+            reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
+        self._set_unreadable(self._n_unreadable + 1, reason)
+        return True
 
     def _set_unreadable(self, n_unreadable: int, reason: object) -> None:
         self._n_unreadable = n_unreadable
@@ -264,8 +264,12 @@ class AlertService(LeaderService):
                     can_query_config = True
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
-                self._monitor.update_cadences_since_last_image(now, arrived_at=self._last_arrival_at)
                 visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)
+                self._monitor.update_cadences_since_last_image(
+                    now,
+                    arrived_at=self._arrivals.last_at,
+                    visits=make_schedule(visits, queue_now_ms=status.now_ms, now=now),
+                )
                 # Skip the visits that were announced before this head started: an earlier head may have received
                 # their raws, so they would be reported as missing by mistake.
                 missing = await self._missing_exposure_finder.measure(

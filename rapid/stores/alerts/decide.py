@@ -1,7 +1,7 @@
 """The rule engine: decide which problems exist from the readings (the recent values) of all rules. No clock, no I/O.
 
 A stored alert includes its readings and the state of its episode. After a restart, the head therefore continues the alert
-and notifies nobody twice. Rules on exposure summaries take their times from the FITS headers and not from the wall clock,
+and notifies nobody twice. Rules on exposure summaries use the times of the exposures and not the wall clock,
 so a night gives the same episodes at any speed of processing.
 """
 
@@ -127,7 +127,7 @@ class RuleEngine:
         del readings[:-MAX_READINGS]
 
     def _rule_time(self, rule: AlertRule, now: datetime) -> datetime:
-        """Return the present time for a rule: the wall clock, or for a rule on summaries, the time in the headers."""
+        """Return the present time for a rule: the wall clock, or for a rule on summaries, the time of the exposures."""
         return now if rule.formula is None else now - self._exposure_delay
 
     # Episodes

@@ -1,30 +1,35 @@
 """The newest exposures as alert rules see them, and the check whether the next one is late."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
-from itertools import pairwise
-from statistics import median
 from typing import Any
 
 from payloads.measured import as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night, tai_to_utc
+from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, tai_to_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
+from rapid.stores.alerts.rhythm import (
+    MIN_PAUSE_S,
+    RHYTHM_WINDOW,
+    AnnouncedVisit,
+    Beat,
+    find_cadence_s,
+    find_overdue_time,
+)
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-MIN_TIME_WITHOUT_IMAGE = timedelta(minutes=3)
-"""Minimum time without an image before one counts as late. A slew or a filter change takes two minutes."""
-
 MAX_TIME_WITHOUT_IMAGE = timedelta(hours=12)
 
-N_CADENCE_INTERVALS = 9
-"""Number of intervals between exposures whose median is the cadence."""
+MAX_GAP_AT_DATE_CHANGE = timedelta(hours=1)
+"""Live exposures of another observing day that are this recent belong to tonight: a wrong clock has changed the date."""
 
 TWILIGHT_HOURS = 2
 """Number of hours after dawn within which an exposure still belongs to the night, so that no further one is expected."""
@@ -40,14 +45,17 @@ class AlertExposure:
     Attributes
     ----------
     taken_at, summarised_at
-        The end of the exposure according to its header, and the time of its summary. They are far apart in a replay.
+        The end of the exposure, and the time of its summary. They are far apart in a replay. The end is that of the
+        header, unless the camera's clock is known to be wrong.
+    stamp
+        The head's record of its arrival, if there is one.
     is_master
         Whether these are the values of a master calib that was built from this exposure and those before it.
     merge_priority
         Whether it has a verdict, and its number of detectors. If several pipelines report the same metric, the value
         with the highest priority is used.
     is_current
-        False for an exposure that arrived long after it was taken. Its alerts notify nobody.
+        False for old data that is only processed now. Its alerts notify nobody.
     cause_group, cause_groups
         The group of its main cause (see `find_main_group`), and the groups of all its causes.
     examined_detectors
@@ -63,6 +71,7 @@ class AlertExposure:
     verdict_text: str
     merge_priority: tuple[bool, int]
     values: dict[str, Any] = field(repr=False)
+    stamp: ArrivalStamp | None = None
     is_current: bool = True
     is_provisional: bool = False
     cause_group: str | None = ""
@@ -88,12 +97,15 @@ class AlertExposure:
         finished_detectors = (
             detector for detector, status in summary.detectors.items() if status.state is DetectorState.FINISHED
         )
+        stamp = ArrivalStamp.from_info(summary.info)
+        header_end = tai_to_utc(summary.metadata.end or summary.metadata.begin)
         return cls(
             exposure_id=summary.exposure,
             image_type=summary.image_type,
             is_sky=summary.is_sky,
             is_master=is_calib_build_pipeline(summary.pipeline),
-            taken_at=tai_to_utc(summary.metadata.end or summary.metadata.begin) or summarised_at,
+            taken_at=stamp.observed_at if stamp else header_end or summarised_at,
+            stamp=stamp,
             summarised_at=summarised_at,
             verdict_text=verdict.text if verdict else "",
             merge_priority=(verdict is not None, summary.n_expected),
@@ -104,6 +116,11 @@ class AlertExposure:
             dead_amps=dead_amps,
             examined_detectors=frozenset(finished_detectors if can_detect_dead_amps else ()),
         )
+
+    @property
+    def clock_epoch(self) -> int:
+        """The epoch of the camera's clock; see `ArrivalStamp`."""
+        return self.stamp.clock_epoch if self.stamp else 0
 
     @property
     def is_defocused(self) -> bool:
@@ -135,7 +152,8 @@ class AlertExposure:
             return True
         if alert.resolved_at and problem.exposures and self.exposure_id > max(problem.exposures):
             return False  # it is the good exposure that ended the alert
-        start = tai_to_utc(self.values.get("begin")) or self.taken_at
+        header_start = None if self.stamp else tai_to_utc(self.values.get("begin"))
+        start = header_start or self.taken_at - timedelta(seconds=min(self.duration_s, 86_400.0))
         time_spans = ((start, self.taken_at), (self.summarised_at, self.summarised_at))
         return any(
             alert.begun_at <= span_end and span_start <= (alert.resolved_at or datetime.now(UTC))
@@ -160,6 +178,13 @@ def read_history(results: ResultsStore, camera: str, *, before: int | None = Non
     return exposures
 
 
+def _is_same_night(exposure: AlertExposure, newest: AlertExposure) -> bool:
+    if exposure_id_to_day_obs(exposure.exposure_id) == exposure_id_to_day_obs(newest.exposure_id):
+        return True
+    is_live = exposure.stamp is not None and not exposure.stamp.is_archival
+    return is_live and timedelta(0) <= newest.taken_at - exposure.taken_at <= MAX_GAP_AT_DATE_CHANGE
+
+
 class RecentExposures:
     """The newest exposures of the newest night.
 
@@ -172,14 +197,12 @@ class RecentExposures:
     def __init__(self, camera: Camera) -> None:
         self._camera = camera
         self.tonight: list[AlertExposure] = []
+        self._beats: dict[int, Beat] = {}
+        """The exposures that make the rhythm, by id. At a fast cadence they are more than those in ``tonight``."""
 
     def is_new(self, exposure_id: int) -> bool:
-        """Whether an exposure has no summary yet, and is not of a past night."""
-        night = exposure_id_to_day_obs(exposure_id)
-        return all(
-            other.exposure_id != exposure_id and exposure_id_to_day_obs(other.exposure_id) <= night
-            for other in self.tonight
-        )
+        """Whether an exposure has no summary yet."""
+        return all(other.exposure_id != exposure_id for other in self.tonight)
 
     def add(self, exposure: AlertExposure, *, now: datetime) -> None:
         """Add an exposure, or further values of it."""
@@ -197,11 +220,26 @@ class RecentExposures:
             summarised_at=first_seen.summarised_at,
             is_current=first_seen.is_current,
         )
-        night = last_night(map(exposure_id_to_day_obs, by_id), now=now)
-        tonight = (other for other in by_id.values() if exposure_id_to_day_obs(other.exposure_id) == night)
-        self.tonight = sorted(tonight, key=lambda other: (other.taken_at, chronological_key(other.exposure_id)))[
-            -MAX_READINGS:
-        ]
+        newest_id = find_newest_exposure(((other.clock_epoch, other.exposure_id) for other in by_id.values()), now=now)
+        newest = by_id[newest_id or exposure.exposure_id]
+        self.tonight = sorted(
+            (other for other in by_id.values() if _is_same_night(other, newest)),
+            key=lambda other: (other.clock_epoch, other.taken_at, chronological_key(other.exposure_id)),
+        )[-MAX_READINGS:]
+        self._update_beats()
+
+    def _update_beats(self) -> None:
+        for exposure in self.tonight:
+            if exposure.exposure_id not in self._beats:
+                self._beats[exposure.exposure_id] = Beat.from_info(
+                    exposure.values, ended_at=exposure.taken_at, is_sky=exposure.is_sky
+                )
+        newest_at, ids = self.tonight[-1].taken_at, {exposure.exposure_id for exposure in self.tonight}
+        self._beats = {
+            exposure_id: beat
+            for exposure_id, beat in self._beats.items()
+            if exposure_id in ids or timedelta(0) <= newest_at - beat.ended_at <= RHYTHM_WINDOW
+        }
 
     def _add_master(self, master: AlertExposure) -> None:
         """Grade the last input exposure of a rejected master calib as Bad.
@@ -225,8 +263,12 @@ class RecentExposures:
         is_running = bool(self.tonight) and now - self.tonight[-1].summarised_at < timedelta(hours=1)
         return exposure_id_to_day_obs(self.tonight[-1].exposure_id) if is_running else self._camera.day_obs_at(now)
 
-    def cadences_since_last_image(self, now: datetime, *, arrived_at: datetime | None = None) -> Reading:
-        """Return the time since the last image in units of the usual interval between exposures; 0 if none is expected.
+    def cadences_since_last_image(
+        self, now: datetime, *, arrived_at: datetime | None = None, visits: Iterable[AnnouncedVisit] = ()
+    ) -> Reading:
+        """Return the time since the last image in units of the usual interval between exposures.
+
+        The value is 0 until the next image is overdue, and at least 2 from then on. It is also 0 if none is expected.
 
         Parameters
         ----------
@@ -236,18 +278,15 @@ class RecentExposures:
         if len(self.tonight) < 2 or not self.tonight[-1].is_current:
             return Reading(at=now, value=0)
         newest = self.tonight[-1]
-        last_at = arrived_at or newest.summarised_at
-        time_since_image = now - last_at
-        if not MIN_TIME_WITHOUT_IMAGE <= time_since_image < MAX_TIME_WITHOUT_IMAGE or not self._is_next_image_expected(
-            newest, now - newest.summarised_at
-        ):
+        last_at = max(arrived_at or newest.summarised_at, newest.summarised_at)
+        if not timedelta(seconds=MIN_PAUSE_S) <= now - last_at < MAX_TIME_WITHOUT_IMAGE:
             return Reading(at=now, value=0)
-        intervals_s = [
-            (later.taken_at - earlier.taken_at).total_seconds()
-            for earlier, later in pairwise(self.tonight[-N_CADENCE_INTERVALS - 1 :])
-        ]
-        cadence_s = max(median(intervals_s), newest.duration_s, 1.0)
-        return Reading(at=now, value=int(time_since_image.total_seconds() / cadence_s), detail=f"{last_at:%H:%M} UTC")
+        beats = sorted(self._beats.values(), key=lambda beat: beat.ended_at)
+        is_overdue = now >= find_overdue_time(beats, arrived_at=last_at, visits=visits)
+        if not is_overdue or not self._is_next_image_expected(newest, now - newest.summarised_at):
+            return Reading(at=now, value=0)
+        n_cadences = max(int((now - last_at).total_seconds() / find_cadence_s(beats)), 2)
+        return Reading(at=now, value=n_cadences, detail=f"{last_at:%H:%M} UTC")
 
     def _is_next_image_expected(self, newest: AlertExposure, age: timedelta) -> bool:
         """Return whether another image is expected: in an unfinished sequence, or else at night or on sky until dawn."""
@@ -255,7 +294,7 @@ class RecentExposures:
             return True
         if not (self._camera.latitude_deg or self._camera.longitude_deg):
             return newest.is_sky  # the site is unknown
-        # Use the time in the exposure's header and not the clock, so that a replayed night ends at its own dawn.
+        # Use the exposure's own time and not the clock, so that a replayed night ends at its own dawn.
         hour_offsets = range(-TWILIGHT_HOURS, int(age / timedelta(hours=1)) + 1)
         was_dark = any(self._is_dark(newest.taken_at + timedelta(hours=hour)) for hour in hour_offsets)
         has_dawned = was_dark and not self._is_dark(newest.taken_at + age)

@@ -8,10 +8,12 @@ from datetime import datetime, timedelta
 
 from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.amplifiers import DeadAmplifiers
+from rapid.stores.alerts.clock_error import ClockError
 from rapid.stores.alerts.decide import RuleEngine
 from rapid.stores.alerts.exposures import AlertExposure, RecentExposures
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NightState, NightStateChange
+from rapid.stores.alerts.rhythm import AnnouncedVisit
 from rapid.stores.alerts.rules import AlertRule, SystemValue
 
 MAX_LATENCY_S = 60.0
@@ -42,12 +44,14 @@ class AlertMonitor:
         self.recent = RecentExposures(camera)
         self.night = NightStateChange()
         self._amps = DeadAmplifiers(camera)
+        self._clock_error = ClockError()
         self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
         dead_amp_alerts = [alert for alert in alerts if alert.problem.rule in self._dead_amp_rule_names]
         reported_exposure_ids = {alert.problem.exposure_id for alert in dead_amp_alerts}
         for exposure in sorted(history, key=lambda exposure: (exposure.is_master, exposure.taken_at)):
             self.recent.add(exposure, now=now)
+            self._clock_error.add(exposure)
             self._amps.add(
                 exposure, should_alert=exposure.is_current and exposure.exposure_id not in reported_exposure_ids
             )
@@ -63,6 +67,7 @@ class AlertMonitor:
         this exposure, which matters when a night is processed faster than it was observed.
         """
         self.recent.add(exposure, now=now)
+        self._clock_error.add(exposure)
         newest = self.recent.tonight[-1]
         if newest.exposure_id == exposure.exposure_id:
             self.engine.set_exposure_clock(newest)
@@ -96,12 +101,14 @@ class AlertMonitor:
             return None
         return NightStateChange(reason=f"Resumed by exposure {newest.exposure_id}.", at=newest.summarised_at)
 
-    def update_cadences_since_last_image(self, now: datetime, *, arrived_at: datetime | None = None) -> None:
+    def update_cadences_since_last_image(
+        self, now: datetime, *, arrived_at: datetime | None = None, visits: Iterable[AnnouncedVisit] = ()
+    ) -> None:
         """Update the time since the last image, in units of the usual interval between exposures."""
         if self.night.by and self.night.at and self.recent.tonight:
             # Somebody who resumes the night needs time for the first exposure.
             arrived_at = max(arrived_at or self.recent.tonight[-1].summarised_at, self.night.at)
-        reading = self.recent.cadences_since_last_image(now, arrived_at=arrived_at)
+        reading = self.recent.cadences_since_last_image(now, arrived_at=arrived_at, visits=visits)
         if self._was_last_exposure():
             reading = reading.model_copy(update={"value": 0, "detail": ""})
         self.engine.set_system_value(SystemValue.CADENCES_SINCE_LAST_IMAGE, {"": reading})
@@ -118,6 +125,7 @@ class AlertMonitor:
 
     def decide(self, now: datetime) -> list[AlertCondition]:
         """Return the present problems."""
+        self.engine.set_system_value(SystemValue.CLOCK_ERROR_MINUTES, {"": self._clock_error.read(now)})
         return [
             problem.model_copy(update={"components": self._amps.list_names(problem.exposure_id)})
             if problem.rule in self._dead_amp_rule_names

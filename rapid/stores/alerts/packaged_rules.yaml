@@ -72,14 +72,23 @@
 
 - name: no_image
   description: >-
-    It fires when no image has arrived for two cadences and for at least three minutes. It does not fire after dawn,
-    after daytime calibrations, or while the night is paused or ended.
+    It fires when no image has arrived for the time of the longest recent exposure plus a pause of at least five
+    minutes, and no announced visit explains that. It does not fire after dawn, after daytime calibrations, for an old
+    night, or while the night is paused or ended.
   system: missed_cadences
   when: {min: 2}
   during: [observing]
   severity: serious
   message: "No image since {detail}."
   action: Check the camera and the transfer of its raws. If observing has stopped, pause or end the night.
+
+- name: camera_clock
+  description: It fires when the times in the headers of two live exposures differ from their arrival by 20 minutes or more.
+  system: clock_error_minutes
+  when: {min: 20}
+  until: {max: 10}
+  message: "The camera's clock is about {detail}. Alerts follow the arrival of the files, but airmass and moon may be wrong."
+  action: Set the camera's computer to the right time, and let its program write UTC.
 
 - name: failed_exposure
   description: It fires when no detector of an exposure could be processed.

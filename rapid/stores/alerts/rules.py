@@ -42,6 +42,7 @@ class SystemValue(StrEnum):
     """The values that the head measures itself."""
 
     CADENCES_SINCE_LAST_IMAGE = "missed_cadences"
+    CLOCK_ERROR_MINUTES = "clock_error_minutes"
     N_WORKERS = "n_workers"
     N_OVERDUE_SUMMARIES = "n_overdue_summaries"
     N_UNREADABLE_RAWS = "n_unreadable"

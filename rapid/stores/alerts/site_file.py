@@ -25,7 +25,7 @@ class AlertFile(FrozenModel):
         default=(), validation_alias=AliasChoices("receivers", "tell")
     )
     max_exposure_age_s: float | None = Field(
-        default=3600.0, gt=0, description="Exposures that arrive later than this notify nobody [s]; null for no limit."
+        default=3600.0, gt=0, description="Age from which data may count as old and notify nobody [s]; null for never."
     )
 
     @property

@@ -272,7 +272,7 @@ def test_the_age_of_the_last_image_replaces_its_verdict_on_every_page_and_panel(
     summary = write_summary(
         stage, 12, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=Verdict(judgement=Judgement.GOOD)
     )
-    before = stage.now - timedelta(seconds=185)
+    before = stage.now - timedelta(seconds=400)
     stage.results.put_summary(summary.model_copy(update={"version": 2, "gathered_at": before}))
     url = serve(stage.settings)
     page = open_page(f"{url}/?panel=verdict")

@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.live.night import MAX_EXPOSURES_WITH_DETECTOR_DATA, LiveNight, order_in_night
 from rapid.display.live.table_rows import compute_medians
@@ -27,7 +28,7 @@ def add_exposure(night: LiveNight, seq_num: int = 1, n: int = 3, state: S = S.QU
         EXPOSURE_ID_BASE + seq_num,
         fields.pop("pipeline", "quicklook"),
         image_type="science",
-        info={"physical_filter": "r_57"},
+        info={"physical_filter": "r_57", **fields.pop("info", {})},
         detectors=fields.pop("detectors", {number: DetectorStatus(state=state) for number in range(n)}),
         metrics=fields.pop("metrics", {}),
         at=EVENT_TIME,
@@ -49,6 +50,22 @@ def make_night_summary(states: dict[int, S], seq_num: int = 1, version: int = 1)
         is_complete=len(finished) == len(states),
         reason=GatherReason.TIMEOUT,
     )
+
+
+def test_exposures_after_a_clock_was_set_back_are_the_newest(night):
+    add_exposure(night, 7000)
+    add_exposure(night, 10, info={"clock_epoch": 1})
+    assert [row.seq_num for row in night.rows()] == [10, 7000]
+    assert not night.has_gone_back
+    add_exposure(night, -100_000 + 5, info={"clock_epoch": 2})
+    set_detector_state(night, 0, S.FINISHED, seq_num=10)
+    assert (night.day_obs, night.has_gone_back) == (20261119, True)
+
+
+def test_a_revised_verdict_replaces_the_first(night):
+    for judgement in (Judgement.GOOD, Judgement.BAD):
+        night.put_summary(make_summary(1, verdict=Verdict(judgement=judgement)))
+    assert night.headline.word == "Bad"
 
 
 def test_an_exposure_dated_in_the_future_does_not_replace_the_night(night):

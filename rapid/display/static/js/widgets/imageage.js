@@ -1,7 +1,7 @@
 // The age of the newest image, on every page and panel. When no image comes, it replaces the verdict.
 
 import { $, boot, el, setText } from "../shared/dom.js";
-import { span, utcMs } from "../shared/format.js";
+import { day, span, utcMs } from "../shared/format.js";
 
 let last = $("#boot") ? (boot().last ?? null) : null;
 let said = "";
@@ -13,6 +13,7 @@ export function learnLast(found, { anew = false } = {}) {
 
 /** Age of an image at a time: `state` is "late" while images are expected, and "quiet" when nobody expects any. */
 export function ageOf(image, nowMs) {
+  if (image.is_archival) return { ...image, state: "archive" };
   const state = nowMs < utcMs(image.late_at) ? "fresh" : nowMs < utcMs(image.quiet_at) ? "late" : "quiet";
   return { ...image, state, span: span(nowMs - utcMs(image.at)) };
 }
@@ -20,7 +21,7 @@ export function ageOf(image, nowMs) {
 /** What to show in place of a verdict that is too old; null if it still counts. */
 export function tooOld(image, nowMs) {
   const age = image && ageOf(image, nowMs);
-  if (!age || age.state === "fresh") return null;
+  if (!age || age.state === "fresh" || age.state === "archive") return null;
   const isCutOff = document.body.dataset.link === "lost" || document.body.dataset.sources === "down"; // there may be images
   return { mark: age.state, word: `No ${isCutOff ? "update" : "image"} for ${age.span}`, was: `was ${age.word.toLowerCase()}` };
 }
@@ -38,7 +39,8 @@ export function showAge(nowMs) {
   const old = lastTooOld(nowMs);
   node.dataset.age = last && isObserving() ? ageOf(last, nowMs).state : "none";
   const now = old ? `${old.word}, ${old.was}` : "";
-  if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
+  if (last?.is_archival) setText(node, `archive of ${day(Math.floor(last.exposure_id / 100_000))}`);
+  else if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);
   if (now !== said) document.dispatchEvent(new Event("imageage"));
   said = now;

@@ -96,6 +96,19 @@ def test_the_verdict_shown_is_that_on_the_newest_exposure_while_old_raws_are_pro
     assert "leader" not in shown
 
 
+def test_the_status_follows_a_clock_that_was_set_back(valkey):
+    with JobQueue(valkey.url, "TestCam205") as board:
+        for exposure_id, epoch in ((2026112100010, 0), (2026112086000, 0), (2026112079000, 1), (2026101000001, 1)):
+            key, info = BatchKey(exposure_id=exposure_id, pipeline="quicklook"), {"clock_epoch": epoch}
+            board.post(BatchSpec(key=key, expected={0}, camera="TestCam205", image_type="science", info=info))
+            verdict = Verdict(judgement=Judgement.GOOD).to_stored()
+            data = {"verdict": verdict, "image_type": "science", "version": 1}
+            board.publish(EventKind.SUMMARY_READY, batch=key, data=data)
+        shown = status(valkey.url, "TestCam205").output
+    flush(valkey)
+    assert shown.startswith("Verdict on 2026112079000: Good.\nNewest exposure 2026112079000")
+
+
 def test_a_firing_alert_needs_attention_and_otherwise_nothing_does(valkey, tmp_path):
     with JobQueue(valkey.url, "LATISS") as board, closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         board.acquire_leadership("head-1", ttl_ms=60_000)

@@ -143,20 +143,20 @@ def test_a_rule_on_one_value_per_minute_fires_and_resolves(read, results, fields
 @pytest.mark.parametrize(
     ("hour", "cadence_s", "silent_s", "facts", "is_late"),
     [
-        (3, 34, 170, {}, False),
-        (3, 34, 190, {}, True),
+        (3, 34, 290, {}, False),
+        (3, 34, 310, {}, True),
         (3, 600, 1100, {}, False),
         (3, 600, 1210, {}, True),
         (3, 34, 400, {"info": {"exposure_time_s": 300}}, False),
         pytest.param(3, 34, 4 * 3600, {}, True, id="still night"),
         pytest.param(3, 34, 7 * 3600, {}, False, id="after dawn"),
-        pytest.param(9, 34, 190, {}, False, id="the last field in twilight"),
-        pytest.param(18, 34, 190, {}, True, id="a test by day"),
-        pytest.param(18, 34, 190, {"image_type": "bias"}, False, id="the end of the calibrations"),
-        (18, 34, 190, {"image_type": "bias", "info": {"group_index": 2, "group_size": 20}}, True),
+        pytest.param(9, 34, 310, {}, False, id="the last field in twilight"),
+        pytest.param(18, 34, 310, {}, True, id="a test by day"),
+        pytest.param(18, 34, 310, {"image_type": "bias"}, False, id="the end of the calibrations"),
+        (18, 34, 310, {"image_type": "bias", "info": {"group_index": 2, "group_size": 20}}, True),
     ],
 )
-def test_an_image_is_late_after_two_cadences_and_three_minutes(hour, cadence_s, silent_s, facts, is_late):
+def test_an_image_is_late_after_an_exposure_and_a_long_pause(hour, cadence_s, silent_s, facts, is_late):
     recent, last = RecentExposures(CAMERA), START.replace(hour=hour)
     for n, at in enumerate((last - timedelta(seconds=cadence_s), last), 1):
         recent.add(AlertExposure.from_summary(make_judged_summary(n, "g", at=at, **facts)), now=at)
@@ -172,7 +172,7 @@ def test_rules_are_tried_on_the_summaries_and_the_telemetry_of_a_past_night(read
     trials = try_rules(read(EXAMPLE_RULES).alerts, results, CAMERA, 20251120, telemetry=telemetry)
     assert {name: [f"{call.at:%H:%M}" for call in trial.calls] for name, trial in trials.items() if trial.calls} == {
         "bad_exposure": ["03:01"],
-        "no_image": ["03:09"],
+        "no_image": ["03:11"],
         "wind": ["03:06", "03:46"],  # the gust between them falls into the cooldown
     }
     assert [f"{rise.at:%H:%M}" for rise in trials["poor_exposures"].rises] == ["03:04"]

@@ -23,6 +23,7 @@ from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.results.models import DetectorStatus
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
@@ -37,6 +38,10 @@ def make_alarm(now: datetime) -> Alarm:
         detector_name="R22_S11", amp="C00", kind="step", onset_day=20251118, onset_error_days=0, size=3, significance=9,
         raised_day=20251120, raised_at=now, updated_at=now,
     )  # fmt: skip
+
+
+def set_policy(policy: str):
+    yield Command(("CONFIG", "SET", "maxmemory-policy", policy))
 
 
 class AlertHarness:
@@ -158,7 +163,7 @@ async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(result
 
 
 async def test_a_pause_resolves_the_alert_about_missing_images_and_the_next_exposure_resumes_the_night(night):
-    for seq_num, minutes in ((1, 5), (2, 4)):
+    for seq_num, minutes in ((1, 7), (2, 6)):
         night.results.put_summary(
             make_judged_summary(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes))
         )
@@ -170,6 +175,27 @@ async def test_a_pause_resolves_the_alert_about_missing_images_and_the_next_expo
         await night.expose(3, "b")
         await night.wait_for_alert("bad_exposure")
     assert nights.current(CAMERA.name).state == "observing"
+
+
+async def test_files_of_a_guide_camera_do_not_hide_that_the_camera_has_stopped(night):
+    for seq_num, minutes in ((1, 7), (2, 6)):
+        night.results.put_summary(
+            make_judged_summary(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes))
+        )
+    guide_frame = BatchKey(exposure_id=2025112000003, pipeline="quicklook")
+    async with night.head():
+        alert = await night.wait_for_alert("no_image")
+        await night.board.publish(EventKind.RAW_QUARANTINED, data={"code": "raw_wrong_camera", "reason": "other"})
+        await night.board.publish(EventKind.JOB_FAILED, batch=guide_frame, data={"code": "raw_unlike_camera"})
+        await night.expose(3, "?", n_finished=0, detectors={94: DetectorStatus(state="failed", reason="too small")})
+        # An alert that the periodic measurement raises shows that the time without images was measured again.
+        await night.board.connection.run(set_policy("allkeys-lru"))
+        await night.wait_for_alert("board_evicts_keys")
+        await night.board.connection.run(set_policy("noeviction"))
+        await night.wait_for_alert("board_evicts_keys", "resolve")
+        assert night.store.get(CAMERA.name, alert.id).is_open
+        await night.expose(4, "g")
+        await night.wait_for_alert("no_image", "resolve")
 
 
 async def test_wind_starts_one_analysis_and_an_outage_of_the_archive_does_not_end_its_alert(night, influx):
@@ -227,10 +253,7 @@ async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
       - {name: full_disk, when: {max: 100}}
     """
 
-    def set_policy(policy: str):
-        yield Command(("CONFIG", "SET", "maxmemory-policy", policy))
-
-    for seq_num, minutes in ((1, 5), (2, 4)):
+    for seq_num, minutes in ((1, 7), (2, 6)):
         night.results.put_summary(
             make_judged_summary(seq_num, "g", gathered_at=datetime.now(UTC) - timedelta(minutes=minutes))
         )
