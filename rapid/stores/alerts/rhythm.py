@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import pairwise
-from statistics import median
+from statistics import median, median_low
 from typing import Any
 
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -118,7 +118,7 @@ def _find_longest_ordinary_pause_s(beats: Sequence[Beat]) -> float:
                 slews_s.append(pause_s)
     # A survey slews after every fault too, so a slow slew counts only if it has happened twice.
     learned_s = max((*filter_changes_s, *sorted(slews_s)[:-1]), default=0.0)
-    usual_s = median(pauses_s[-N_CADENCE_INTERVALS:] or [0.0])
+    usual_s = median_low(pauses_s[-N_CADENCE_INTERVALS:] or [0.0])
     return max(MIN_PAUSE_S, LEARNED_PAUSE_MARGIN * learned_s, 2 * usual_s)
 
 

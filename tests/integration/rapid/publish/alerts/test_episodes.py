@@ -127,7 +127,7 @@ def test_the_time_of_a_pause_does_not_count_when_the_night_resumes(site, is_by_h
     site.set_night("paused")
     site.wait(20)
     site.set_night("observing") if is_by_hand else site.observe(".")
-    site.wait(5)
+    site.wait(4)
     assert site.list_alerts() == []
-    site.wait(2)
+    site.wait(3)
     assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]
