@@ -5,7 +5,7 @@ written before verdicts existed.
 
 Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are for people and may be reworded:
 
-* ``word`` is the grade with its qualifier: ``Good``, ``Good (with notes)``, ``Bad``.
+* ``word`` is the grade with its qualifier: ``Good``, ``Good (with notes)``, ``Bad``, ``Checking (provisional)``.
 * ``reason`` names the cause of the largest loss and its numbers. It is empty for a normal exposure.
 * ``advice`` is the advised action, and is empty if there is nothing to do.
 * ``text`` has all of these and the further causes in one line, for a log or a message.
@@ -134,6 +134,11 @@ class Verdict(FrozenModel):
         return f"{' and '.join(names)} not checked" if names else ""
 
     @property
+    def grade_word(self) -> str:
+        """The grade as it is shown. A provisional Good reads ``Checking``, because an outstanding check may yet fail."""
+        return "Checking" if self.is_provisional and self.judgement is Judgement.GOOD else self.judgement.word
+
+    @property
     def word(self) -> str:
         """The grade with its qualifier.
 
@@ -143,7 +148,7 @@ class Verdict(FrozenModel):
         >>> Verdict(judgement=Judgement.GOOD, not_measured=(unmeasured,)).word
         'Good (cloud not checked)'
         """
-        return f"{self.judgement.word} ({self.qualifier})" if self.qualifier else self.judgement.word
+        return f"{self.grade_word} ({self.qualifier})" if self.qualifier else self.grade_word
 
     @property
     def is_plain(self) -> bool:

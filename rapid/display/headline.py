@@ -14,7 +14,7 @@ from pydantic import Field, model_validator
 
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import UNCHECKED, Check, Judgement, LimitedQuantity, Verdict
+from payloads.verdict.verdict import UNCHECKED, Check, Judgement, LimitedQuantity, NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.documents import FrozenModel
@@ -207,7 +207,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         mark=HeadlineStatus.IN_WORK if is_provisional else status,
         so_far=status if is_provisional else None,
         word=verdict.word,
-        grade=verdict.judgement.word,
+        grade=verdict.grade_word,
         qualifier=verdict.qualifier,
         reason=_capitalize(verdict.reason),
         advice=verdict.advice,
@@ -304,15 +304,16 @@ def make_sweep_headline(
     if HeadlineStatus.BAD in {headline.mark, headline.so_far}:
         return headline.model_copy(update={"also": [f"{title}: {reason}", *headline.also]})
     status = HeadlineStatus.USABLE if metrics.get("best_focus_outside_sweep") else HeadlineStatus.GOOD
+    is_provisional = headline.so_far is not None
     return headline.model_copy(
         update={
-            "mark": status,
-            "word": title,
+            "mark": HeadlineStatus.IN_WORK if is_provisional else status,
+            "word": f"{title} (provisional)" if is_provisional else title,
             "grade": title,
-            "qualifier": "",
+            "qualifier": "provisional" if is_provisional else "",
             "reason": reason,
             "advice": advice,
-            "is_plain": status is HeadlineStatus.GOOD,
+            "is_plain": status is HeadlineStatus.GOOD and not is_provisional,
             "unchecked": [],
         }
     )
@@ -361,18 +362,14 @@ def make_progress_headline(
         return Headline(
             mark=HeadlineStatus.IN_WORK, word="Processing", reason=progress, missing=list(missing_detector_notes)
         )
-    provisional_headline = make_verdict_headline(provisional_verdict, missing_detector_notes)
-    # Keep the status "processing", so that nobody mistakes the provisional verdict for the final one.
-    return provisional_headline.model_copy(
-        update={
-            "mark": HeadlineStatus.IN_WORK,
-            "so_far": HeadlineStatus(provisional_verdict.judgement.value),
-            "word": f"{provisional_verdict.judgement.word} (provisional)",
-            "qualifier": "provisional",
-            "reason": f"{provisional_headline.reason} {progress}".strip(),
-            "unchecked": [],  # The final verdict may still check these against earlier exposures.
-        }
+    # Even with all CCDs, the checks against earlier exposures are outstanding until there is a summary.
+    pending = NotMeasured(
+        code=UnmeasuredCode.PENDING_DETECTORS, what="The final verdict", why="there is no summary yet"
     )
+    provisional_headline = make_verdict_headline(
+        provisional_verdict.model_copy(update={"not_measured": (pending,)}), missing_detector_notes
+    )
+    return provisional_headline.model_copy(update={"reason": f"{provisional_headline.reason} {progress}".strip()})
 
 
 def make_empty_headline(available_roles: AvailableRoles | None) -> Headline:

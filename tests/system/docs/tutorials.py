@@ -66,7 +66,7 @@ def follow_summit(user: Newcomer, take_picture: TakePicture) -> None:
     with user.running(start) as system:
         assert system.display
         user.type(observe)
-        user.repeat(status, until=r"Verdict on 2026112000003: Good(?! \(provisional)")
+        user.repeat(status, until=r"Verdict on 2026112000003: Good")
         user.repeat("rapid status 2026112000008", until="Verdict on 2026112000008")
         assert re.search(r"(?i)best.focus\D*0\.0[23]", user.type(request))
         take_picture(f"{system.display}focus/20261120", "summit_focus")

@@ -101,6 +101,10 @@ def test_the_warning_that_no_worker_runs_appears_and_clears(open_page, stage, ur
     stage.finish([0])
     expect(page.locator("#verdict .word")).to_have_text("Processing")
     expect(page.locator("#verdict .reason")).to_have_text("1 of 9 CCDs so far.")
+    colour, green = page.locator("#verdict").evaluate(
+        "box => ['--mark', '--good'].map((name) => getComputedStyle(box).getPropertyValue(name))"
+    )
+    assert colour not in {"", green}
 
 
 @pytest.mark.browser
@@ -151,7 +155,7 @@ def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
         ),
     )
     with RapidClient(stage.settings.redis_url, stage.camera.name) as client:
-        assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Good (provisional)"
+        assert client.next_verdict(2026112000001, timeout_s=0.2).word == "Checking (provisional)"
         stage.finish(range(4, 9))
         gather(stage, blurred())
         assert client.next_verdict(2026112000001, timeout_s=TIMEOUT_S).word == "Bad"
@@ -352,7 +356,7 @@ def test_the_first_ccd_gives_a_provisional_verdict_and_the_layout_does_not_shift
     expect(page.locator("#mosaic img")).to_be_visible()
     assert positions() == at_first
     stage.finish([0], metrics=stars)
-    expect(page.locator("#verdict .word")).to_have_text("Good (provisional)")
+    expect(page.locator("#verdict .word")).to_have_text("Checking (provisional)")
     expect(page.locator("#verdict .reason")).to_have_text("1 of 9 CCDs so far.")
     assert positions() == at_first
     stage.finish(range(1, 9), metrics=stars)

@@ -38,7 +38,7 @@ def judge_incomplete_summary(results, reason, *, state="waiting", later=0, **met
 @pytest.mark.parametrize("state", ["waiting", "queued", "running"])
 def test_the_first_summary_is_good_so_far_and_neither_raises_nor_ends_an_alert(results, state):
     summary = judge_incomplete_summary(results, GatherReason.TIMEOUT, state=state, transparency=1.0)
-    assert summary.verdict.text == "Good (provisional)."
+    assert summary.verdict.text == "Checking (provisional)."
     headline = make_verdict_headline(summary.verdict)
     assert (headline.mark, headline.so_far, headline.is_plain) == (HeadlineStatus.IN_WORK, HeadlineStatus.GOOD, False)
     assert AlertExposure.from_summary(summary).values["verdict"] is None
@@ -65,4 +65,4 @@ def test_ccds_that_the_exposure_before_never_got_are_missing_at_once(results):
 
 def test_an_exposure_before_that_still_waits_proves_nothing(results):
     judge_incomplete_summary(results, GatherReason.TIMEOUT)
-    assert judge_incomplete_summary(results, GatherReason.TIMEOUT, later=1).verdict.word == "Good (provisional)"
+    assert judge_incomplete_summary(results, GatherReason.TIMEOUT, later=1).verdict.word == "Checking (provisional)"

@@ -94,6 +94,14 @@ def test_the_last_exposure_of_a_focus_sweep_gives_the_best_focus(judgement, chan
     assert judgement == "good" or "Best focus +0.032 mm" in shown.also[0]
 
 
+def test_a_provisional_good_is_never_green_even_with_a_best_focus():
+    pending = NotMeasured(code="pending_detectors", what="3 CCDs", why="they are late")
+    headline = make_verdict_headline(Verdict(judgement=Judgement.GOOD, not_measured=(pending,)))
+    assert (headline.grade, headline.word) == ("Checking", "Checking (provisional)")
+    for shown in (headline, make_sweep_headline(headline, {"best_focus_mm": 0.03})):
+        assert (shown.mark, shown.is_plain, shown.qualifier) == (HeadlineStatus.IN_WORK, False, "provisional")
+
+
 def test_no_focus_change_is_advised_in_the_middle_of_a_sweep():
     good = make_verdict_headline(Verdict(judgement=Judgement.GOOD))
     shown = make_sweep_headline(good, {"best_focus_mm": 0.03}, {"group_index": 3, "group_size": 5})

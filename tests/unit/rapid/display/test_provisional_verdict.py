@@ -28,14 +28,16 @@ def make_batch(n_finished: int, *, fwhm_arcsec: float = 0.8) -> LiveBatch:
     return batch
 
 
-@pytest.mark.parametrize(("fwhm_arcsec", "mark"), [(0.8, HeadlineStatus.GOOD), (2.4, HeadlineStatus.BAD)])
-def test_a_few_ccds_give_a_verdict_and_late_ones_are_not_missing(fwhm_arcsec, mark):
+@pytest.mark.parametrize(
+    ("fwhm_arcsec", "mark", "word"), [(0.8, HeadlineStatus.GOOD, "Checking"), (2.4, HeadlineStatus.BAD, "Bad")]
+)
+def test_a_few_ccds_give_a_verdict_and_late_ones_are_not_missing(fwhm_arcsec, mark, word):
     provisional_verdict = make_provisional_verdict(make_batch(3, fwhm_arcsec=fwhm_arcsec), CAMERA, load_requirements())
     shown = make_progress_headline(
         3, 189, has_ended=False, available_roles=None, provisional_verdict=provisional_verdict
     )
     assert (shown.mark, shown.so_far) == (HeadlineStatus.IN_WORK, mark)
-    assert shown.word == f"{mark.value.capitalize()} (provisional)"
+    assert (shown.word, shown.is_plain) == (f"{word} (provisional)", False)
     assert shown.reason.endswith("3 of 189 CCDs so far.")
     assert "missing" not in str(provisional_verdict)
     assert provisional_verdict.unchecked
