@@ -1,15 +1,17 @@
 """Choose the kind of measurement for an image: stars, donuts, spectra or none."""
 
+from collections.abc import Mapping
 from enum import StrEnum
+from typing import Any
 
 from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
+from rapid.definitions.exposure.dispersers import is_dispersed
+from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 
 DONUT_DIAMETER_PX = 50.0
 """Minimum diameter at which a defocused star is measured as a donut, with a central hole."""
-DISPERSERS = ("holo", "ronchi", "blue300", "grating", "lpmm")
-"""Substrings of the names of dispersers. The spectrograph LATISS writes ``filter~disperser`` as its filter."""
 
 
 class MeasurementMode(StrEnum):
@@ -22,7 +24,7 @@ class MeasurementMode(StrEnum):
     """Far out of focus."""
 
     SPECTRUM = "spectrum"
-    """Behind a disperser: only the sky is measured."""
+    """A spectrum or an arc: only the sky is measured."""
 
     SKIP = "skip"
     """No sky in the image."""
@@ -58,11 +60,13 @@ def expected_donut_diameter_px(info: ExposureInfo, camera: Camera, detector: Det
     return abs(commanded_defocus_um(info, detector) or 0.0) / 1000.0 / camera.f_ratio / detector.pixel_mm
 
 
-def choose_mode(info: ExposureInfo, camera: Camera, detector: Detector) -> MeasurementMode:
+def choose_mode(
+    info: ExposureInfo, camera: Camera, detector: Detector, header: Mapping[str, Any] | None = None
+) -> MeasurementMode:
     """Return the kind of measurement for an image, from its headers alone."""
     if info.image_type.is_calibration:
         return MeasurementMode.SKIP
-    if any(keyword in (info.physical_filter or "").lower() for keyword in DISPERSERS):
+    if is_dispersed(HeaderValues(header or {}), info.physical_filter):
         return MeasurementMode.SPECTRUM
     if info.image_type is ImageType.CWFS or donuts_are_expected(info, camera, detector):
         return MeasurementMode.DONUT

@@ -16,16 +16,19 @@ from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.false_stars import drop_false_stars, is_blank
 from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.quality.margins import mask_margin
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
+from payloads.quality.spectra import looks_like_spectrum
 from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.strips import full_frame_reason
 from payloads.quality.telescope_motion import measure_displaced_flux, measure_telescope_motion
 from payloads.quality.trails import find_trails_among_streaks
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
+from payloads.raw.seams import measure_seams
 
 PSF_METRICS = (
     "psf_fwhm_arcsec",
@@ -95,7 +98,8 @@ class ImageQuality:
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
     ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
     the metrics of defocus rings, trails, double images, displaced light and streaks, ``is_blank``,
-    ``extended_fraction``, and the table ``stars``.
+    ``extended_fraction``, and the table ``stars``. An aligned image also gets ``margin_fraction``, and one whose parts have
+    changed places ``seam_row_px`` or ``seam_column_px``. Of a spectrum or an arc, only the background is measured.
 
     Notes
     -----
@@ -141,7 +145,7 @@ class ImageQuality:
         PayloadError
             Raised if no payload has assembled the image yet.
         """
-        mode = self.config.mode or choose_mode(frame.info, frame.camera, frame.detector)
+        mode = self.config.mode or choose_mode(frame.info, frame.camera, frame.detector, frame.header)
         if mode is not MeasurementMode.PHOTO:
             frame.use_all_rows()
         frame.metrics["quality_mode"] = mode.value
@@ -149,8 +153,14 @@ class ImageQuality:
             return
         frame.image = np.ascontiguousarray(frame.assembled("quality"), dtype=np.float32)
         if mode is MeasurementMode.PHOTO:
+            if len(frame.detector.amps) == 1 and frame.strips is None:
+                mask_margin(frame)
+                frame.metrics.update(measure_seams(frame.raw, frame.detector) if frame.raw else {})
             sky = self._measure_stars(frame, frame.image)
-            if reason := full_frame_reason(frame, sky):
+            if sky is None:
+                frame.metrics["quality_mode"] = MeasurementMode.SPECTRUM.value
+                self._measure_sky_only(frame, frame.image)
+            elif reason := full_frame_reason(frame, sky):
                 frame.use_all_rows()
                 self.run(frame)
                 frame.metrics["all_rows_note"] = reason
@@ -177,7 +187,8 @@ class ImageQuality:
         frame.metrics.update(_sky_metrics(sky.level, sky.noise, sky.gradient, gain))
         frame.metrics.update({"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px})
 
-    def _measure_stars(self, frame: Frame, image: Any) -> SkyBackground:
+    def _measure_stars(self, frame: Frame, image: Any) -> SkyBackground | None:
+        """Add the results of a star field to the frame, and return its sky; None if the image is a spectrum."""
         scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         gain, strips = frame.gain, frame.strips
         height = strips.detector_height if strips else image.shape[0]
@@ -192,6 +203,10 @@ class ImageQuality:
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )
+        has_stars = np.count_nonzero(quality.stars.is_psf) >= self.config.min_psf_stars
+        # Only a camera with one detector can be a spectrograph without saying so.
+        if not (has_stars or self.config.mode) and len(frame.camera.detectors) == 1 and looks_like_spectrum(image):
+            return None
         appearance, streaks = _measure_appearance(quality, frame, scale_arcsec)
         quality = drop_false_stars(quality, is_image_blank=bool(appearance["is_blank"]))
         sky = quality.sky

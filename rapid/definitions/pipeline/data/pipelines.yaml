@@ -128,10 +128,10 @@ rules:
     cameras: [LATISS]
     image_types: [science, acq, engtest]
     header:
-      FILTER: {like: "*holo*"}
+      GRATING: [{like: "*holo*"}, {like: "*ronchi*"}, {like: "*lpmm*"}]
   - pipeline: spectrum
     cameras: [LATISS]
     image_types: [science, acq, engtest]
     header:
-      FILTER: {like: "*ronchi*"}
+      FILTER: [{like: "*holo*"}, {like: "*ronchi*"}, {like: "*lpmm*"}]
   - {pipeline: quicklook}

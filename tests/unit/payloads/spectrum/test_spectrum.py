@@ -150,12 +150,19 @@ def test_without_a_spectrum_metrics_are_none():
 
 
 @pytest.mark.parametrize(
-    ("filter_name", "pipeline"), [("empty_1~holo4_003", "spectrum"), ("SDSSr_65mm~empty_1", "quicklook")]
+    ("header", "pipeline"),
+    [
+        ({"FILTER": "empty_1~holo4_003"}, "spectrum"),
+        ({"FILTER": "SDSSr_65mm~empty_1"}, "quicklook"),
+        ({"FILTER": "empty_1", "GRATING": "holo4_003"}, "spectrum"),
+        ({"FILTER": "BG40_65mm_1", "GRATING": "blue300lpmm_qn1"}, "spectrum"),
+        ({"FILTER": "SDSSr_65mm", "GRATING": "empty_1"}, "quicklook"),
+    ],
 )
-def test_dispersed_latiss_images_are_recognised_by_their_filter(filter_name, pipeline):
+def test_dispersed_latiss_images_are_recognised_by_their_disperser(header, pipeline):
     info = make_frame(make_image(flux=0.0)).info
     purpose = load_camera("LATISS").detectors[0].purpose
-    assert choose_pipeline(info, {"FILTER": filter_name}, default_pipeline_registry(), purpose=purpose).name == pipeline
+    assert choose_pipeline(info, header, default_pipeline_registry(), purpose=purpose).name == pipeline
 
 
 def test_a_dispersion_of_zero_is_refused_by_name():

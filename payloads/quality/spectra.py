@@ -1,0 +1,61 @@
+"""Recognise the image of a spectrograph from its pixels, for headers that do not name one.
+
+The trace of a star and the lines of an arc lamp or the sky are parallel, nearly follow an axis of the detector, and all
+begin and end together: the image is the product of a spectrum and a profile along the slit. Trails of stars begin at
+different places, and are evenly bright, like the streak of a satellite.
+"""
+
+import math
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.quantiles import median
+
+SIDE_CELLS, N_BANDS = 384, 24
+"""Side to which the image is binned, and the number of bands across the lines in which they are measured."""
+MAX_SLOPE = 0.15
+"""Maximum slope of the lines against an axis of the detector."""
+MIN_LINE_SIGMA, MIN_EXPLAINED = 10.0, 0.7
+"""Minimum height of a line in units of a cell's noise, and the fraction of the fine structure that lines must explain."""
+MIN_UNEVENNESS, MAX_TRAILS = 1.2, 4
+"""Ratio of the bright to the faint parts of a line below which it is even, and the number of even lines that may be trails."""
+MIN_KURTOSIS = 3.0
+"""Minimum kurtosis of the profile across the lines. Lines are few and unequal; the bands of interference have 1.5."""
+
+
+def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
+    """Return whether an image consists of the lines of a spectrograph that run along its columns."""
+    detail = cells - cv2.GaussianBlur(cells, (0, 0), 6.0, borderType=cv2.BORDER_REPLICATE)
+    noise = MAD_TO_SIGMA * median(np.abs(detail[4:] - detail[:-4]).ravel()) / math.sqrt(2.0)
+    along, across = np.gradient(cv2.blur(detail, (3, 3)))
+    slope = -float(np.sum(along * across) / max(np.sum(across**2), 1e-30))
+    if abs(slope) > MAX_SLOPE:
+        return False
+    shear = np.array([[1.0, -slope, 0.5 * slope * len(cells)], [0.0, 1.0, 0.0]])
+    bands = cv2.warpAffine(detail, shear, detail.shape[::-1]).reshape(N_BANDS, -1, SIDE_CELLS).mean(axis=1)
+    brightness, strengths, profiles = np.linalg.svd(bands, full_matrices=False)
+    brightness, profile = np.abs(brightness[:, 0]), np.abs(profiles[0])
+    height = strengths[0] * brightness.max() * profile.max()
+    structure = np.sum(detail**2) - detail.size * noise**2
+    if height <= MIN_LINE_SIGMA * noise or strengths[0] ** 2 * SIDE_CELLS / N_BANDS < MIN_EXPLAINED * structure:
+        return False
+    lit = brightness[brightness > 0.2 * brightness.max()][1:-1]
+    if len(lit) < N_BANDS // 4 or len(profile) * np.sum(profile**4) < MIN_KURTOSIS:
+        return False
+    is_line = profiles[0] * np.sign(profiles[0, np.argmax(profile)]) > 0.2 * profile.max()
+    n_lines = np.count_nonzero(is_line[1:] & ~is_line[:-1])
+    faint, bright = np.percentile(lit, (10, 90))
+    return bool(bright > MIN_UNEVENNESS * faint or n_lines > MAX_TRAILS)
+
+
+def looks_like_spectrum(image: NDArray[np.float32]) -> bool:
+    """Return whether an image shows a spectrum. Hot pixels and bad columns of up to two pixels are ignored."""
+    if min(image.shape) < 4 * N_BANDS:
+        return False
+    step = max(min(image.shape) // (2 * SIDE_CELLS), 1)
+    filtered = cv2.medianBlur(np.nan_to_num(image[::step, ::step]), 5)
+    cells = np.asarray(cv2.resize(filtered, (SIDE_CELLS, SIDE_CELLS), interpolation=cv2.INTER_AREA), dtype=np.float32)
+    return _has_spectral_lines(cells) or _has_spectral_lines(np.ascontiguousarray(cells.T))

@@ -1,0 +1,57 @@
+"""Recognise a raw whose two parts have changed places in the transfer from the camera.
+
+The opposite edges of an image differ more than any two adjacent rows. After an exchange, those edges meet in a *seam*
+within the image, and its first row continues its last. A shadow, a bias jump or a band has a second step, or differing
+edges. The counts are searched before any calib is applied, because a calib would add the steps of its own edges.
+"""
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.ndimage import median_filter
+
+from payloads.measured import Metric
+from payloads.raw.segments import SegmentReader
+from rapid.definitions.camera.models import Detector
+from rapid.definitions.exposure.fits_header import scan
+
+N_SEGMENTS, N_SEGMENT_SAMPLES = 5, 128
+"""Number of segments of a row, most of which a seam must cross, and the maximum number of pixels sampled in each."""
+SHARP_ROWS, LASTING_ROWS = 7, 41
+"""Numbers of rows on each side over which a step is measured. It must be sharp, and it must last, unlike a streak."""
+MIN_SEAM_RATIO = 2.5
+"""Minimum height of a seam relative to every other step. Intact real frames reach 1.5 to 2."""
+
+
+def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float32]:
+    """Return the step before each row. The first row is compared with the last."""
+    smooth = np.array([median_filter(segment, n_rows, mode="wrap") for segment in levels])
+    steps = np.roll(smooth, -(n_rows // 2), axis=1) - np.roll(smooth, n_rows // 2 + 1, axis=1)
+    return np.asarray(np.sort(np.abs(steps), axis=0)[N_SEGMENTS // 2])
+
+
+def find_seam(counts: NDArray[Any]) -> int | None:
+    """Return the row at which an image really begins, to within a few rows; None if it shows no seam."""
+    n_samples = min(counts.shape[1] // N_SEGMENTS, N_SEGMENT_SAMPLES)
+    if n_samples < 4:
+        return None
+    columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * n_samples).astype(np.intp)
+    samples = np.sort(counts[:, columns].astype(np.float32).reshape(len(counts), N_SEGMENTS, n_samples))
+    rows = np.flatnonzero((samples[..., -1] > samples[..., 0]).any(axis=1))  # Empty rows have no level.
+    if len(rows) < 4 * LASTING_ROWS:
+        return None
+    levels = np.nan_to_num(samples[rows, :, n_samples // 4 : -(n_samples // 4)].mean(axis=2).T)
+    steps = np.minimum(_measure_steps(levels, SHARP_ROWS), _measure_steps(levels, LASTING_ROWS))
+    index = int(np.argmax(steps))
+    others = np.roll(steps, -index)[LASTING_ROWS // 2 : -(LASTING_ROWS // 2)]
+    is_inside = LASTING_ROWS < index < len(rows) - LASTING_ROWS
+    return int(rows[index]) if is_inside and steps[index] > MIN_SEAM_RATIO * others.max() else None
+
+
+def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
+    """Return the metrics of the seams in the raw of a detector with one amplifier; usually there is none."""
+    segments = SegmentReader().read(scan(raw), detector)
+    counts = segments.pixels[0][segments.amps[0].data.slices]
+    seams = {"seam_row_px": find_seam(counts), "seam_column_px": find_seam(counts.T)}
+    return {name: position for name, position in seams.items() if position is not None}

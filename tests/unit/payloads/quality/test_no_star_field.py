@@ -1,0 +1,135 @@
+"""Spectra, arcs, aligned images and exchanged parts, and the faults that must not be taken for them."""
+
+import cv2
+import numpy as np
+import pytest
+
+from payloads.mask import NO_DATA
+from payloads.quality.payload import ImageQuality, QualityConfig
+from payloads.raw.seams import find_seam
+from rapid.cli.camera_new import infer_camera
+from rapid.definitions.exposure.dispersers import is_dispersed
+from rapid.definitions.exposure.header_values import HeaderValues
+from tests.support.small_cameras import write_small_camera
+from tests.unit.payloads.quality.quality_images import make_frame, make_sky
+from tests.unit.payloads.quality.test_morphology import IMAGE_SIDE_PX, STARS, X, Y, draw_line, hot_pixels
+
+TRACE = 3000 * np.exp(-0.5 * ((Y - 300 - 0.03 * X) / 4) ** 2 - 0.5 * ((X - 250) / 170) ** 2)
+ARC = sum(
+    draw_line((x, 80), (x + 9, 520), height, 2.0)
+    for x, height in zip(range(60, 540, 67), (900, 4000, 3000) * 3, strict=False)
+)
+
+
+@pytest.fixture(scope="module")
+def camera(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("camera")
+    return infer_camera(write_small_camera(folder, n=1, shape=(IMAGE_SIDE_PX,) * 2), folder).camera
+
+
+def measure(camera, image, **header):
+    frame = make_frame(image.astype(np.float32))
+    frame.camera, frame.detector, frame.header = camera, camera.detectors[0], header
+    ImageQuality(QualityConfig(use_astrometry_net=False)).run(frame)
+    return frame
+
+
+def expose(light):
+    return make_sky(light.shape, level=300.0, stars=light, seed=1)
+
+
+@pytest.mark.parametrize(
+    ("header", "expected"),
+    [
+        ({"IMAGETYP": "comp"}, True),
+        ({"OBSTYPE": "ARC"}, True),
+        ({"ESO DPR TECH": "SPECTRUM"}, True),
+        ({"DISPAXIS": 2}, True),
+        ({"GRATING": "blue300lpmm_qn1"}, True),
+        ({"GRATNG_N": "1200/5000", "GRISM_N": "open"}, True),
+        ({"GRATING": 600}, True),
+        ({"GRATING": "empty_1"}, False),
+        ({"GRATING": "NO_GRATING", "DISPAXIS": 1}, False),
+        ({"GRISM": "None", "DISPAXIS": 1}, False),
+        ({"GRISM": 0}, False),
+        ({"GRATNG_N": "mirror", "GRISM_N": "452/3306"}, False),
+        ({"DISPAXIS": 0}, False),
+        ({"IMAGETYP": "Light Frame", "OBJECT": "Arc"}, False),
+    ],
+)
+def test_a_header_names_a_spectrum(header, expected):
+    assert is_dispersed(HeaderValues(header), "r") is expected
+
+
+def test_the_header_of_an_arc_is_enough(camera):
+    assert measure(camera, expose(STARS), IMAGETYP="COMP").metrics["quality_mode"] == "spectrum"
+
+
+@pytest.mark.parametrize("light", [TRACE, TRACE.T, ARC, ARC.T], ids=["trace", "upright trace", "arc", "lying arc"])
+def test_the_pixels_show_a_spectrum(camera, light):
+    metrics = measure(camera, expose(light + hot_pixels(100))).metrics
+    assert metrics["quality_mode"] == "spectrum"
+    assert metrics["sky_level_e"] == pytest.approx(300, rel=0.1)
+    assert not {"n_streaks", "n_trails", "psf_fwhm_arcsec"} & set(metrics)
+
+
+@pytest.mark.parametrize(
+    "light",
+    [
+        pytest.param(0 * X, id="cloud"),
+        pytest.param(4000 * (abs(X - 200.5) < 1) * Y / 600, id="bad columns"),
+        pytest.param(200 + 200 * np.sin((Y + 0.02 * X) / 4), id="banding"),
+        pytest.param(draw_line((0, 200), (600, 220), 3000, 2.5), id="a satellite along the rows"),
+        pytest.param(draw_line((100, 200), (400, 200), 3000, 2.5), id="one trailed star"),
+        pytest.param(
+            sum(draw_line((70 * (y % 7), y), (70 * (y % 7) + 200, y), 2000, 2.5) for y in range(40, 600, 45)),
+            id="trails",
+        ),
+        pytest.param(2000.0 * (Y > 350), id="a step"),
+        pytest.param(STARS + TRACE, id="stars beside a line"),
+    ],
+)
+def test_faults_are_no_spectra(camera, light):
+    assert measure(camera, expose(light)).metrics["quality_mode"] == "photo"
+
+
+@pytest.mark.parametrize(
+    ("angle_deg", "shift", "header"), [(0, (90, 6), {}), (6, (0, 0), {}), (0, (0, -70), {"CALSTAT": "BDF"})]
+)
+def test_the_margin_of_an_aligned_image_is_masked(camera, angle_deg, shift, header):
+    matrix = cv2.getRotationMatrix2D((300, 300), angle_deg, 1.0) + np.column_stack((np.zeros((2, 2)), shift))
+    image = cv2.warpAffine(expose(STARS), matrix, STARS.shape, flags=cv2.INTER_NEAREST)
+    frame = measure(camera, image, **header)
+    assert frame.metrics["margin_fraction"] == pytest.approx(np.mean(image == 0), abs=0.02)
+    assert (frame.mask[image == 0] & NO_DATA).all()
+    assert frame.metrics["sky_gradient_e"] < 5
+
+
+@pytest.mark.parametrize(
+    "is_empty",
+    [Y * 600 + X > 480.5 * 600, X < 100, (X < 300) & (Y < 300), (abs(Y - 300) < 50) | (X < 1)],
+    ids=["a readout that stopped", "columns", "a quadrant", "a band"],
+)
+def test_a_failed_readout_is_no_margin(camera, is_empty):
+    assert "margin_fraction" not in measure(camera, expose(STARS) * ~is_empty).metrics
+
+
+@pytest.mark.parametrize("n_rows", [100, 300, 450])
+def test_a_seam_is_found_where_the_edges_meet(n_rows):
+    assert find_seam(np.roll(expose(STARS + 0.05 * Y), n_rows, axis=0)) == pytest.approx(n_rows, abs=4)
+
+
+@pytest.mark.parametrize(
+    "light",
+    [
+        0 * Y,
+        0.5 * Y,
+        80.0 * (Y > 200),
+        80.0 * (abs(Y - 300) < 15),
+        80.0 * (abs(Y - 300) < 60),
+        draw_line((0, 200), (600, 200), 900),
+    ],
+    ids=["an even sky", "a gradient", "a bias jump", "a narrow band", "a wide band", "a streak"],
+)
+def test_other_steps_are_no_seam(light):
+    assert find_seam(expose(STARS + light)) is None
