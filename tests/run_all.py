@@ -71,6 +71,7 @@ def install_servers() -> None:
         "faketime": shutil.which("faketime"),
         "astrometry.net astrometry-data-tycho2-10-19": shutil.which("solve-field"),
         "bindfs": shutil.which("bindfs"),
+        "siril": shutil.which("siril-cli"),
         "postgresql": has_postgres(),
         "pgbouncer": shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin"),
     }
@@ -102,6 +103,7 @@ def install_programs() -> None:
         installed["postgresql"] = has_postgres()
     install_from_conda_forge([package for package, is_installed in installed.items() if not is_installed])
     install_from_conda_forge([] if shutil.which("ntfy") else ["ntfy"])
+    install_from_conda_forge([] if shutil.which("helm") else ["kubernetes-helm"])
     install_from_conda_forge([package for program, package in CONTROL_PLANE.items() if not shutil.which(program)])
     if missing := [program for program in CONTROL_PLANE if not shutil.which(program)]:
         print(

@@ -8,6 +8,7 @@ components:
   - ../../components/monitoring
   - ../../components/elastic
   - ../../components/operator
+  - ../../components/neighbours
   - ../../components/valkey-tls  # last: it changes the pods of the others
 configMapGenerator:
   - name: rapid-settings

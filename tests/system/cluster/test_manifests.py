@@ -81,16 +81,15 @@ def get_settings(objects):
     return next(item["data"] for item in objects if item["kind"] == "ConfigMap" and "RAPID_CAMERA" in item["data"])
 
 
-def listening_port(objects, container) -> int:
-    """Return the port that a container's program is configured to listen on."""
+def list_listening_ports(objects, container) -> set[int]:
+    """Return the ports that a container's program is configured to listen on."""
+    arguments = container.get("args", [])
+    ports = {int(arguments[arguments.index("--port") + 1])} if "--port" in arguments else set()
     if container["name"] == "valkey":
         conf = next(item["data"]["valkey.conf"] for item in objects if "valkey.conf" in item.get("data", {}))
-        ports = [int(number) for number in re.findall(r"^(?:tls-)?port (\d+)$", conf, re.MULTILINE)]
-        return max(ports)  # `port 0` closes the other one
-    arguments = container["args"]
-    if "--port" in arguments:
-        return int(arguments[arguments.index("--port") + 1])
-    return int(get_settings(objects)["RAPID_METRICS_PORT"])
+        ports |= {int(number) for number in re.findall(r"^(?:tls-)?port (\d+)$", conf, re.MULTILINE)}
+        return ports - {0}  # `port 0` closes the one without TLS
+    return ports or {int(get_settings(objects)["RAPID_METRICS_PORT"])}
 
 
 def test_every_container_listens_where_probes_services_and_policies_look(objects):
@@ -101,9 +100,9 @@ def test_every_container_listens_where_probes_services_and_policies_look(objects
             continue
         name, labels = item["metadata"]["name"], item["spec"]["template"]["metadata"]["labels"].items()
         [container] = item["spec"]["template"]["spec"]["containers"]
-        [port] = container["ports"]
-        assert port["containerPort"] == listening_port(objects, container), name
-        own_ports = {port["name"], port["containerPort"]}
+        numbers = {port["containerPort"] for port in container["ports"]}
+        assert numbers == list_listening_ports(objects, container), name
+        own_ports = numbers | {port["name"] for port in container["ports"]}
         for kind in ("startupProbe", "livenessProbe", "readinessProbe"):
             probe = container[kind]
             assert (probe.get("httpGet") or probe["tcpSocket"])["port"] in own_ports, f"{name} {kind}"
@@ -117,7 +116,7 @@ def test_every_container_listens_where_probes_services_and_policies_look(objects
             for rule in policy.get("ingress", [])
             for entry in rule["ports"]
         ]
-        assert set(allowed) == {port["containerPort"]}, name
+        assert set(allowed) == numbers, name
 
 
 MIN_START_CPU_S = 15.0

@@ -1,0 +1,15 @@
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: rapid-settings}
+data:
+  {{- include "rapid.settings" . | indent 2 }}
+{{- range $kind, $files := .Values.files }}
+{{- if $files }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: rapid-{{ $kind }}}
+data:
+  {{- toYaml $files | nindent 2 }}
+{{- end }}
+{{- end }}

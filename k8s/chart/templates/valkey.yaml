@@ -1,0 +1,139 @@
+{{- if .Values.valkey.enabled }}
+{{- $tls := .Values.valkey.tls }}
+{{- $hasPlainPort := and $tls .Values.neighbours.enabled }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: rapid-valkey
+  labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
+spec:
+  # One replica avoids a split brain, and the job queue can be rebuilt from the raws and the results store.
+  replicas: 1
+  serviceName: rapid-valkey
+  selector: {matchLabels: {app.kubernetes.io/component: valkey}}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
+    spec:
+      priorityClassName: rapid-current
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      {{- include "rapid.everyPod" . | nindent 6 }}
+      securityContext: {runAsNonRoot: true, runAsUser: 10002, runAsGroup: 10002, fsGroup: 10002, seccompProfile: {type: RuntimeDefault}}
+      {{- if .Values.vault.enabled }}
+      initContainers:
+        # Vault has only the passwords. The rights are those of the image's version.
+        - name: users
+          image: {{ .Values.image }}
+          args:
+            - acl
+            - --camera={{ .Values.settings.RAPID_CAMERA }}
+            - --passwords=/run/passwords
+            - --output=/run/valkey/users.acl
+            {{- range list "head" "worker" "gather" "display" "publish" "ingest" "operator" }}
+            - --role={{ . }}
+            {{- end }}
+            {{- if .Values.neighbours.enabled }}
+            - --neighbours
+            {{- end }}
+          env:
+            - {name: RAPID_CAMERA_PATH, value: /site/cameras}
+          resources: {requests: {cpu: 500m, memory: 128Mi}, limits: {cpu: "1", memory: 512Mi}}
+          securityContext: {{ include "rapid.locked" . }}
+          volumeMounts:
+            - {name: passwords, mountPath: /run/passwords, readOnly: true}
+            - {name: users, mountPath: /run/valkey}
+            - {name: cameras, mountPath: /site/cameras, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+      {{- end }}
+      containers:
+        - name: valkey
+          image: {{ .Values.valkey.image }}
+          command: [valkey-server, /etc/valkey/valkey.conf]
+          {{- if $hasPlainPort }}
+          args: [--port, "6380"]
+          {{- end }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            {{- if $hasPlainPort }}
+            - {name: plain, containerPort: 6380}
+            {{- end }}
+          startupProbe: {tcpSocket: {port: redis}, periodSeconds: 1, failureThreshold: 300}
+          livenessProbe: {tcpSocket: {port: redis}, periodSeconds: 10, failureThreshold: 6}
+          readinessProbe: {tcpSocket: {port: redis}, periodSeconds: 5}
+          resources: {{ toJson .Values.valkey.resources }}
+          securityContext: {{ include "rapid.locked" . }}
+          volumeMounts:
+            - {name: settings, mountPath: /etc/valkey, readOnly: true}
+            - {name: users, mountPath: /run/valkey, readOnly: true}
+            - {name: data, mountPath: /data}
+            {{- if $tls }}
+            - {name: tls, mountPath: /run/tls, readOnly: true}
+            {{- end }}
+      volumes:
+        - {name: settings, configMap: {name: rapid-valkey-settings}}
+        {{- if .Values.vault.enabled }}
+        - {name: users, emptyDir: {sizeLimit: 1Mi}}
+        - {name: tmp, emptyDir: {sizeLimit: 100Mi}}
+        - {name: passwords, secret: {secretName: rapid-valkey-passwords}}
+        - {name: cameras, configMap: {name: rapid-cameras, optional: true}}
+        {{- else }}
+        - {name: users, secret: {secretName: rapid-valkey-users, items: [{key: users.acl, path: users.acl}]}}
+        {{- end }}
+        {{- if $tls }}
+        - {name: tls, secret: {secretName: rapid-valkey-tls}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        {{- include "rapid.claim" .Values.valkey.volume | nindent 8 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: rapid-valkey
+  labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
+spec:
+  selector: {app.kubernetes.io/component: valkey}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: rapid-valkey-settings}
+data:
+  valkey.conf: |
+    {{- if $tls }}
+    port 0
+    tls-port 6379
+    tls-cert-file /run/tls/tls.crt
+    tls-key-file /run/tls/tls.key
+    tls-ca-cert-file /run/tls/ca.crt
+    tls-auth-clients no
+    {{- else }}
+    port 6379
+    {{- end }}
+    dir /data
+    aclfile /run/valkey/users.acl
+    appendonly yes
+    appendfsync everysec
+    aof-load-truncated yes
+    save ""
+    maxmemory 700mb
+    maxmemory-policy noeviction
+    notify-keyspace-events K$
+{{- include "rapid.budget" (dict "name" "valkey") }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: rapid-valkey}
+spec:
+  podSelector: {matchLabels: {app.kubernetes.io/component: valkey}}
+  policyTypes: [Ingress, Egress]
+  egress: []
+  ingress:
+    - from:
+        - podSelector: {matchLabels: {app.kubernetes.io/part-of: rapid}}
+        - namespaceSelector: {matchLabels: {rapid/may-post: "true"}}
+      ports: [{protocol: TCP, port: 6379}]
+{{- end }}

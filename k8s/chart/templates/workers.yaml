@@ -1,0 +1,32 @@
+{{- include "rapid.account" "worker" }}
+{{- range $group, $values := .Values.workers }}
+{{- $selector := printf "app.kubernetes.io/component: worker, rapid/group: %s" $group }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: rapid-worker-{{ $group }}
+  labels: { {{- include "rapid.labels" $ }}, {{ $selector }}}
+spec:
+  replicas: {{ $values.replicas }}
+  revisionHistoryLimit: 5
+  serviceName: rapid-worker-{{ $group }}
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0, maxUnavailable: 20%}}
+  selector: {matchLabels: { {{- $selector -}} }}
+  template:
+    {{- include "rapid.pod" (dict "root" $ "role" "worker" "group" $group "values" $values) | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: rapid-worker-{{ $group }}
+  labels: { {{- $selector -}} }
+spec:
+  clusterIP: None
+  selector: { {{- $selector -}} }
+  ports:
+    - {name: http, port: 9090, targetPort: http}
+{{- $budget := dict "name" (print "worker-" $group) "selector" (print "rapid/group: " $group) }}
+{{- include "rapid.budget" (set $budget "maxUnavailable" $values.maxUnavailable) }}
+{{- end }}

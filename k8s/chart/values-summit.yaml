@@ -1,0 +1,128 @@
+# LSSTCam at the summit, as an application of Phalanx. Addresses are those of lsst-sqre/phalanx (650a0ef2c).
+# Begin with `shadow: true`; see docs/howto/summit.md.
+
+# It must be built with ts_wep and donut_viz added, which k8s/stack.Dockerfile does not install.
+image: ghcr.io/rapid-analysis/rapid-stack:0.2.0
+imagePullSecrets: [pull-secret]
+userId: 73006
+
+settings:
+  RAPID_RAWS: s3://rubinobs-raw-lsstcam/LSSTCam
+  RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LSSTCam
+  RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
+  RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
+  RAPID_PUBLISH_AOS: LSSTCam
+  RAPID_PUBLISH_SASQUATCH: {url: "http://sasquatch-rest-proxy.sasquatch:8082", namespace: lsst.dm.rapid}
+  RAPID_EXPOSURE_LOG: https://summit-lsp.lsst.codes/exposurelog/messages
+  AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
+  AWS_PROFILE: butler
+  AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
+  LSST_RESOURCES_S3_PROFILE_butler: https://s3-butler.cp.lsst.org
+  DAF_BUTLER_REPOSITORY_INDEX: /project/data-repos.yaml
+  USER: rapid # The image has no entry for this user id.
+
+files:
+  pipelines:
+    # The summit's own pipelines (lsst-ts/donut_viz, 3998b2f) define its Zernike terms and its set point.
+    wavefront.yaml: |
+      pipelines:
+        - name: wavefront
+          version: "1"
+          description: The wavefront of the corner sensors, by ts_wep with Danish.
+          pool: wavefront
+          time_limit_s: 300
+          steps:
+            - payload: butler_pipeline
+              config:
+                repository: LSSTCam
+                collections: [LSSTCam/defaults]
+                output_chain: LSSTCam/runs/quickLook
+                n_cores: 4
+                pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamRapidAnalysisPipeline_Danish.yaml#step1a-detectors
+                visit_pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamRapidAnalysisPipeline_Danish.yaml#aggregateZernikeTablesTask,aggregateDonutTablesCwfsTask,aggregateAOSVisitTableCwfsTask,aggregateDonutStampsTask,plotAOSTask,plotDonutCwfsTask,plotPairingTask,plotPsfZernTask
+                visit_overrides:
+                  plotAOSTask: {doRubinTVUpload: false}
+                  plotDonutCwfsTask: {doRubinTVUpload: false}
+                  plotPairingTask: {doRubinTVUpload: false}
+                  plotPsfZernTask: {doRubinTVUpload: false}
+        - name: wavefront_fam
+          version: "1"
+          description: The wavefront of the science detectors in an intra/extra-focal pair, by ts_wep with Danish.
+          pool: wavefront
+          time_limit_s: 300
+          steps:
+            - payload: butler_pipeline
+              config:
+                repository: LSSTCam
+                collections: [LSSTCam/defaults]
+                output_chain: LSSTCam/runs/quickLook
+                n_cores: 4
+                pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#step1a-detectors
+                visit_pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#aggregateZernikeTablesTask,aggregateDonutTablesVisitTask,aggregateAOSVisitTableTask
+      rules:
+        - {pipeline: wavefront, beside: true, purposes: [WAVEFRONT], image_types: [science, acq, engtest]}
+        - {pipeline: wavefront_fam, beside: true, purposes: [SCIENCE], image_types: [cwfs]}
+
+roles:
+  head:
+    replicas: 2
+    resources: {requests: {cpu: 250m}}
+  gather:
+    replicas: 2
+    resources: {requests: {cpu: "1", memory: 6Gi}, limits: {memory: 8Gi}}
+  display:
+    replicas: 2
+    resources: {requests: {cpu: 250m}}
+  publish:
+    replicas: 1
+    resources: {requests: {cpu: 250m}}
+
+workers:
+  science:
+    replicas: 27
+    pools: [science]
+    pinned: true
+    resources: {requests: {cpu: "1"}, limits: {ephemeral-storage: 2Gi}}
+  backlog:
+    replicas: 4
+  wavefront:
+    replicas: 8
+    resources: {requests: {cpu: "4", memory: 6Gi}, limits: {memory: 8Gi}}
+
+autoscaler: elastic
+
+volumes:
+  calibs: {size: 500Gi, accessMode: ReadWriteMany} # Add the storageClass of a shared file system.
+
+valkey:
+  volume: {storageClass: rook-ceph-block}
+  resources: {requests: {cpu: 500m}}
+
+neighbours:
+  enabled: true
+  namespaces: [uws, rubintv]
+  aliasNamespace: rapid-analysis
+
+vault:
+  enabled: true
+
+butler:
+  enabled: true
+  databaseUser: oods
+  mounts:
+    - {name: lsstcam-data, mountPath: /repo/LSSTCam, server: nfs-lsstcam.cp.lsst.org, path: /lsstcam/repo/LSSTCam}
+    - {name: project-shared, mountPath: /project, server: nfs-project.cp.lsst.org, path: /project, readOnly: true}
+
+kafka:
+  enabled: true
+  topics:
+    notifications: [lsst.s3.raw.lsstcam, lsst.s3.wf.lsstcam]
+    visits: [lsst.sal.ScriptQueue.logevent_nextVisit]
+    canceled: [lsst.sal.ScriptQueue.logevent_nextVisitCanceled]
+
+telemetry:
+  url: http://sasquatch-influxdb-enterprise-data.sasquatch:8086
+  user: efdreader
+
+gafaelfawr:
+  enabled: true

@@ -1,0 +1,171 @@
+# The defaults are for a small site: one machine with two cores and 8 GB, storage in folders, and one worker.
+
+# -- Image of all roles
+image: ghcr.io/rapid-analysis/rapid:0.2.0
+
+# -- Names of the secrets with which images are pulled
+imagePullSecrets: []
+
+# -- Whether to run beside another system, without acting on the observatory
+shadow: false
+
+# -- Duties that are taken over in shadow mode
+duties: []
+
+# -- Environment variables of all roles. A mapping is written as JSON.
+settings:
+  RAPID_CAMERA: LSSTCam
+  RAPID_RAWS: /raws
+  RAPID_PRODUCTS_URL: /products
+  RAPID_CALIBS_PATH: /calibs
+  RAPID_DATA: /scratch
+  RAPID_METRICS_PORT: "9090"
+  RAPID_LOG_FORMAT: json
+  RAPID_DRAIN_S: "40"
+  RAPID_OUTAGE_S: "300"
+  NUMBA_CACHE_DIR: /cache/numba
+  OMP_NUM_THREADS: "1"
+  OPENBLAS_NUM_THREADS: "1"
+  MPLCONFIGDIR: /tmp/matplotlib
+
+# -- A site's own files, by name. They are mounted in /site/cameras, /site/pipelines and /site/limits.
+files:
+  cameras: {}
+  pipelines: {}
+  limits: {}
+
+# -- User and group as which the roles run
+userId: 10001
+
+# -- Numbers and resources of the pods other than workers. Of two heads, one stands by. Never run two publishers.
+roles:
+  head:
+    replicas: 1
+    resources:
+      requests: {cpu: 100m, memory: 384Mi, ephemeral-storage: 100Mi}
+      limits: {cpu: "2", memory: 1Gi, ephemeral-storage: 1Gi}
+  gather:
+    replicas: 1
+    resources:
+      requests: {cpu: 100m, memory: 1536Mi, ephemeral-storage: 100Mi}
+      limits: {cpu: "4", memory: 4Gi, ephemeral-storage: 1Gi}
+  display:
+    replicas: 1
+    resources:
+      requests: {cpu: 100m, memory: 384Mi, ephemeral-storage: 100Mi}
+      limits: {cpu: "2", memory: 1536Mi, ephemeral-storage: 1Gi}
+  publish:
+    replicas: 0
+    resources:
+      requests: {cpu: 100m, memory: 512Mi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 2Gi, ephemeral-storage: 2Gi}
+
+# -- The groups of workers. A pinned group divides the detectors among its replicas.
+workers:
+  science:
+    replicas: 1
+    pools: [science, build, wavefront]
+    pinned: false
+    maxUnavailable: 10%
+    resources:
+      requests: {cpu: 500m, memory: 1536Mi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 3Gi, ephemeral-storage: 6Gi}
+  backlog:
+    replicas: 0
+    pools: [science, build]
+    pinned: false
+    maxUnavailable: 50%
+    resources:
+      requests: {cpu: "1", memory: 1536Mi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 4Gi, ephemeral-storage: 6Gi}
+  wavefront:
+    replicas: 0
+    pools: [wavefront]
+    pinned: false
+    maxUnavailable: 25%
+    resources:
+      requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 200Mi}
+      limits: {cpu: "4", memory: 4Gi, ephemeral-storage: 2Gi}
+
+# -- What scales the backlog workers: none, hpa, keda or elastic
+autoscaler: none
+
+# -- Claims for storage. Those for raws and products exist only if the settings name /raws and /products.
+volumes:
+  calibs: {size: 50Gi, accessMode: ReadWriteOnce}
+  raws: {size: 200Gi, accessMode: ReadWriteOnce}
+  products: {size: 100Gi, accessMode: ReadWriteOnce}
+
+valkey:
+  # -- Whether to run a Valkey server. Switch it off for an external one.
+  enabled: true
+  image: docker.io/valkey/valkey:9.0.6
+  # -- Whether the roles connect with TLS, with the certificate in the secret rapid-valkey-tls
+  tls: false
+  volume: {size: 5Gi, accessMode: ReadWriteOnce}
+  resources:
+    requests: {cpu: 100m, memory: 128Mi, ephemeral-storage: 100Mi}
+    limits: {cpu: "2", memory: 1Gi, ephemeral-storage: 1Gi}
+
+neighbours:
+  # -- Whether OCPS and RubinTV can reach Valkey, without TLS, through the Service redis-service
+  enabled: false
+  # -- Their namespaces. Those with the label rapid/may-post are admitted too.
+  namespaces: []
+  # -- Another namespace in which redis-service leads here. It is left alone in shadow mode.
+  aliasNamespace: ""
+
+ingest:
+  # -- Whether to ingest raws into a Butler repository on a volume
+  enabled: false
+  image: ghcr.io/rapid-analysis/rapid-butler:0.2.0
+  volume: {size: 20Gi, accessMode: ReadWriteOnce}
+  resources:
+    requests: {cpu: 500m, memory: 512Mi, ephemeral-storage: 100Mi}
+    limits: {cpu: "2", memory: 1Gi, ephemeral-storage: 1Gi}
+
+# -- Whether to add scrape targets and alert rules for the Prometheus operator, and a dashboard
+monitoring: false
+
+# -- Whether to add the Kubernetes roles rapid-observer and rapid-operator
+operatorRoles: true
+
+vault:
+  # -- Whether all secrets come from Vault, which needs the entries of secrets.yaml. The following sections need it.
+  enabled: false
+
+butler:
+  # -- Whether workers, gathers and the publisher can use the observatory's Butler, and all roles its buckets
+  enabled: false
+  # -- User of the Butler's database
+  databaseUser: ""
+  # -- NFS shares, each with name, mountPath, server, path and optionally readOnly
+  mounts: []
+
+kafka:
+  # -- Whether to create a Kafka user with SCRAM-SHA-512, as which heads read the announcements of raws and visits
+  enabled: false
+  # -- Namespace and name of the Strimzi cluster
+  namespace: sasquatch
+  cluster: sasquatch
+  servers: sasquatch-kafka-bootstrap.sasquatch:9092
+  schemas: http://sasquatch-schema-registry.sasquatch:8081
+  topics: {notifications: [], visits: [], canceled: []}
+
+# -- The setting RAPID_TELEMETRY without its password, which comes from Vault
+telemetry: {}
+
+gafaelfawr:
+  # -- Whether to offer the display at global.host, behind Gafaelfawr
+  enabled: false
+  path: /rapid
+  # -- Scope that is needed to view
+  viewScope: "read:image"
+  # -- Scope that is also needed to make changes
+  steerScope: "exec:admin"
+
+# Argo CD sets these under Phalanx.
+global:
+  host: null
+  baseUrl: null
+  vaultSecretsPath: null

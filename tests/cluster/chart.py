@@ -1,0 +1,32 @@
+"""Our chart, rendered by the real Helm."""
+
+import shutil
+import subprocess
+from functools import lru_cache
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.cluster.manifests import K8S
+
+CHART = K8S / "chart"
+SUMMIT = (
+    f"--values={CHART / 'values-summit.yaml'}",
+    "--set=global.host=summit.example,global.vaultSecretsPath=secret/phalanx/summit",
+)
+"""The arguments with which Argo CD renders the chart at the summit."""
+
+needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is missing; make test installs conda-forge's")
+
+
+def helm(*arguments: str) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run(["helm", *arguments], capture_output=True, text=True, check=False, timeout=60)
+
+
+@lru_cache(maxsize=16)
+def render_chart(*arguments: str) -> tuple[dict[str, Any], ...]:
+    """Return the objects that `helm template` makes, by default in the namespace ``rapid``."""
+    process = helm("template", "rapid", str(CHART), "--namespace=rapid", *arguments)
+    assert process.returncode == 0, process.stderr
+    return tuple(item for item in yaml.load_all(process.stdout, yaml.CSafeLoader) if item)

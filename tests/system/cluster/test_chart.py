@@ -1,0 +1,290 @@
+"""The Helm chart: valid, the source of the Kustomize overlays, and at the summit in step with Phalanx and our settings."""
+
+import json
+import os
+import re
+from pathlib import Path
+from typing import Any
+
+import jsonschema
+import kubernetes_validate
+import pytest
+import redis
+import yaml
+from typer.testing import CliRunner
+
+from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
+from rapid.base.http.access import Access, AccessSettings
+from rapid.board.dispatch.valkey import free_port
+from rapid.cli import app
+from rapid.config import read_table, unknown_variables
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
+from rapid.definitions.pipeline.store import load_pipeline_registry
+from rapid.outside.kafka.models import parse_kafka
+from rapid.outside.kafka.subscription import Subscription
+from rapid.outside.telemetry.models import TelemetryConfig
+from rapid.system.settings import RoleSettings, make_settings
+from tests.cluster.chart import CHART, SUMMIT, helm, needs_helm, render_chart
+from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
+from tests.support.failover import run_server
+from tests.support.neighbours import needs
+
+pytestmark = needs_helm
+
+BASES = {
+    "small": None,
+    "single-node": "small",
+    "single-node-butler": "single-node",
+    "base-test-stand": "single-node",
+    "summit": "single-node",
+    "summit-science-pipelines": "summit",
+}
+"""The overlay to whose values each overlay's own add. Those of ``small`` are the chart's defaults."""
+
+DEFINITIONS = {
+    "GafaelfawrIngress": ("PHALANX_CHECKOUT", "applications/gafaelfawr/crds/ingress.yaml"),
+    "VaultSecret": ("VAULT_OPERATOR_CHECKOUT", "charts/vault-secrets-operator/crds/ricoberger.de_vaultsecrets.yaml"),
+    "KafkaUser": ("STRIMZI_CHECKOUT", "install/user-operator/04-Crd-kafkauser.yaml"),
+    "ScaledObject": ("KEDA_CHECKOUT", "config/crd/bases/keda.sh_scaledobjects.yaml"),
+} | {
+    kind: (
+        "PROMETHEUS_OPERATOR_CHECKOUT",
+        f"example/prometheus-operator-crd/monitoring.coreos.com_{kind.lower()}s.yaml",
+    )
+    for kind in ("PodMonitor", "ServiceMonitor", "PrometheusRule")
+}
+"""Where each custom resource is defined. Strimzi must be older than 1.0, as at the summit; 48c3632a39 will do."""
+
+VAULT = {name: f"the-value-of-{name}" for name in yaml.safe_load((CHART / "secrets.yaml").read_text())}
+VAULT["efd-password"] = 'with "quotes" and \\'
+
+
+def list_values(overlay: str) -> list[str]:
+    base = BASES[overlay]
+    return [] if base is None else [*list_values(base), f"--values={K8S / 'overlays' / overlay / 'values.yaml'}"]
+
+
+def find(objects, kind: str, name: str) -> list[dict]:
+    return [item for item in objects if (item["kind"], item["metadata"]["name"]) == (kind, name)]
+
+
+def normalise(value: Any, key: str = "") -> Any:
+    """Return a part of an object without what only one of the two tools adds, and with named lists as mappings."""
+    if isinstance(value, dict):
+        parts = {name: normalise(item, name) for name, item in value.items() if name != "checksum/settings"}
+        return {name: part for name, part in parts.items() if (name, part) != ("annotations", {})}
+    if key in {"env", "volumes", "volumeMounts"}:
+        return {item["name"]: normalise(item) for item in value}
+    if isinstance(value, list):
+        return [normalise(item) for item in value]
+    if key == "valkey.conf":
+        return [line for line in value.splitlines() if not line.startswith("#")]
+    return re.sub(r"^(rapid-settings)-\w{10}$", r"\1", value) if key == "name" else value
+
+
+def index(objects) -> dict[tuple[str, str], Any]:
+    indexed = {}
+    for item in map(normalise, objects):
+        metadata = item.pop("metadata")
+        labels = metadata.get("labels", {}).items()
+        is_workload = item["kind"] in {"Deployment", "StatefulSet"}
+        item["labels"] = {name: value for name, value in labels if is_workload or value != "rapid"}
+        indexed[item["kind"], metadata["name"]] = item
+    return indexed
+
+
+@pytest.mark.parametrize("arguments", [(), SUMMIT], ids=["small", "summit"])
+def test_the_chart_passes_the_linter(arguments):
+    process = helm("lint", "--strict", str(CHART), *arguments)
+    assert process.returncode == 0, process.stdout
+
+
+@needs_kubectl
+@pytest.mark.parametrize("overlay", OVERLAYS)
+def test_each_overlay_has_the_objects_of_the_chart(overlay):
+    objects = render(K8S / "overlays" / overlay)
+    (namespace,) = {item["metadata"]["namespace"] for item in objects if item["kind"] == "Deployment"}
+    ours, charts = index(objects), index(render_chart(f"--namespace={namespace}", *list_values(overlay)))
+    assert ours.keys() == charts.keys()
+    for key, item in charts.items():
+        assert ours[key] == item, key
+
+
+def test_what_only_the_summit_has_is_strictly_valid():
+    shared = {json.dumps(item) for item in render_chart()}
+    for item in render_chart(*SUMMIT):
+        if item["kind"] not in DEFINITIONS and json.dumps(item) not in shared:
+            kubernetes_validate.validate(item, "1.33", strict=True)
+
+
+def forbid_unknown_fields(schema: dict) -> dict:
+    """Return a custom resource's schema, changed to refuse the fields that the API server would drop."""
+    strict = dict(schema)
+    if "items" in schema:
+        strict["items"] = forbid_unknown_fields(schema["items"])
+    if "properties" in schema:
+        strict["properties"] = {name: forbid_unknown_fields(part) for name, part in schema["properties"].items()}
+        strict.setdefault("additionalProperties", schema.get("x-kubernetes-preserve-unknown-fields", False))
+    return strict
+
+
+@pytest.mark.parametrize("kind", [pytest.param(kind, marks=needs(place[0])) for kind, place in DEFINITIONS.items()])
+def test_custom_resources_match_their_real_definitions(kind):
+    variable, path = DEFINITIONS[kind]
+    definition = yaml.load(Path(os.environ[variable], path).read_text(), yaml.CSafeLoader)["spec"]
+    versions = {f"{definition['group']}/{version['name']}": version for version in definition["versions"]}
+    items = [item for item in render_chart(*SUMMIT, "--set=monitoring=true,autoscaler=keda") if item["kind"] == kind]
+    assert items
+    for item in items:
+        schema = forbid_unknown_fields(versions[item["apiVersion"]]["schema"]["openAPIV3Schema"])
+        content = {name: value for name, value in item.items() if name not in {"apiVersion", "kind", "metadata"}}
+        jsonschema.Draft4Validator(schema).validate(content)
+
+
+@needs("PHALANX_CHECKOUT")
+def test_the_list_of_secrets_has_the_format_of_phalanx():
+    schema = json.loads(Path(os.environ["PHALANX_CHECKOUT"], "docs/extras/schemas/secrets.json").read_text())
+    jsonschema.validate(yaml.safe_load((CHART / "secrets.yaml").read_text()), schema)
+
+
+@pytest.mark.parametrize(
+    ("value", "message"),
+    [
+        ("roles.haed.replicas=2", "haed"),
+        ("roles.publish.replicas=2", "replicas"),
+        ("duties={aos}", "active_optics"),
+        ("settings.RAPID_SHADOW=true", "RAPID_SHADOW"),
+        ("gafaelfawr.steerScope=read:image", "must differ"),
+        ("vault.enabled=false", "needs vault.enabled"),
+        ("shadow=true,neighbours.aliasNamespace=rapid", "another namespace"),
+    ],
+)
+def test_wrong_values_are_refused(value, message):
+    process = helm("template", str(CHART), "--namespace=rapid", *SUMMIT, f"--set={value}")
+    assert process.returncode
+    assert message in process.stderr
+
+
+def test_the_schema_has_our_duties():
+    schema = json.loads((CHART / "values.schema.json").read_text())
+    assert schema["properties"]["duties"]["items"]["enum"] == list(Duty)
+
+
+def make_secrets(objects) -> dict[str, dict[str, str]]:
+    """Return the secrets of our namespace, as the Vault Secrets Operator fills their templates."""
+
+    def fill(template: str) -> str:
+        expression = r'{% index \.Secrets "([^"]+)"( \| toJson)? %}'
+        return re.sub(expression, lambda match: (json.dumps if match[2] else str)(VAULT[match[1]]), template)
+
+    return {
+        item["metadata"]["name"]: {key: fill(text) for key, text in item["spec"].get("templates", {}).items()}
+        for item in objects
+        if item["kind"] == "VaultSecret" and "namespace" not in item["metadata"]
+    }
+
+
+def test_vault_provides_every_secret_that_the_pods_of_the_summit_need():
+    objects = render_chart(*SUMMIT)
+    secrets = make_secrets(objects)
+    assert "{%" not in json.dumps(secrets)
+    for name, pod in list_pods(objects):
+        assert {entry["name"] for entry in pod["imagePullSecrets"]} <= secrets.keys(), name
+        for secret in (volume["secret"] for volume in pod["volumes"] if "secret" in volume):
+            if not secret.get("optional"):
+                assert {item["key"] for item in secret.get("items", [])} <= secrets[secret["secretName"]].keys(), name
+        for container in (*pod["containers"], *pod.get("initContainers", [])):
+            volumes = {volume["name"] for volume in pod["volumes"]} | {"data"}
+            assert {mount["name"] for mount in container["volumeMounts"]} <= volumes, name
+
+
+@pytest.fixture
+def read_settings(monkeypatch):
+    """Return a function that gives the settings which a pod finds in its variables."""
+    monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "")
+
+    def read(objects, pod_name: str) -> RoleSettings:
+        (shared,), secrets = find(objects, "ConfigMap", "rapid-settings"), make_secrets(objects)
+        variables = dict(shared["data"])
+        for entry in dict(list_pods(objects))[pod_name]["containers"][0]["env"]:
+            if reference := entry.get("valueFrom", {}).get("secretKeyRef"):
+                variables[entry["name"]] = secrets[reference["name"]][reference["key"]]
+            elif "value" in entry and not entry["value"].startswith(("/run/", "/site/")):  # these are in the pod
+                variables[entry["name"]] = entry["value"]
+        assert unknown_variables(RoleSettings, environment=variables) == []
+        with monkeypatch.context() as patch:
+            for name, value in variables.items():
+                patch.setenv(name, value)
+            return make_settings(inherit_from_running_system=False)
+
+    return read
+
+
+def test_the_roles_of_the_summit_accept_their_settings(read_settings):
+    objects = render_chart(*SUMMIT)
+    head, publish, display = (read_settings(objects, f"rapid-{role}") for role in ("head", "publish", "display"))
+    assert all((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv))
+    assert publish.publish_sasquatch["namespace"].startswith("lsst.dm.")
+    telemetry = read_table(TelemetryConfig, publish.telemetry, field="telemetry")
+    assert telemetry.password.get_secret_value() == VAULT["efd-password"]
+
+    (ingress,) = find(objects, "GafaelfawrIngress", "rapid")
+    Access(AccessSettings(**{name: getattr(display, name) for name in AccessSettings.model_fields}))
+    assert ingress["config"]["delegate"]["internal"]["scopes"] == [display.proxy_scope["scope"]]
+    assert display.proxy_scope["scope"] not in ingress["config"]["scopes"]["all"]
+    assert display.base_path == ingress["template"]["spec"]["rules"][0]["http"]["paths"][0]["path"]
+
+    kafka, (user,) = parse_kafka(head.kafka), find(objects, "KafkaUser", "rapid")
+    readable = {rule["resource"]["name"] for rule in user["spec"]["authorization"]["acls"]}
+    assert readable == {f"{kafka.group}.", *kafka.notifications, *kafka.visits, *kafka.canceled}
+    unused_port = kafka.model_copy(update={"servers": f"127.0.0.1:{free_port()}"})
+    Subscription(unused_port, kafka.notifications, group="test").close()  # the library knows the login's options
+
+
+def test_the_wavefront_pipelines_of_the_summit_load_and_get_their_cores(tmp_path):
+    objects = render_chart(*SUMMIT)
+    (files,) = find(objects, "ConfigMap", "rapid-pipelines")
+    (tmp_path / "wavefront.yaml").write_text(files["data"]["wavefront.yaml"])
+    registry = load_pipeline_registry([tmp_path])
+    (worker,) = dict(list_pods(objects))["rapid-worker-wavefront"]["containers"]
+    for name in ("wavefront", "wavefront_fam"):
+        (step,) = registry.get(name).steps
+        config = ButlerPipelineConfig.model_validate(step.config)
+        assert str(config.n_cores) == worker["resources"]["requests"]["cpu"]
+        assert config.output_chain == "LSSTCam/runs/quickLook"
+
+
+def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
+    objects = render_chart(*SUMMIT, "--set=shadow=true")
+    publish = read_settings(objects, "rapid-publish")
+    assert not any((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv, publish.publish_sasquatch))
+    assert [service["metadata"].get("namespace") for service in find(objects, "Service", "redis-service")] == [None]
+    for name, pod in list_pods(objects):
+        shares = {volume["name"] for volume in pod["volumes"] if "nfs" in volume}
+        assert all(mount["readOnly"] for mount in pod["containers"][0]["volumeMounts"] if mount["name"] in shares), name
+    assert read_settings(render_chart(*SUMMIT, "--set=shadow=true,duties={consdb}"), "rapid-publish").publish_consdb
+
+
+def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_path):
+    """Run the pod's two containers here, with their arguments, secrets and configuration."""
+    objects, port = render_chart(*SUMMIT), free_port()
+    secrets, pod = make_secrets(objects), dict(list_pods(objects))["rapid-valkey"]
+    for folder in ("passwords", "valkey"):
+        (tmp_path / folder).mkdir()
+    for role, password in secrets["rapid-valkey-passwords"].items():
+        (tmp_path / "passwords" / role).write_text(password)
+    arguments = [argument.replace("/run/", f"{tmp_path}/") for argument in pod["initContainers"][0]["args"]]
+    assert CliRunner().invoke(app, arguments).exit_code == 0
+    (settings,) = find(objects, "ConfigMap", "rapid-valkey-settings")
+    text = settings["data"]["valkey.conf"].replace("/run/", f"{tmp_path}/").replace("dir /data", "")
+    (tmp_path / "valkey.conf").write_text(text)
+    with run_server(tmp_path / "data", tmp_path / "valkey.conf", "--port", port):
+        for url in secrets["rapid-redis"].values():
+            with redis.Redis.from_url(url.replace("rapid-valkey:6379", f"127.0.0.1:{port}")) as role:
+                assert role.ping()
+        with redis.Redis("127.0.0.1", port, password=VAULT["redis-password"]) as ocps:
+            assert ocps.lpush("LSSTCam-FROM-OCS_CWFS", "2026112000012") == 1
+    service, alias = find(objects, "Service", "redis-service")
+    assert service["spec"]["ports"] == [{"name": "redis", "port": 6379, "targetPort": "redis"}]
+    assert alias["metadata"]["namespace"] == "rapid-analysis"
+    assert alias["spec"]["externalName"] == "redis-service.rapid.svc.cluster.local"
