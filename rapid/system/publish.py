@@ -186,6 +186,27 @@ def _watch_wavefront_requests(
     ]
 
 
+async def _follow_exposure_log(
+    settings: RoleSettings,
+    job_queue: "AsyncJobQueue",
+    results: "ResultsStore",
+    camera: "Camera",
+    leadership: "Leadership",
+) -> None:
+    """Copy the observatory's exposure log to the summaries until cancelled; return at once if none is configured."""
+    if not settings.exposure_log:
+        return
+    from rapid.board.dispatch.models import BatchKey, EventKind
+    from rapid.board.dispatch.verdicts import make_revision_data
+    from rapid.publish.exposure_log import ExposureLog
+
+    async def announce(summary: "ExposureSummary") -> None:
+        key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)
+        await job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=make_revision_data(summary))
+
+    await ExposureLog(settings.exposure_log, results, camera=camera.name).run(announce, leadership.is_held)
+
+
 def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
     """Return the maximum age of undelivered results, if the user has set one. By default they wait indefinitely."""
     max_age_s = settings.publish_max_age_s
@@ -260,7 +281,8 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             delivery.on_row = publisher.record_row
         control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
         request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
-        async with background_tasks(witness.follow(control), *request_deadlines):
+        exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
+        async with background_tasks(witness.follow(control), exposure_log, *request_deadlines):
             probes = [make_results_probe(results)]
             await run_with_health(
                 settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes

@@ -275,6 +275,12 @@ class RoleSettings(Settings, DisplayOptions):
         description="InfluxDB with the telemetry for mount motion, alerts and analyses, as a mapping: "
         '{"url": "http://host:8086", "database": "efd"}. In the environment, write it as JSON.',
     )
+    exposure_log: str = Field(
+        default="",
+        pattern=r"^(https?://[^\s?]+)?$",
+        description="URL of the observatory's exposure log, such as https://host/exposurelog/messages, whose messages "
+        "RubinTV's table shows; none if empty.",
+    )
     publish_spool_mb: int = Field(
         default=200, gt=0, description="Ignored. Undelivered results need no space outside the results store."
     )

@@ -81,6 +81,8 @@ _OPTIONAL_FIELDS = {
     "header_conflicts",
     "is_deliberately_defocused",
     "is_moving_target",
+    "annotation",
+    "vignetting",
     "readout_mode",
     "pixel_scale_arcsec",
     "sensor_temperature_c",
@@ -154,6 +156,11 @@ class ExposureInfo(FrozenModel):
     sensor_temperature_c: float | None = None
     dark_temperature_c: float | None = Field(
         default=None, description="Temperature by which its darks are chosen, if it differs from the camera's default."
+    )
+    annotation: str | None = Field(default=None, description="OBSANNOT: a note of the observing script.")
+    vignetting: str | None = Field(
+        default=None,
+        description="VIGN_MIN: the least vignetting by the dome, such as PARTIALLY; None if there is none.",
     )
 
     def to_stored(self) -> dict[str, Any]:

@@ -273,6 +273,8 @@ class Translator:
             reason=_lower(values.text("REASON", "TESTTYPE")),
             program=values.text("PROGRAM", "RUNNUM"),
             object_name=values.text("OBJECT"),
+            annotation=values.text("OBSANNOT"),
+            vignetting=None if values.text("VIGN_MIN") == "NO" else values.text("VIGN_MIN"),
             group_id=values.text("GROUPID"),
             group_index=values.integer("CURINDEX", low=1),
             group_size=values.integer("MAXINDEX", low=1),

@@ -15,6 +15,7 @@ columns:
     - {name: Program, sources: [info.program]}
     - {name: Group id, sources: [info.group_id]}
     - {name: controller, sources: [info.controller]}
+    - {name: Observation annotation, sources: [info.annotation]}
   pointing:
     - {name: RA, sources: [info.ra_deg], digits: 8}
     - {name: Dec, sources: [info.dec_deg], digits: 8}
@@ -26,8 +27,14 @@ columns:
     - {name: Ecliptic Longitude (deg), sources: [sky.ecliptic_longitude_deg], digits: 5}
     - {name: Ecliptic Latitude (deg), sources: [sky.ecliptic_latitude_deg], digits: 4}
     - {name: Rotator angle, sources: [info.rotator_angle_deg]}
+    - {name: Vignetting minimum, sources: [info.vignetting]}
     - {name: Focus Z, sources: [info.focus_z_mm]}
     - {name: DIMM Seeing, sources: [info.seeing_arcsec], digits: 3}
+  exposure_log:
+    - {name: Log message, sources: [metrics.log_message]}
+    - {name: Log level, sources: [metrics.log_level]}
+    - {name: Jira ticket, sources: [metrics.log_urls]}
+    - {name: Quality flag, sources: [metrics.log_flag], colours: {questionable: warning, junk: bad}}
   progress:
     - {name: Verdict, kind: verdict}
     - {name: State, kind: state}
@@ -56,7 +63,7 @@ cameras:
     consdb: lsstcam
     cameras:
       - name: lsstcam
-        columns: [identity, progress, image_quality, pointing, calibration, everything]
+        columns: [identity, progress, image_quality, pointing, calibration, exposure_log, everything]
         pictures: science
         night_report: true
         channels: &imaging
@@ -100,7 +107,7 @@ cameras:
     consdb: lsstcomcam
     cameras:
       - name: comcam
-        columns: [identity, progress, image_quality, pointing, calibration, everything]
+        columns: [identity, progress, image_quality, pointing, calibration, exposure_log, everything]
         pictures: science
         night_report: true
         channels:
@@ -114,7 +121,7 @@ cameras:
     consdb: latiss
     cameras:
       - name: auxtel
-        columns: [identity, progress, auxtel, image_quality, pointing, calibration, everything]
+        columns: [identity, progress, auxtel, image_quality, pointing, calibration, exposure_log, everything]
         pictures: science
         night_report: true
         channels:
