@@ -51,7 +51,8 @@ from replay.simulated.plan import NightPlan, PlannedExposure, load_plan
 
 NIGHTS = Path(__file__).parent / "nights"
 MARKER_FILE = ".rapid-demo"
-"""Marks the folder of a demo; the next demo empties only a folder with this file."""
+"""Marks the folder of a demo; the next demo reuses only a folder with this file."""
+DEMO_FOLDERS = ("raws", "data", "truth")
 
 WAVEFRONT_PREFIX = "wavefront"
 """Prefix of the pipelines whose results are printed at the end."""
@@ -76,7 +77,7 @@ GRADE_STYLES = {
 
 
 def prepare_folder(folder: Path) -> None:
-    """Make the demo's folder, empty.
+    """Make the demo's folder, and remove the raws and results of an earlier demo from it.
 
     Raises
     ------
@@ -86,7 +87,11 @@ def prepare_folder(folder: Path) -> None:
     if folder.exists() and any(folder.iterdir()):
         if not (folder / MARKER_FILE).exists():
             raise ConfigurationError("folder", f"{folder} holds files that no demo made")
-        shutil.rmtree(folder)
+        for path in (folder / name for name in DEMO_FOLDERS):
+            if path.is_symlink():
+                raise ConfigurationError("folder", f"{path} is a link that no demo made")
+            if path.exists():
+                shutil.rmtree(path)
     folder.mkdir(parents=True, exist_ok=True)
     (folder / MARKER_FILE).touch()
 

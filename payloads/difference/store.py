@@ -30,8 +30,6 @@ from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, StoreError
 
 METADATA_FILE = "templates.yaml"
-N_VERSIONS_KEPT = 2
-"""Number of versions kept: the newest, and the one before, which a worker may still be reading."""
 _BAND_NAME_PATTERN = re.compile(r"[A-Za-z0-9_]{1,32}")
 
 
@@ -156,7 +154,7 @@ class TemplateStore:
         return records
 
     def put(self, tile: Tile, band: str, data: bytes) -> tuple[int, bool]:
-        """Store a template as the newest version.
+        """Store a template as the newest version. The older versions stay.
 
         Returns
         -------
@@ -178,8 +176,6 @@ class TemplateStore:
                 return versions[-1][0], False
             number = versions[-1][0] + 1 if versions else 1
             _write_atomically(folder / f"v{number:04d}.fits", data)
-            for _, old in versions[: max(len(versions) + 1 - N_VERSIONS_KEPT, 0)]:
-                old.unlink(missing_ok=True)
         except OSError as error:
             raise StoreError(f"template {folder} cannot be written: {error.strerror}") from error
         return number, True

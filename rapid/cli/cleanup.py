@@ -1,38 +1,23 @@
 """`rapid cleanup`: show or delete the files whose retention period has ended."""
 
 import sys
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict
 from datetime import timedelta
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.disk_space import describe_disk, format_size, read_disk_forecasts
+from rapid.cli.disk_space import describe_disk, read_disk_forecasts
+from rapid.cli.file_lists import FileList
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores
+from rapid.cli.stores import Stores, whoami
 
 if TYPE_CHECKING:
-    from rapid.stores.retention.models import DeletableFiles, FileCategory, RetentionPolicy
-
-
-@dataclass
-class CategoryTotals:
-    """Totals for one category of files. ``n_recent`` counts the expired files that are kept as too recently written."""
-
-    n_files: int = 0
-    size_bytes: int = 0
-    n_recent: int = 0
-    nights: list[int] = field(default_factory=list)
-
-    def add(self, batch: "DeletableFiles") -> None:
-        """Add a group of expired files to the totals."""
-        self.n_files += len(batch.files)
-        self.size_bytes += batch.size_bytes
-        self.n_recent += batch.n_recent
-        if batch.files and batch.day_obs is not None:
-            self.nights.append(batch.day_obs)
+    from rapid.stores.retention.cleanup import Cleanup
 
 
 def _make_days_option(file_description: str, setting: str) -> typer.models.OptionInfo:
@@ -43,7 +28,9 @@ def _make_days_option(file_description: str, setting: str) -> typer.models.Optio
 
 
 def cleanup(
-    delete: Annotated[bool, typer.Option("--delete", help="Delete the files. Without it, nothing is changed.")] = False,
+    delete: Annotated[
+        bool, typer.Option("--delete", help="Delete the files. Without it, they are only counted.")
+    ] = False,
     keep_pictures_days: Annotated[int | None, _make_days_option("pictures", "RAPID_KEEP_PICTURES_DAYS")] = None,
     keep_star_lists_days: Annotated[int | None, _make_days_option("star lists", "RAPID_KEEP_STAR_LISTS_DAYS")] = None,
     keep_superseded_calibs_days: Annotated[
@@ -56,7 +43,24 @@ def cleanup(
         ),
     ] = 24,
     list_files: Annotated[
-        bool, typer.Option("--list", help="Print the location of each file instead of totals.")
+        bool, typer.Option("--list", help="Print the URL of each expired file instead of totals.")
+    ] = False,
+    list_kept: Annotated[
+        bool, typer.Option("--list-kept", help="Print the path of each file that is left alone instead of totals.")
+    ] = False,
+    null: Annotated[
+        bool, typer.Option("--null", "-0", help="List the files as paths that end with NUL, for xargs -0.")
+    ] = False,
+    history: Annotated[bool, typer.Option("--history", help="Print what earlier cleanups have deleted.")] = False,
+    recover: Annotated[
+        bool,
+        typer.Option("--recover", help="Read the summaries and calibs that the results store lacks from their files."),
+    ] = False,
+    adopt: Annotated[
+        bool,
+        typer.Option(
+            "--adopt", help="Declare that this installation wrote the files that its results list, so that they expire."
+        ),
     ] = False,
     camera: CameraName = None,
     data: DataFolderOption = None,
@@ -64,11 +68,16 @@ def cleanup(
 ) -> None:
     """Show the files that have expired, and delete them with --delete. Example: rapid cleanup --keep-pictures-days 30
 
-    Raws, measurements, verdicts, logs, and calibs that are valid or that a result used are never deleted.
+    Only files that this installation can show to have written are deleted. Raws, measurements, verdicts, logs, and calibs
+    that are valid or that a result used are never deleted.
     """
-    from rapid.stores.retention.models import FileCategory
     from rapid.system.retention import make_cleanup
 
+    list_files |= null and not list_kept
+    if (delete or list_files) + list_kept + history + recover + adopt > 1:
+        raise typer.BadParameter("--list-kept, --history, --recover and --adopt cannot be combined with another action")
+    if null and as_json:
+        raise typer.BadParameter("choose only one of --null and --json")
     with Stores(
         camera,
         data=data,
@@ -77,63 +86,105 @@ def cleanup(
         keep_superseded_calibs_days=keep_superseded_calibs_days,
     ) as stores:
         cleaner = make_cleanup(stores.settings, stores.camera, stores.results, min_age=timedelta(hours=min_age_hours))
-        totals = {category: CategoryTotals() for category in FileCategory}
-        locations: list[str] = []
-        errors: list[str] = []
-        for batch in cleaner.find_all(stores.now):
-            if delete:
-                deletion = cleaner.delete(batch, stores.now)
-                batch = deletion.deleted
-                errors += deletion.errors
-            totals[batch.category].add(batch)
-            if list_files:
-                locations += sorted(
-                    f"{batch.store.url(file.key.rpartition('/')[0])}/{file.name}" for file in batch.files
-                )
-        disks = [] if list_files and not as_json else read_disk_forecasts(stores.settings)
-    if as_json:
-        categories = {category.value: asdict(total) for category, total in totals.items()}
-        print_json(
-            {"is_deleted": delete, **categories, "errors": errors, "disks": [asdict(disk) for disk in disks]}
-            | ({"files": locations} if list_files else {})
-        )
-    else:
-        for line in locations if list_files else _format_totals(totals, cleaner.policy, is_deleted=delete):
-            print(line)
-        for disk in disks:
-            print(describe_disk(disk, action="Shorten the retention periods, or move raws away."))
+        if history:
+            errors = _print_history(cleaner, as_json=as_json)
+        elif recover:
+            errors = _recover(cleaner, stores, as_json=as_json)
+        elif adopt:
+            errors = _adopt(cleaner, as_json=as_json)
+        else:
+            errors = _clean(
+                cleaner, stores, delete=delete, list_files=list_files, list_kept=list_kept, null=null, as_json=as_json
+            )
     for error in errors:
-        print(f"rapid: {error}", file=sys.stderr)
+        print(f"rapid: {one_line(error)}", file=sys.stderr)
     if errors:
         raise typer.Exit(1)
 
 
-def _format_totals(
-    totals: "dict[FileCategory, CategoryTotals]", policy: "RetentionPolicy", *, is_deleted: bool
+def _clean(
+    cleaner: "Cleanup", stores: Stores, *, delete: bool, list_files: bool, list_kept: bool, null: bool, as_json: bool
 ) -> list[str]:
-    lines = [f"{'':20}{'retention':>10}{'files':>10}{'size':>10}  nights"]
-    for category, total in totals.items():
-        period = (
-            pluralize(policy.days[category], "day")
-            if category in policy.days
-            else "forever"
-            if category.needs_retention_period
-            else "-"
-        )
-        nights = " to ".join(map(str, sorted({*total.nights[:1], *total.nights[-1:]})))
-        lines.append(
-            f"{category.label:20}{period:>10}{total.n_files:>10,}{format_size(total.size_bytes):>10}  {nights}".rstrip()
-        )
-    size = format_size(sum(total.size_bytes for total in totals.values()))
-    if not any(total.n_files for total in totals.values()):
-        lines += ["", "Nothing was deleted." if is_deleted else "There is nothing to delete."]
-    elif is_deleted:
-        lines += ["", f"Deleted {size}."]
+    """Survey all files, delete the expired ones if asked to, and print the totals or a list. Returns the errors."""
+    from rapid.cli.cleanup_report import CleanupReport
+
+    report = CleanupReport(cleaner.policy, is_deleted=delete)
+    locations: list[str] = []
+    errors: list[str] = []
+    for survey in cleaner.survey_all(stores.now):
+        errors += survey.errors
+        for batch in survey.batches:
+            if delete:
+                deletion = cleaner.delete(batch, stores.now, author=whoami())
+                batch = deletion.deleted
+                errors += deletion.errors
+            report.expired[batch.category].add(batch.files, batch.day_obs, n_recent=batch.n_recent)
+            if list_files:
+                paths = sorted(batch.store.locate(file.key) for file in batch.files)
+                locations += [path if null or not path.startswith("/") else Path(path).as_uri() for path in paths]
+        for reason, files in survey.kept.items():
+            report.kept[reason].add(files, survey.day_obs)
+            locations += sorted(survey.store.locate(file.key) for file in files) if list_kept else []
+    is_list = list_files or list_kept
+    if is_list and not as_json:
+        file_list = FileList(null=null)
+        for location in locations:
+            file_list.add(location)
+        return errors if file_list.is_complete else [*errors, "the list is incomplete"]
+    disks = read_disk_forecasts(stores.settings)
+    if as_json:
+        document = report.to_document() | {"errors": errors, "disks": [asdict(disk) for disk in disks]}
+        print_json(document | ({"files": locations} if is_list else {}))
     else:
-        lines += ["", f"Nothing was deleted. Add --delete to free {size}, or --list to see the files."]
-    if n_recent := sum(total.n_recent for total in totals.values()):
-        hours = policy.min_age // timedelta(hours=1)
-        lines.append(
-            f"Files that are kept because they are less than {pluralize(hours, 'hour')} old: {n_recent:,}. See --min-age-hours."
+        print("\n".join(report.format_lines()))
+        for disk in disks:
+            print(describe_disk(disk, action="Shorten the retention periods, or move raws away."))
+    return errors
+
+
+def _print_history(cleaner: "Cleanup", *, as_json: bool) -> list[str]:
+    from rapid.cli.cleanup_report import format_deletion
+
+    errors, records, is_empty = [], [], True
+    for record in cleaner.history.read():
+        if isinstance(record, str):
+            errors.append(record)
+        elif as_json:
+            records.append(record)
+        elif record.files:
+            is_empty = False
+            print("\n".join(format_deletion(record)))
+    if as_json:
+        print_json(records)
+    elif is_empty:
+        print("No deletion is recorded.")
+    return errors
+
+
+def _recover(cleaner: "Cleanup", stores: Stores, *, as_json: bool) -> list[str]:
+    from rapid.stores.retention.recovery import Recovery
+
+    recovery = Recovery(stores.results)
+    recovery.recover_calibs(stores.settings.calibs, stores.camera.name)
+    for day_obs in cleaner.list_nights():
+        recovery.recover_night(cleaner.index_night(day_obs))
+    if as_json:
+        print_json({"exposures": sorted(recovery.exposures), "calibs": recovery.calibs, "errors": recovery.errors})
+    else:
+        print(
+            f"Recovered {pluralize(len(recovery.exposures), 'exposure')} and {pluralize(len(recovery.calibs), 'calib')}."
         )
-    return lines
+        if recovery.calibs:
+            print("The calibs are withdrawn. Use `rapid calib certify` for those that are to be applied again.")
+    return recovery.errors
+
+
+def _adopt(cleaner: "Cleanup", *, as_json: bool) -> list[str]:
+    from rapid.stores.retention.recovery import adopt_night
+
+    n_adopted = sum(adopt_night(cleaner.index_night(day_obs), cleaner.ledger) for day_obs in cleaner.list_nights())
+    if as_json:
+        print_json({"n_adopted": n_adopted})
+    else:
+        print(f"Adopted {pluralize(n_adopted, 'file')}. Nothing was deleted.")
+    return []

@@ -2,7 +2,6 @@
 
 from contextlib import closing
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
@@ -40,7 +39,9 @@ def read_disk_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
 
 
 def _make_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
-    if "://" not in settings.results and not Path(settings.results).exists():
+    from rapid.stores.results.engine import is_missing_database
+
+    if is_missing_database(settings.results):
         return []
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera

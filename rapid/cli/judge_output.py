@@ -12,7 +12,8 @@ from typing import Any
 
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
-from rapid.base.text.plain_text import get_raw_stdout, one_line, spreadsheet_safe_cell
+from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
+from rapid.cli.file_lists import FileList, as_operand
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
 from rapid.system.standalone.exposures import FileProblem
@@ -56,7 +57,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     ]
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     return {
-        "file": str(judged_exposure.files[0]),
+        "file": as_operand(judged_exposure.files[0]),
         "grade": verdict.judgement.value,
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
         "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
@@ -70,7 +71,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "filter": summary.metadata.physical_filter,
         "exposure_time_s": summary.metadata.exposure_time_s,
         "n_files": len(judged_exposure.files),
-        "files": [str(path) for path in judged_exposure.files],
+        "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
         "verdict": verdict.model_dump(mode="json"),
         "error": None,
@@ -81,12 +82,12 @@ def describe_problem(problem: FileProblem) -> Row:
     """Return the row of a file that was not judged."""
     message = _escape_invalid_utf8(problem.message)
     return dict.fromkeys(COLUMNS) | {
-        "file": _escape_invalid_utf8(problem.path),
+        "file": _escape_invalid_utf8(as_operand(problem.path)),
         "grade": ERROR_GRADE if problem.is_error else SKIPPED_GRADE,
         "cause": message,
         "action": "",
         "n_files": 1,
-        "files": [_escape_invalid_utf8(problem.path)],
+        "files": [_escape_invalid_utf8(as_operand(problem.path))],
         "calibs": [],
         "verdict": None,
         "error": {"code": problem.code, "message": message},
@@ -144,14 +145,14 @@ class TableOutput(GradeOutput):
         super().__init__(sky_only=sky_only)
         exposures = (exposure.files for camera in cameras for exposure in camera.exposures)
         names = [self._format_name(files[0], len(files)) for files in exposures] or [
-            str(problem.path) for problem in problems
+            as_operand(problem.path) for problem in problems
         ]
         self._file_column_width = max(len(name) for name in ("File", *names))
         self._print_line("File", "Grade", "FWHM", "Cause and action")
 
     @staticmethod
     def _format_name(path: Path | str, n_files: int) -> str:
-        return one_line(path) + (f" (+{n_files - 1})" if n_files > 1 else "")
+        return one_line(as_operand(path)) + (f" (+{n_files - 1})" if n_files > 1 else "")
 
     def _print_line(self, file: str, grade: str, fwhm: str, text: str) -> None:
         print(f"{file:{self._file_column_width}}  {grade:11}  {fwhm:>8}  {one_line(text)}".rstrip())
@@ -204,22 +205,15 @@ class KeptFilesOutput(GradeOutput):
 
     def __init__(self, *, terminator: bytes, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
-        self._terminator = terminator
-        self._has_unprintable_name = False
+        self._file_list = FileList(null=terminator == b"\0")
 
     @property
     def has_errors(self) -> bool:
         """Whether a file could not be judged, or its name could not be printed because it contains the terminator."""
-        return super().has_errors or self._has_unprintable_name
+        return super().has_errors or not self._file_list.is_complete
 
     def _print(self, row: Row) -> None:
         if row["grade"] not in {*KEPT_GRADES, Judgement.BAD}:
             print_note(f"{row['file']} is left out of the files to keep ({_grade_title(row['grade'])}): {row['cause']}")
         for name in row["files"] if row["grade"] in KEPT_GRADES else ():
-            if self._terminator in os.fsencode(name):
-                self._has_unprintable_name = True
-                print_note(f"{name} is worth keeping, but its name contains a line break; use --null")
-            elif sys.stdout.isatty():
-                print(one_line(name))
-            else:
-                get_raw_stdout().buffer.write(os.fsencode(name) + self._terminator)
+            self._file_list.add(name)

@@ -10,8 +10,8 @@ from typing import Annotated
 
 import typer
 
-from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.cli.file_lists import FileList, NullOption
 from rapid.cli.night_choice import OptionalDayObs, find_newest_night
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path
 from rapid.cli.output import print_json
@@ -36,6 +36,7 @@ def keep(
     link: Annotated[
         Path | None, typer.Option(parser=parse_path, help="Create symbolic links to the raws in this folder.")
     ] = None,
+    null: NullOption = False,
     as_json: AsJson = False,
     camera: CameraName = None,
     data: DataFolderOption = None,
@@ -46,6 +47,8 @@ def keep(
     """
     from rapid.stores.nightlog.keepers import graded_exposures, list_raw_files
 
+    if null and as_json:
+        raise typer.BadParameter("choose only one of --null and --json")
     kept_grades = {grade.value for grade in grades or (Grade.GOOD, Grade.USABLE)}
     with Stores(camera, data=data) as stores:
         camera_name = stores.camera.name
@@ -55,7 +58,9 @@ def keep(
         exposures = graded_exposures(stores.results, camera_name, day_obs or find_newest_night(stores))
         files_by_kept_exposure = {
             exposure: [
-                _find_current_path(uri) for uri in list_raw_files(stores.results, camera_name, exposure.exposure_id)
+                _find_current_path(uri)
+                for uri in list_raw_files(stores.results, camera_name, exposure.exposure_id)
+                if uri
             ]
             for exposure in exposures
             if exposure.grade.value in kept_grades
@@ -63,13 +68,18 @@ def keep(
     files = [file for exposure_files in files_by_kept_exposure.values() for file in exposure_files]
     if link is not None:
         link_files(files, link)
+    file_list = FileList(null=null)
     if as_json:
         print_json(
             [{**vars(exposure), "files": exposure_files} for exposure, exposure_files in files_by_kept_exposure.items()]
         )
     else:
         for file in files:
-            print(file if file.isprintable() else one_line(file))
+            file_list.add(file)
+    if missing_files := [file for file in files if "://" not in file and not Path(file).exists()]:
+        print(
+            f"rapid: cannot find {pluralize(len(missing_files), 'raw')}, such as {missing_files[0]!r}", file=sys.stderr
+        )
     omitted_grade_counts = Counter(
         exposure.grade.word for exposure in exposures if exposure not in files_by_kept_exposure
     )
@@ -78,6 +88,8 @@ def keep(
         f"rapid: {len(files_by_kept_exposure)} of {pluralize(len(exposures), 'sky exposure')} kept{omitted_note}",
         file=sys.stderr,
     )
+    if not file_list.is_complete:
+        raise typer.Exit(1)
 
 
 def _find_current_path(uri: str) -> str:

@@ -2,7 +2,6 @@
 
 import contextlib
 from datetime import UTC, datetime
-from pathlib import Path
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
@@ -20,7 +19,9 @@ def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
 
 
 def _read_alerts(results_url: str, camera: str) -> list[str] | None:
-    if "://" not in results_url and not Path(results_url).exists():
+    from rapid.stores.results.engine import is_missing_database
+
+    if is_missing_database(results_url):
         return None
     from rapid.stores.alerts.store import AlertStore
     from rapid.stores.results.store import open_results

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self
 
-from rapid.errors import ConfigurationError, RapidError
+from rapid.errors import RapidError
 
 if TYPE_CHECKING:
     from rapid.board.dispatch.board import JobQueue
@@ -47,14 +47,11 @@ class Stores:
     @cached_property
     def results(self) -> "ResultsStore":
         """The results store. A missing store is an error, because a new one would be empty and no role would read it."""
+        from rapid.stores.results.engine import check_database_exists
         from rapid.stores.results.store import open_results
 
-        location = self.settings.results
-        if "://" not in location and not Path(location).exists():
-            raise ConfigurationError(
-                "data", f"there is no results store at {location}; give --data, or RAPID_RESULTS_URL"
-            )
-        store = open_results(location)
+        check_database_exists(self.settings.results)
+        store = open_results(self.settings.results)
         weakref.finalize(self, store.close)  # many commands end without closing it
         return store
 

@@ -63,6 +63,7 @@ from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.retention.ledger import RecordingStore
 
 log = structlog.get_logger()
 
@@ -91,7 +92,7 @@ class PlotMaker:
 
     def __init__(self, results: ResultsStore, products: ProductsStore) -> None:
         self._results = results
-        self._products = products
+        self._products = RecordingStore(products, results.engine)
         self._frames = FrameStore()
 
     def run(self, task: PlotTask | NightTask) -> dict[str, str]:

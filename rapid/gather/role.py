@@ -43,6 +43,7 @@ from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import summarise_provenance
 from rapid.stores.results.store import ResultsStore
+from rapid.stores.retention.ledger import RecordingStore
 
 log = structlog.get_logger()
 
@@ -241,7 +242,7 @@ class SummaryMaker:
         draws_mosaics: bool = True,
     ) -> None:
         self._results = results
-        self._products = products
+        self._products = RecordingStore(products, results.engine)
         self._steps = steps
         self._requirements = requirements
         self._draws_mosaics = draws_mosaics

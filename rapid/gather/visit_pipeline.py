@@ -13,6 +13,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from rapid.stores.retention.ledger import FileLedger
 
 NOTE_METRIC = "visit_pipeline_note"
 """Name of the metric that reports a failed task and its error."""
@@ -40,7 +41,7 @@ class VisitPipelineStep:
         self._slots = asyncio.Semaphore(MAX_PENDING_EXPOSURES)
         self._process_lock = asyncio.Lock()
 
-    def __call__(self, summary: ExposureSummary, _results: ResultsStore, _products: ProductsStore) -> None:
+    def __call__(self, summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
         """Add the pipeline's metrics, tables and plots to a summary, or a note with the reason for a failure."""
         pipeline = default_pipeline_registry().get(summary.pipeline)
         if pipeline is None or not summary.n_finished:
@@ -52,6 +53,8 @@ class VisitPipelineStep:
                 response = asyncio.run_coroutine_threadsafe(call, self._loop).result()
                 summary.metrics |= response["metrics"]
                 summary.products |= response.get("products", {})
+                if keys := response.get("products"):
+                    FileLedger(results.engine, products).record_stored(keys.values())
 
     async def _run_task(self, request: str, timeout_s: float) -> Any:
         if self._slots.locked():

@@ -3,8 +3,8 @@
 Those releases stored in Redis the time up to which each destination had all results, and kept unsent metrics in files.
 """
 
+import contextlib
 import re
-import shutil
 from datetime import timedelta
 from pathlib import Path
 
@@ -58,5 +58,11 @@ class LegacyQueues:
         return [(int(exposure), pipeline, run) for exposure, pipeline, run in names]
 
     def forget(self, destination: str) -> None:
-        """Remove the files, once their contents are in the ledger."""
-        shutil.rmtree(self._folder / destination, ignore_errors=True)
+        """Remove the files, once their contents are in the ledger. Any other file stays."""
+        folder = self._folder / destination
+        for queue in (folder / "waiting", folder / "dead"):
+            with contextlib.suppress(OSError):
+                for file in () if folder.is_symlink() or queue.is_symlink() else list(queue.glob("*.json")):
+                    if _SUMMARY_NAME.search(file.read_bytes().decode(errors="replace")):
+                        file.unlink()
+                queue.rmdir()

@@ -5,6 +5,7 @@ in both. The cameras that come with this package (the *packaged* ones) need neit
 """
 
 import atexit
+import contextlib
 import os
 import shutil
 import tempfile
@@ -26,11 +27,12 @@ REDIS_TIMEOUT_S = 3.0
 
 
 def save_definition(data: Path, camera: str) -> None:
-    """Save a copy of a camera's definition in the data folder. For a packaged camera, remove any old copy."""
+    """Save a copy of a camera's definition in the data folder. For a packaged camera, set any old file aside."""
     path = data / CAMERAS_FOLDER / f"{camera}.yaml"
     definition_yaml = portable_definition(camera)
     if not definition_yaml:
-        path.unlink(missing_ok=True)
+        with contextlib.suppress(FileNotFoundError):  # It may be a definition that the user has edited.
+            path.rename(path.with_suffix(f".unused-{path.stat().st_mtime_ns}"))
         return
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_suffix(".part")

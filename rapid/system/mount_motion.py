@@ -14,6 +14,7 @@ from rapid.stores.products.store import open_products
 from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from rapid.stores.retention.ledger import RecordingStore
 from rapid.system.settings import RoleSettings
 
 log = structlog.get_logger()
@@ -35,7 +36,7 @@ def make_mount_motion(
     if config is None:
         log.info("mount motion is not measured: set azimuth and elevation in RAPID_TELEMETRY", camera=camera)
         return ()
-    products, loop = open_products(settings.products), asyncio.get_running_loop()
+    products, loop = RecordingStore(open_products(settings.products), results.engine), asyncio.get_running_loop()
 
     def publish_summary(summary: ExposureSummary) -> None:
         put_summary(summary, products, read_stored=results.same_summary)

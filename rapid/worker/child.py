@@ -66,6 +66,7 @@ from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import CalibState, DetectorState, Provenance
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
 from rapid.worker.preloads import PreloadedVisits
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
@@ -165,6 +166,7 @@ class ChildWorker:
             os.environ["RAPID_TEMPLATES"] = str(settings.templates)
         self.products: ProductsStore = open_products(settings.products_url)
         self.results: ResultsStore = open_results(settings.results_url)
+        self._ledger = FileLedger(self.results.engine, self.products)
         self.calibs = CalibStore(settings.calibs_path, self.results)
         self._bad_exposures = BadExposureStore(self.results.engine)
         self._calib_cache = CalibCache(self.calibs, self.results)
@@ -285,25 +287,25 @@ class ChildWorker:
 
     def _write_products(self, run: PipelineRun) -> None:
         frame, result = run.frame, run.result
+        written: dict[str, bytes] = {}
+
+        def put(kind: str, extension: str, data: bytes, content_type: str) -> None:
+            key = detector_key(result, kind=kind, extension=extension)
+            self.products.put(key, data, content_type=content_type)
+            result.products[kind], written[key] = key, data
+
         if frame.binned is not None:
-            key = detector_key(result, kind="binned", extension="fits")
-            self.products.put(key, write_binned_fits(run), content_type="application/fits")
-            result.products["binned"] = key
+            put("binned", "fits", write_binned_fits(run), "application/fits")
         for name, table in frame.tables.items():
-            key = detector_key(result, kind=name, extension="json")
-            self.products.put(key, write_table_json(table), content_type="application/json")
-            result.products[name] = key
+            put(name, "json", write_table_json(table), "application/json")
         for name, file in frame.files.items():
-            key = detector_key(result, kind=name, extension=file.extension)
-            self.products.put(key, file.data, content_type=file.content_type)
-            result.products[name] = key
+            put(name, file.extension, file.data, file.content_type)
         if frame.tables or frame.files:
             # Tables and image files have no header for the provenance.
             kind = "provenance" if base_pipeline_name(result.pipeline) is None else "afterburner_provenance"
-            key = detector_key(result, kind=kind, extension="json")
             document = {**result.provenance.model_dump(mode="json"), "products": dict(result.products)}
-            self.products.put(key, json.dumps(document, sort_keys=True).encode(), content_type="application/json")
-            result.products[kind] = key
+            put(kind, "json", json.dumps(document, sort_keys=True).encode(), "application/json")
+        self._ledger.record_contents(written)
 
     def _find_excluded(self, camera: Camera, begin_tai: datetime | None) -> ExcludedComponents:
         """Return the amps and detectors that are excluded from processing in an exposure. The head uses the same rule."""

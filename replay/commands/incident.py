@@ -35,6 +35,7 @@ def incident(
     Example: rapid replay incident prompt.2026112000017.quicklook.094 --raws raws --out bug.zip
     """
     from rapid.definitions.camera.store import portable_definition
+    from rapid.stores.results.engine import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings
@@ -45,6 +46,8 @@ def incident(
 
     overrides = {"camera": camera, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, **overrides)
+    if settings.results_url:
+        check_database_exists(settings.results_url)
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     camera_definition = load_and_register_camera(settings.camera)

@@ -55,6 +55,7 @@ def record(
     Example: rapid replay record --from-results 20261120 --raws night/raws --data data --out n.zip
     """
     from rapid.definitions.camera.store import portable_definition
+    from rapid.stores.results.engine import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings
@@ -62,6 +63,8 @@ def record(
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, **overrides)
+    if settings.results_url:
+        check_database_exists(settings.results_url)
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     if truth is not None and not truth.is_dir():

@@ -1,11 +1,13 @@
 """Products in a directory."""
 
 import errno
+import hashlib
 import os
 import secrets
+import stat
 import tempfile
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -103,6 +105,12 @@ def _umask() -> int:
     return 0o022
 
 
+def _describe_file(key: str, status: os.stat_result) -> StoredFile:
+    revision = f"{status.st_ino} {status.st_size} {status.st_mtime_ns} {status.st_ctime_ns}"
+    modified_at = datetime.fromtimestamp(status.st_mtime, UTC)
+    return StoredFile(key, status.st_size, modified_at, revision, is_link=stat.S_ISLNK(status.st_mode))
+
+
 class DirectoryStore:
     """Products as files under one folder.
 
@@ -183,30 +191,83 @@ class DirectoryStore:
         except OSError as error:
             raise StoreError(f"cannot delete {key}: {error.strerror}", key=key, errno=error.errno) from error
 
-    def list_files(self, folder: str) -> Iterator[StoredFile]:
-        """Yield all files below a folder in any order, with those of unfinished writes. Links are left out."""
+    def list_folders(self, folder: str) -> Iterator[str]:
+        """Yield the names of the folders in a folder, and of the links in it."""
+        return (entry.name for entry in self._scan(folder) if entry.is_symlink() or entry.is_dir())
+
+    def _scan(self, folder: str) -> Iterator[os.DirEntry[str]]:
         try:
-            with os.scandir(self.root / check_key(folder.removesuffix("/"))) as listing:
-                entries = [entry for entry in listing if not entry.is_symlink()]
+            with os.scandir(self.root / folder) as entries:
+                yield from tuple(entries)
         except (FileNotFoundError, NotADirectoryError):
             return
         except OSError as error:
             raise StoreError(f"cannot list {folder}: {error.strerror}", key=folder, errno=error.errno) from error
-        for entry in entries:
-            key = f"{folder.removesuffix('/')}/{entry.name}"
-            if entry.is_dir():
-                yield from self.list_files(key) if is_safe_key(key) else ()
-            elif is_safe_key(key) or entry.name.startswith(TEMPORARY_PREFIX):
-                with suppress(FileNotFoundError):
-                    file_stat = entry.stat()
-                    yield StoredFile(key, file_stat.st_size, datetime.fromtimestamp(file_stat.st_mtime, UTC))
 
-    def delete_file(self, file: StoredFile) -> None:
-        """Remove a file that `list_files` has returned; no error if it no longer exists."""
+    def list_files(self, folder: str) -> Iterator[StoredFile]:
+        """Yield all files below a folder in any order. If a link leads to that folder, only the link is yielded."""
+        parts = check_key(folder.removesuffix("/")).split("/")
+        for key in ("/".join(parts[: n_parts + 1]) for n_parts in range(len(parts))):
+            with suppress(OSError):  # The listing reports a folder that cannot be read.
+                if (file := _describe_file(key, self._path(key).lstat())).is_link:
+                    return iter((file,))
+        return self._list_below("/".join(parts))
+
+    def _list_below(self, folder: str) -> Iterator[StoredFile]:
+        for entry in self._scan(folder):
+            key = f"{folder}/{entry.name}"
+            try:
+                status = entry.stat(follow_symlinks=False)
+            except FileNotFoundError:
+                continue
+            except OSError as error:
+                raise StoreError(f"cannot list {key}: {error.strerror}", key=key, errno=error.errno) from error
+            if stat.S_ISDIR(status.st_mode):
+                yield from self._list_below(key)
+            elif stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
+                yield _describe_file(key, status)
+
+    def has_checksum(self, file: StoredFile, algorithm: str, checksum: str) -> bool:
+        """Return whether a listed file has a checksum."""
         try:
-            self._path(file.key).unlink(missing_ok=True)
+            with self._path(file.key).open("rb") as stream:
+                digest = hashlib.file_digest(stream, lambda: hashlib.new(algorithm, usedforsecurity=False))
+        except FileNotFoundError as error:
+            raise NotFoundError("product", file.key) from error
         except OSError as error:
+            raise StoreError(f"cannot read {file.key}: {error.strerror}", key=file.key, errno=error.errno) from error
+        return digest.hexdigest() == checksum
+
+    def delete_file(self, file: StoredFile) -> bool:
+        """Remove a listed file, unless it has been changed, or moved behind a link, since it was listed."""
+        try:
+            with self._open_folder_of(file.key) as folder:
+                status = os.stat(file.name, dir_fd=folder, follow_symlinks=False)
+                if file.is_link or _describe_file(file.key, status) != file:
+                    return False
+                os.unlink(file.name, dir_fd=folder)
+        except OSError as error:
+            if error.errno in {errno.ENOENT, errno.ENOTDIR, errno.ELOOP}:
+                return False
             raise StoreError(f"cannot delete {file.key}: {error.strerror}", key=file.key, errno=error.errno) from error
+        return True
+
+    @contextmanager
+    def _open_folder_of(self, key: str) -> Iterator[int]:
+        """Open the folder of a file without following any link below the root."""
+        descriptor = os.open(self.root, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            for name in key.split("/")[:-1]:
+                parent = descriptor
+                descriptor = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=parent)
+                os.close(parent)
+            yield descriptor
+        finally:
+            os.close(descriptor)
+
+    def locate(self, key: str) -> str:
+        """Return the absolute path of a listed file."""
+        return str(self._path(key))
 
     def url(self, key: str) -> str:
         """Return a product's location as a ``file:`` URL."""

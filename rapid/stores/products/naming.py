@@ -19,6 +19,11 @@ MAX_KEY_PART_BYTES = 200
 TEMPORARY_PREFIX = ".put-"
 """Prefix of the name of a file that is being written. No key starts with a dot, so it is never taken for a product."""
 
+PRODUCT_HASH = "md5"
+"""The checksum by which a product is recognised again. Buckets list it as the ETag, so they need no download for it."""
+
+_TEMPORARY_NAME = re.compile(re.escape(TEMPORARY_PREFIX) + r"([0-9a-f]{16}|[a-z0-9_]{8})")
+"""The two forms of temporary names that `rapid.stores.products.directory.write_atomically` makes."""
 _VALID_KEY_PART = re.compile(r"[A-Za-z0-9_~+=@-][A-Za-z0-9_.~+=@-]*")
 _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9_~+=@-]+")
 
@@ -48,11 +53,26 @@ class SummaryKeyFields(Protocol):
 
 
 class StoredFile(NamedTuple):
-    """A file in a store, with the time of its last change in UTC."""
+    """A file in a store, with the time of its last change in UTC.
+
+    Attributes
+    ----------
+    key
+        Its path below the store's root. A user's file may have any name, so this need not be a valid key.
+    revision
+        A text that changes whenever the file is written or replaced.
+    """
 
     key: str
     size_bytes: int
     modified_at: datetime
+    revision: str = ""
+    is_link: bool = False
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether it has the name of one of our unfinished writes."""
+        return is_safe_key(self.key.rpartition("/")[0]) and _TEMPORARY_NAME.fullmatch(self.name) is not None
 
     @property
     def name(self) -> str:

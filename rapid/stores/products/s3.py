@@ -7,6 +7,7 @@ A store is written ``s3://bucket/prefix?endpoint_url=http://host:9000&profile=NA
 files, pod identity); URLs must not contain them, because logs and process lists show URLs.
 """
 
+import hashlib
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -19,7 +20,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
-from rapid.stores.products.naming import StoredFile, check_key, is_safe_key
+from rapid.stores.products.naming import PRODUCT_HASH, StoredFile, check_key, is_safe_key
 
 if TYPE_CHECKING:
     import boto3
@@ -268,22 +269,45 @@ class S3Store:
         """Yield the keys that start with a prefix, in order."""
         return (file.key for file in self._list_objects(prefix))
 
+    def list_folders(self, folder: str) -> Iterator[str]:
+        """Yield the names of the folders in a folder."""
+        for page in self._list_pages(f"{folder}/", Delimiter="/"):
+            yield from (entry["Prefix"].split("/")[-2] for entry in page.get("CommonPrefixes", ()))
+
     def list_files(self, folder: str) -> Iterator[StoredFile]:
-        """Yield all objects below a folder."""
-        return (file for file in self._list_objects(f"{folder.removesuffix('/')}/") if is_safe_key(file.key))
+        """Yield all objects below a folder, except the markers that some tools make for folders."""
+        return (file for file in self._list_objects(f"{folder.removesuffix('/')}/") if file.name)
 
     def _list_objects(self, prefix: str) -> Iterator[StoredFile]:
+        for page in self._list_pages(prefix):
+            for entry in page.get("Contents", ()):
+                key = entry["Key"].removeprefix(self._prefix)
+                yield StoredFile(key, entry["Size"], entry["LastModified"], entry.get("ETag", "").strip('"'))
+
+    def _list_pages(self, prefix: str, **options: str) -> Iterator[Any]:
         pages = self._s3.get_paginator("list_objects_v2")
         try:
-            for page in pages.paginate(Bucket=self.place.bucket, Prefix=self._prefix + prefix):
-                for entry in page.get("Contents", ()):
-                    yield StoredFile(entry["Key"].removeprefix(self._prefix), entry["Size"], entry["LastModified"])
+            yield from pages.paginate(Bucket=self.place.bucket, Prefix=self._prefix + prefix, **options)
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="products", key=prefix) from error
 
-    def delete_file(self, file: StoredFile) -> None:
-        """Remove an object that `list_files` has returned; no error if it no longer exists."""
+    def has_checksum(self, file: StoredFile, algorithm: str, checksum: str) -> bool:
+        """Return whether a listed object has a checksum. It is downloaded only if its ETag is not that checksum."""
+        if algorithm == PRODUCT_HASH and file.revision == checksum:
+            return True
+        return hashlib.new(algorithm, self.get(file.key), usedforsecurity=False).hexdigest() == checksum
+
+    def delete_file(self, file: StoredFile) -> bool:
+        """Remove a listed object, unless it has been written again since it was listed."""
+        # Many servers ignore or refuse a condition on DELETE, so the object is listed once more.
+        if next(self._list_objects(file.key), None) != file:
+            return False
         self.delete(file.key)
+        return True
+
+    def locate(self, key: str) -> str:
+        """Return the URI of a listed object."""
+        return self.place.uri(self._prefix + key)
 
     def delete(self, key: str) -> None:
         """Remove a product; no error if it does not exist."""

@@ -59,12 +59,24 @@ class ProductsStore(Protocol):
 class ListableStore(ProductsStore, Protocol):
     """A products store that also gives the sizes and ages of its files, for the cleanup."""
 
-    def list_files(self, folder: str) -> Iterator[StoredFile]:
-        """Yield all files below a folder with their sizes and ages, including the remnants of interrupted writes."""
+    def list_folders(self, folder: str) -> Iterator[str]:
+        """Yield the names of the folders in a folder, and of the links in it."""
         ...
 
-    def delete_file(self, file: StoredFile) -> None:
-        """Remove a file that `list_files` has returned; no error if it no longer exists."""
+    def list_files(self, folder: str) -> Iterator[StoredFile]:
+        """Yield all files below a folder, whatever their names. A link is yielded as such, and never followed."""
+        ...
+
+    def has_checksum(self, file: StoredFile, algorithm: str, checksum: str) -> bool:
+        """Return whether a listed file has a checksum. Raises `NotFoundError` if it no longer exists."""
+        ...
+
+    def delete_file(self, file: StoredFile) -> bool:
+        """Remove a listed file, and return True; False if it has been changed or removed since it was listed."""
+        ...
+
+    def locate(self, key: str) -> str:
+        """Return the path or the URI of a listed file, or of the root for an empty key."""
         ...
 
 

@@ -1,33 +1,85 @@
 """Find the calib files that can be deleted: superseded calibs that nothing needs, and caches of earlier releases."""
 
+import re
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.stores.products.naming import TEMPORARY_PREFIX, StoredFile
+from rapid.errors import NotFoundError, StoreError
+from rapid.stores.products.naming import StoredFile
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.sql import SqlStore
+from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 
-CACHE_SUFFIXES = (".image.npy", ".variance.npy")
+_CACHE_ENDING = re.compile(r"\.(image|variance)\.npy$")
 """Endings of the uncompressed copies that earlier releases keep beside each calib, and make again if they need them."""
+CALIB_NAME = re.compile(r"[0-9]{8}T[0-9]{6}-[0-9a-f]{12}\.fits")
 
 
-def is_cache(file: StoredFile, calib_keys: set[str]) -> bool:
-    """Return whether a file in the calib store is a rebuildable copy."""
-    return file.key.endswith(CACHE_SUFFIXES) and f"{file.key.rsplit('.', 2)[0]}.fits" in calib_keys
+def survey_calibs(
+    survey: Survey,
+    files: Sequence[StoredFile],
+    registered: Mapping[str, str],
+    superseded: Collection[str],
+    *,
+    newest: datetime,
+) -> None:
+    """Sort the files of the calib store into a survey.
+
+    That no result used a calib is known only if the results store is complete. So no calib is deleted while there are
+    summaries or calibs that it does not know: they were lost in a restore, or belong to another installation.
+
+    Parameters
+    ----------
+    registered
+        The checksum of each calib in the registry, by path.
+    superseded
+        The paths of the calibs whose retention period has passed.
+    newest
+        Files that were written after this time are kept for now.
+    """
+    paths = {file.key for file in files if not file.is_link}
+    survey.lacks_rows |= any(file.key not in registered and CALIB_NAME.fullmatch(file.name) for file in files)
+    for file in files:
+        is_recent, calib_path = file.modified_at > newest, _CACHE_ENDING.sub(".fits", file.key)
+        if file.is_link:
+            survey.keep(file, KeepReason.LINK)
+        elif file.is_temporary:
+            survey.expire(file, FileCategory.ORPHANS, is_recent=is_recent)
+        elif calib_path not in registered or calib_path not in paths:
+            survey.keep(file, KeepReason.UNKNOWN)
+        elif calib_path != file.key:
+            survey.expire(file, FileCategory.CACHES, is_recent=is_recent)
+        elif file.key in superseded and survey.lacks_rows:
+            survey.keep(file, KeepReason.PERHAPS_USED)
+        elif file.key in superseded:
+            _check_superseded(survey, file, registered[file.key], is_recent=is_recent)
 
 
-def is_unfinished(file: StoredFile) -> bool:
-    """Return whether a file is the remnant of an interrupted write."""
-    return file.name.startswith(TEMPORARY_PREFIX)
+def _check_superseded(survey: Survey, file: StoredFile, sha256: str, *, is_recent: bool) -> None:
+    try:
+        if is_recent or survey.store.has_checksum(file, "sha256", sha256):
+            survey.expire(file, FileCategory.SUPERSEDED_CALIBS, is_recent=is_recent)
+        else:
+            survey.keep(file, KeepReason.CHANGED)
+    except NotFoundError:
+        return  # Another cleanup was faster.
+    except StoreError as error:
+        survey.add_error(error)
 
 
 class CalibUsage(SqlStore):
     """Queries about which calibs are still needed."""
+
+    def list_files(self, camera: str) -> dict[str, str]:
+        """Return the checksum of each of a camera's calibs, by the path of its file."""
+        calib = schema.calib.c
+        statement = sa.select(*(calib.document[name].as_string().label(name) for name in ("path", "sha256")))
+        return {row.path: row.sha256 for row in self._fetch(statement.where(calib.camera == camera))}
 
     def find_superseded(self, camera: str, *, keep: timedelta, now: datetime) -> dict[str, list[str]]:
         """Return the ids of the calibs that have been out of use for longer than ``keep``, by the path of their file.
@@ -40,7 +92,7 @@ class CalibUsage(SqlStore):
         cutoff = now.replace(tzinfo=None) - keep
         series = defaultdict(list)
         for calib in calibs:
-            series[calib.detector, calib.kind, calib.physical_filter].append(calib)
+            series[calib.detector, calib.kind, calib.physical_filter, calib.rotator_deg, calib.row_order].append(calib)
         unneeded = {
             calib.calib_id
             for series_calibs in series.values()
@@ -75,6 +127,8 @@ class CalibUsage(SqlStore):
             calib.valid_to,
             calib.document["path"].as_string().label("path"),
             calib.document["retired_at"].as_string().label("retired_at"),
+            calib.document["conditions", "rotator_deg"].as_string().label("rotator_deg"),
+            calib.document["conditions", "row_order"].as_string().label("row_order"),
             last_change.scalar_subquery().label("changed_at"),
             sa.exists().where(name.calib_id == calib.calib_id, use.calib == name.id).label("is_used"),
             calib.created_at,
@@ -92,7 +146,7 @@ class CalibUsage(SqlStore):
 
 
 def _select_out_of_use(series: Iterable[sa.Row[Any]], cutoff: datetime) -> list[sa.Row[Any]]:
-    """Return those calibs of one detector, kind and filter that no new exposure could have used since the deadline."""
+    """Return those calibs of one detector, kind, filter and set-up that no new exposure could have used since the deadline."""
     out_of_use, is_replaced = [], False
     for calib in series:
         # A killed cleanup may have retired a calib without deleting its file. That change starts no new period.

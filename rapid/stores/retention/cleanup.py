@@ -1,14 +1,18 @@
 """Find and delete the files that the retention policy no longer keeps.
 
-A cleanup keeps no state. Each file is deleted separately, so a cleanup that is killed leaves the stores consistent, and
-the next cleanup deletes the remaining files.
+A cleanup keeps no state. Each file is deleted separately, after its deletion has been recorded, so a cleanup that is
+killed leaves the stores consistent, and the next cleanup deletes the remaining files.
 """
 
-from collections.abc import Iterator
+import errno
+import socket
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from pathlib import Path
+
+import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
@@ -16,14 +20,18 @@ from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import ListableStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.retention.calibs import CalibUsage, is_cache, is_unfinished
-from rapid.stores.retention.models import DeletableFiles, FileCategory, RetentionPolicy
-from rapid.stores.retention.products import SummaryCounter, find_deletable_products, list_expired_categories
+from rapid.stores.retention.calibs import CalibUsage, survey_calibs
+from rapid.stores.retention.history import DeletionHistory, DeletionRecord
+from rapid.stores.retention.ledger import FileLedger
+from rapid.stores.retention.models import MAX_FAILURES, DeletableFiles, FileCategory, RetentionPolicy, Survey
+from rapid.stores.retention.night import NightIndex, SummaryCounter, survey_night
+from rapid.stores.retention.products import list_expired_categories, parse_night_folder
+
+log = structlog.get_logger()
 
 N_THREADS = 8
-"""Number of files that are deleted at a time. A bucket takes one request for each."""
-MAX_FAILURES = 2 * N_THREADS
-"""Number of failures after which the rest of a batch is not tried, because the store is then read-only or down."""
+"""Number of files that are deleted at a time. A bucket takes two requests for each."""
+MAX_FILES_PER_RECORD = 2000
 
 
 @dataclass(frozen=True)
@@ -42,44 +50,49 @@ class Cleanup:
     ) -> None:
         self.camera, self.policy = camera, policy
         self._results, self._products, self._calibs = results, products, calibs
+        self.ledger = FileLedger(results.engine, products)
+        self.history = DeletionHistory(products, camera.name)
 
     def list_nights(self) -> list[int]:
-        """Return the nights that have summaries, oldest first."""
-        return sorted(day_obs for day_obs, _ in self._results.nights(self.camera.name))
+        """Return the nights that have a folder in the products store, oldest first."""
+        return sorted(filter(None, map(parse_night_folder, self._products.list_folders(self.camera.name))))
 
-    def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[FileCategory], int]:
-        """Return a night's expired categories and its number of summaries. A change calls for a new cleanup."""
+    def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[FileCategory], int, int]:
+        """Return a night's expired categories and its numbers of summaries and files. A change calls for a new cleanup."""
         expired = list_expired_categories(self.policy, day_obs, self.camera.day_obs_at(now))
-        return expired, SummaryCounter(self._results.engine).count(self.camera.name, day_obs)
+        n_summaries = SummaryCounter(self._results.engine).count(self.camera.name, day_obs)
+        return expired, n_summaries, self.ledger.count(self.camera.name, day_obs) if expired else 0
 
-    def find_all(self, now: datetime) -> Iterator[DeletableFiles]:
-        """Yield everything that can be deleted, one night at a time."""
+    def index_night(self, day_obs: int) -> NightIndex:
+        """List the files and rows of a night."""
+        return NightIndex(self._results.engine, self._products, self.camera, day_obs)
+
+    def survey_all(self, now: datetime) -> Iterator[Survey]:
+        """Yield the survey of each night, and then that of the calibs."""
+        lacks_rows = False
         for day_obs in self.list_nights():
-            yield from self.find_in_night(day_obs, now)
-        yield from self.find_among_calibs(now)
+            survey = self.survey_night(day_obs, now)
+            lacks_rows |= survey.lacks_rows
+            yield survey
+        yield self.survey_calibs(now, lacks_rows=lacks_rows)
 
-    def find_in_night(self, day_obs: int, now: datetime) -> list[DeletableFiles]:
-        """Return the products of a night that can be deleted."""
-        return find_deletable_products(self._products, self._results.engine, self.camera, day_obs, self.policy, now=now)
+    def survey_night(self, day_obs: int, now: datetime) -> Survey:
+        """Return what can be deleted among the products of a night. A night that cannot be read fails alone."""
+        try:
+            return survey_night(self.index_night(day_obs), self.policy, now=now)
+        except StoreError as error:
+            return Survey(self._products, day_obs, errors=[error.message], lacks_rows=True)
 
-    def find_among_calibs(self, now: datetime) -> list[DeletableFiles]:
-        """Return the files in the calib store that can be deleted."""
+    def survey_calibs(self, now: datetime, *, lacks_rows: bool) -> Survey:
+        """Return what can be deleted in the calib store. ``lacks_rows`` is true if that of any night's survey was."""
         if not self._calibs.is_dir():
-            return []
+            return Survey(self._products)
         store = DirectoryStore(self._calibs)
-        files, superseded = list(store.list_files(f"{self.camera.name}/")), self._find_superseded(now)
-        calib_keys = {file.key for file in files}
-        selected = {
-            FileCategory.SUPERSEDED_CALIBS: [file for file in files if file.key in superseded],
-            FileCategory.ORPHANS: [file for file in files if is_unfinished(file)],
-            FileCategory.CACHES: [file for file in files if is_cache(file, calib_keys)],
-        }
-        batches = []
-        for category, candidates in selected.items():
-            old_files = tuple(file for file in candidates if now - file.modified_at >= self.policy.min_age)
-            if candidates:
-                batches.append(DeletableFiles(category, store, old_files, n_recent=len(candidates) - len(old_files)))
-        return batches
+        files = list(store.list_files(f"{self.camera.name}/"))
+        registered = CalibUsage(self._results.engine).list_files(self.camera.name)
+        survey = Survey(store, lacks_rows=lacks_rows)
+        survey_calibs(survey, files, registered, self._find_superseded(now), newest=now - self.policy.min_age)
+        return survey
 
     def _find_superseded(self, now: datetime) -> dict[str, list[str]]:
         days = self.policy.days.get(FileCategory.SUPERSEDED_CALIBS)
@@ -87,26 +100,48 @@ class Cleanup:
             return {}
         return CalibUsage(self._results.engine).find_superseded(self.camera.name, keep=timedelta(days=days), now=now)
 
-    def delete(self, batch: DeletableFiles, now: datetime) -> DeletionResult:
-        """Delete the files of a batch. A file that cannot be deleted does not hold up the others."""
+    def delete(self, batch: DeletableFiles, now: datetime, *, author: str = "") -> DeletionResult:
+        """Delete and record the files of a batch, except those that have changed since the survey.
+
+        A file that cannot be deleted does not hold up the others. ``author`` defaults to the name of this host.
+        """
         if batch.category is FileCategory.SUPERSEDED_CALIBS:
             batch = self._retire_calibs(batch, now)
+        deleted: list[StoredFile] = []
         errors: list[str] = []
-
-        def delete_file(file: StoredFile) -> bool:
-            if len(errors) >= MAX_FAILURES:
-                return False
+        for start in range(0, len(batch.files), MAX_FILES_PER_RECORD):
+            files = batch.files[start : start + MAX_FILES_PER_RECORD]
+            record = DeletionRecord(
+                at=now,
+                author=author or socket.gethostname(),
+                category=batch.category.value,
+                retention_days=self.policy.days.get(batch.category),
+                store=batch.store.locate(""),
+                files={file.key: file.size_bytes for file in files},
+            )
+            key = self.history.make_key(now)
             try:
-                batch.store.delete_file(file)
+                self._record_intention(key, record)
+                gone = _delete_files(batch.store, files, errors)
+                deleted += gone
+                sizes = {file.key: file.size_bytes for file in gone}
+                self.history.put(key, record.model_copy(update={"files": sizes, "is_finished": True}))
+                self.ledger.forget(sizes if batch.day_obs else ())
             except StoreError as error:
                 errors.append(error.message)
-                return False
-            return True
+                break
+            if len(errors) >= MAX_FAILURES:
+                break
+        return DeletionResult(replace(batch, files=tuple(deleted)), tuple(errors))
 
-        with ThreadPoolExecutor(N_THREADS) as threads:
-            outcomes = list(threads.map(delete_file, batch.files))
-        deleted = tuple(file for file, is_deleted in zip(batch.files, outcomes, strict=True) if is_deleted)
-        return DeletionResult(replace(batch, files=deleted), tuple(errors))
+    def _record_intention(self, key: str, record: DeletionRecord) -> None:
+        """Record a deletion before it begins. On a full disk the log takes the record until there is room for it."""
+        try:
+            self.history.put(key, record)
+        except StoreError as error:
+            if error.facts.get("errno") not in {errno.ENOSPC, errno.EDQUOT}:
+                raise
+            log.warning("The disk is full, so this deletion is logged first", **record.model_dump(mode="json"))
 
     def _retire_calibs(self, batch: DeletableFiles, now: datetime) -> DeletableFiles:
         """Withdraw the calibs of a batch permanently, so that none is chosen for an exposure after its file is gone.
@@ -119,3 +154,20 @@ class Cleanup:
             for calib_id in superseded[file.key]:
                 self._results.retire_calib(self.camera.name, calib_id)
         return replace(batch, files=files)
+
+
+def _delete_files(store: ListableStore, files: Sequence[StoredFile], errors: list[str]) -> list[StoredFile]:
+    """Delete files, and return those that were deleted. Failures are added to ``errors``."""
+
+    def delete_file(file: StoredFile) -> bool:
+        if len(errors) >= MAX_FAILURES:
+            return False
+        try:
+            return store.delete_file(file)
+        except StoreError as error:
+            errors.append(error.message)
+            return False
+
+    with ThreadPoolExecutor(N_THREADS) as threads:
+        outcomes = list(threads.map(delete_file, files))
+    return [file for file, is_deleted in zip(files, outcomes, strict=True) if is_deleted]

@@ -1,15 +1,19 @@
 """The retention policy, and the files that it allows to be deleted."""
 
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
 
+from rapid.errors import StoreError
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import ListableStore
 
 MIN_AGE = timedelta(days=1)
 """Default age below which no product is deleted, because its summary may still be written or published."""
+MAX_FAILURES = 16
+"""Number of failures after which the remaining files are not tried, because the store is then read-only or down."""
 
 
 class FileCategory(StrEnum):
@@ -19,7 +23,7 @@ class FileCategory(StrEnum):
     STAR_LISTS = "star_lists"
     SUPERSEDED_CALIBS = "superseded_calibs"
     ORPHANS = "orphans"
-    """Remnants of interrupted writes, and products of results or summaries that were never stored."""
+    """Our own temporary files, which interrupted writes have left behind."""
 
     CACHES = "caches"
     """Uncompressed copies of calibs, which earlier releases made."""
@@ -32,7 +36,28 @@ class FileCategory(StrEnum):
     @property
     def label(self) -> str:
         """The name of the category as it is shown to users."""
-        return "orphaned files" if self is FileCategory.ORPHANS else self.value.replace("_", " ")
+        return "temporary files" if self is FileCategory.ORPHANS else self.value.replace("_", " ")
+
+
+class KeepReason(StrEnum):
+    """Why a file is reported and left alone."""
+
+    UNKNOWN = "unknown"
+    """The results store has no row for it."""
+
+    LINK = "links"
+
+    UNRECORDED = "unrecorded"
+    """It has expired, but the ledger has no entry for it."""
+
+    INHERITED = "inherited"
+    """It has expired, but its entry was made by the database of which this one is a copy."""
+
+    CHANGED = "changed"
+    """It has expired, but somebody else has written it or processed its exposure since we did."""
+
+    PERHAPS_USED = "perhaps_used"
+    """It is a superseded calib that no stored result used, but the results store is known to lack rows."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +85,7 @@ class DeletableFiles:
     day_obs
         The night of the files; None if they belong to no night.
     n_recent
-        Number of further files that are left for now, because they are younger than `RetentionPolicy.min_age`.
+        Number of further files that are left for now, because they were written too recently.
     """
 
     category: FileCategory
@@ -73,3 +98,50 @@ class DeletableFiles:
     def size_bytes(self) -> int:
         """The total size of the files."""
         return sum(file.size_bytes for file in self.files)
+
+
+@dataclass
+class Survey:
+    """The files of one night, or of the calib store, that can be deleted or that are reported.
+
+    Attributes
+    ----------
+    lacks_rows
+        Whether the results store may lack results or calibs that exist, as it does after a restore.
+    errors
+        Messages about the files that could not be checked. These files are kept.
+    """
+
+    store: ListableStore
+    day_obs: int | None = None
+    lacks_rows: bool = False
+    errors: list[str] = field(default_factory=list)
+    kept: defaultdict[KeepReason, list[StoredFile]] = field(default_factory=lambda: defaultdict(list))
+    _expired: defaultdict[FileCategory, list[StoredFile]] = field(default_factory=lambda: defaultdict(list))
+    _n_recent: Counter[FileCategory] = field(default_factory=Counter)
+
+    def expire(self, file: StoredFile, category: FileCategory, *, is_recent: bool) -> None:
+        """Add a file that can be deleted, or only count it if it was written too recently."""
+        if is_recent:
+            self._n_recent[category] += 1
+        else:
+            self._expired[category].append(file)
+
+    def keep(self, file: StoredFile, reason: KeepReason) -> None:
+        """Add a file to the report."""
+        self.kept[reason].append(file)
+
+    def add_error(self, error: StoreError) -> None:
+        """Note that a file could not be checked. Raises the error if there have been `MAX_FAILURES` already."""
+        if len(self.errors) >= MAX_FAILURES:
+            raise error
+        self.errors.append(error.message)
+
+    @property
+    def batches(self) -> list[DeletableFiles]:
+        """The files that can be deleted, by category."""
+        return [
+            DeletableFiles(category, self.store, tuple(self._expired[category]), self.day_obs, self._n_recent[category])
+            for category in FileCategory
+            if self._expired[category] or self._n_recent[category]
+        ]

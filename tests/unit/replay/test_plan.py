@@ -162,9 +162,10 @@ def test_a_demo_never_empties_a_folder_it_did_not_make(tmp_path):
         prepare_folder(tmp_path)
     fresh = tmp_path / "fresh"
     prepare_folder(fresh)
-    (fresh / "old").touch()
+    (fresh / "raws").mkdir()
+    (fresh / "notes.txt").touch()
     prepare_folder(fresh)
-    assert not (fresh / "old").exists()
+    assert ((fresh / "raws").exists(), (fresh / "notes.txt").exists()) == (False, True)
 
 
 def test_seeing_and_clouds_follow_their_history_and_focus_drifts():

@@ -1,5 +1,6 @@
-"""The cleanup deletes what has expired or belongs to nothing, and nothing else."""
+"""The cleanup deletes our own files when they have expired, and nothing else."""
 
+import errno
 import json
 import os
 import shutil
@@ -24,7 +25,8 @@ from rapid.stores.results.registry import CLEANUP_AUTHOR
 from rapid.stores.results.store import open_results
 from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import forecast_disks
-from rapid.stores.retention.models import FileCategory, RetentionPolicy
+from rapid.stores.retention.ledger import RecordingStore
+from rapid.stores.retention.models import FileCategory, KeepReason, RetentionPolicy
 from tests.support.paths import ROOT
 from tests.support.records import make_result, make_summary
 
@@ -47,9 +49,12 @@ def folder(tmp_path):
     return open_products(str(tmp_path / "products"))
 
 
-def store_exposure(results, products, day_obs, seq_num=1, *, size=10, **changes):
+def store_exposure(results, products, day_obs, seq_num=1, *, size=10, is_recorded=True, **changes):
     """Store an exposure with one product of each sort, and return their keys."""
-    result, summary = make_result(seq_num, day_obs=day_obs, **changes), make_summary(seq_num, day_obs=day_obs)
+    result, summary = (
+        make_result(seq_num, day_obs=day_obs, **changes),
+        make_summary(seq_num, day_obs=day_obs, run=changes.get("run", "prompt")),
+    )
     for kind, extension in (("binned", "fits"), ("stars", "json"), ("calibrated", "fits"), ("provenance", "json")):
         result.products[kind] = detector_key(result, kind=kind, extension=extension)
     for kind, extension in (("mosaic", "jpg"), ("mosaic_tiles", "zip"), ("visit_summary", "ecsv")):
@@ -57,7 +62,10 @@ def store_exposure(results, products, day_obs, seq_num=1, *, size=10, **changes)
     keys = result.products | summary.products | {"summary": summary_key(summary)}
     keys["movie"] = night_key("LSSTCam", day_obs, run="prompt", kind="movie", extension="mp4")
     for key in keys.values():
-        products.put(key, b"x" * size)
+        (RecordingStore(products, results.engine) if is_recorded else products).put(key, b"x" * size)
+    products.put(keys["summary"], summary.model_dump_json().encode())
+    provenance = result.provenance.model_dump(mode="json") | {"products": result.products}
+    products.put(keys["provenance"], json.dumps(provenance).encode())
     results.put_result(result)
     results.put_summary(summary)
     return keys
@@ -66,7 +74,18 @@ def store_exposure(results, products, day_obs, seq_num=1, *, size=10, **changes)
 def run_cleanup(results, products, tmp_path, policy, now=LATER):
     """Delete everything that a policy allows, and return the keys that were deleted."""
     cleanup = Cleanup(CAMERA, results, products, tmp_path / "calibs", policy)
-    return {file.key for batch in cleanup.find_all(now) for file in cleanup.delete(batch, now).deleted.files}
+    batches = [batch for survey in cleanup.survey_all(now) for batch in survey.batches]
+    return {file.key for batch in batches for file in cleanup.delete(batch, now).deleted.files}
+
+
+def list_kept(results, products, tmp_path):
+    """Return the reason for which each reported file is left alone."""
+    surveys = Cleanup(CAMERA, results, products, tmp_path / "calibs", EVERYTHING).survey_all(LATER)
+    return {file.key: reason for survey in surveys for reason, files in survey.kept.items() for file in files}
+
+
+def list_products(products):
+    return {key for key in products.list() if "/deletions/" not in key}
 
 
 def certify(store, days_ago, *, kind="bias", **changes):
@@ -87,7 +106,7 @@ def test_each_period_deletes_its_own_files_of_older_nights(results, products, tm
     assert run_cleanup(results, products, tmp_path, RetentionPolicy({FileCategory.STAR_LISTS: 30})) == {old["stars"]}
     pictures = {old[kind] for kind in ("binned", "mosaic", "mosaic_tiles", "movie")}
     assert run_cleanup(results, products, tmp_path, EVERYTHING) == pictures
-    assert set(products.list()) == {*last.values(), *old.values()} - pictures - {old["stars"]}
+    assert list_products(products) == {*last.values(), *old.values()} - pictures - {old["stars"]}
     assert len(results.summaries("LSSTCam")) == 2
 
 
@@ -102,7 +121,7 @@ def test_files_without_a_row_are_kept(results, products, tmp_path):
         products.put(key, b"x")
     assert run_cleanup(results, products, tmp_path, RetentionPolicy()) == set()
     assert run_cleanup(results, products, tmp_path, EVERYTHING) <= set(keys.values())
-    assert orphans <= set(products.list())
+    assert list_kept(results, products, tmp_path) == dict.fromkeys(orphans, KeepReason.UNKNOWN)
 
 
 def test_files_that_the_results_store_cannot_account_for_are_kept(results, folder, tmp_path):
@@ -135,12 +154,18 @@ def test_a_link_to_raws_is_not_followed(results, folder, tmp_path):
     assert (tmp_path / "raws" / "preview.jpg").exists()
 
 
-def test_a_file_that_cannot_be_deleted_fails_alone(results, folder, tmp_path):
+def test_a_file_that_cannot_be_deleted_fails_alone(results, folder, tmp_path, monkeypatch):
     keys = store_exposure(results, folder, OLD_NIGHT)
     cleanup = Cleanup(CAMERA, results, folder, tmp_path / "calibs", RetentionPolicy({FileCategory.PICTURES: 0}))
-    (batch,) = cleanup.find_all(LATER)
-    folder.delete(keys["mosaic"])
-    (folder.root / keys["mosaic"]).mkdir()
+    (batch,) = cleanup.survey_night(OLD_NIGHT, LATER).batches
+    unlink = os.unlink
+
+    def refuse_mosaic(name, **options):
+        if str(name).endswith("mosaic.v1.jpg"):
+            raise PermissionError(errno.EPERM, "Operation not permitted")
+        unlink(name, **options)
+
+    monkeypatch.setattr(os, "unlink", refuse_mosaic)
     deletion = cleanup.delete(batch, LATER)
     assert len(deletion.deleted.files) == len(batch.files) - 1
     assert [keys["mosaic"] in error for error in deletion.errors] == [True]
@@ -192,7 +217,7 @@ def test_a_calib_that_is_used_after_it_was_listed_is_kept(results, folder, tmp_p
     store = CalibStore(tmp_path / "calibs", results)
     superseded, _ = certify(store, 9), certify(store, 2)
     cleanup = Cleanup(CAMERA, results, folder, store.root, EVERYTHING)
-    (batch,) = cleanup.find_all(LATER)
+    (batch,) = cleanup.survey_calibs(LATER, lacks_rows=False).batches
     results.put_result(make_result(provenance=use_calibs(bias=superseded)))
     assert cleanup.delete(batch, LATER).deleted.files == ()
     assert (store.root / superseded.path).exists()
@@ -201,19 +226,77 @@ def test_a_calib_that_is_used_after_it_was_listed_is_kept(results, folder, tmp_p
 def test_copies_of_calibs_and_interrupted_writes_are_deleted_by_default(results, folder, tmp_path):
     store = CalibStore(tmp_path / "calibs", results)
     path = store.root / certify(store, 2).path
-    for leftover in (path.with_suffix(".image.npy"), path.with_name(".put-1234")):
-        leftover.write_bytes(b"x")
+    own_files = {path.with_name(name) for name in (".put-notes.txt", "mine.image.npy")}
+    for file in (path.with_suffix(".image.npy"), path.with_name(".put-0123456789abcdef"), *own_files):
+        file.write_bytes(b"x")
     run_cleanup(results, folder, tmp_path, RetentionPolicy())
-    assert list(path.parent.iterdir()) == [path]
+    assert set(path.parent.iterdir()) == {path, *own_files}
 
 
-def test_a_store_that_is_down_is_an_error_and_not_an_empty_night(results, tmp_path):
-    store_exposure(results, open_products(str(tmp_path / "products")), OLD_NIGHT)
-    night = tmp_path / "products" / "LSSTCam" / str(OLD_NIGHT)
-    shutil.rmtree(night)
-    night.symlink_to(night)
-    with pytest.raises(StoreError, match="cannot list"):
-        run_cleanup(results, open_products(str(tmp_path / "products")), tmp_path, EVERYTHING)
+def test_a_night_that_cannot_be_listed_is_an_error_and_fails_alone(results, folder, tmp_path, monkeypatch):
+    store_exposure(results, folder, OLD_NIGHT)
+    store_exposure(results, folder, 20200101)
+    scandir = os.scandir
+
+    def fail_in_one_night(path):
+        if "20200101" in str(path):
+            raise OSError(errno.EIO, "Input/output error")
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", fail_in_one_night)
+    failed, good, calibs = Cleanup(CAMERA, results, folder, tmp_path, EVERYTHING).survey_all(LATER)
+    assert "cannot list" in failed.errors[0]
+    assert (bool(failed.batches), bool(good.batches), calibs.lacks_rows) == (False, True, True)
+
+
+@pytest.mark.parametrize("n_parts", range(1, 7))
+def test_no_link_below_the_root_is_followed(n_parts, tmp_path, folder):
+    results = open_results(str(tmp_path / "results.sqlite"))
+    keys = store_exposure(results, folder, OLD_NIGHT)
+    cleanup = Cleanup(CAMERA, results, folder, tmp_path / "calibs", EVERYTHING)
+    earlier_batches = cleanup.survey_night(OLD_NIGHT, LATER).batches
+    link = "/".join(keys["mosaic"].split("/")[:n_parts])
+    (folder.root / link).rename(tmp_path / "archive")
+    (folder.root / link).symlink_to(tmp_path / "archive")
+    for batch in earlier_batches:
+        cleanup.delete(batch, LATER)
+    run_cleanup(results, folder, tmp_path, EVERYTHING)
+    assert folder.exists(keys["mosaic"])
+    assert list_kept(results, folder, tmp_path) == {link: KeepReason.LINK}
+
+
+def test_a_file_that_somebody_has_replaced_is_kept_even_after_it_was_listed(results, products, tmp_path):
+    keys = store_exposure(results, products, OLD_NIGHT)
+    products.put(keys["mosaic"], b"y" * 10)
+    cleanup = Cleanup(CAMERA, results, products, tmp_path / "calibs", EVERYTHING)
+    batches = cleanup.survey_night(OLD_NIGHT, LATER).batches
+    products.put(keys["stars"], b"y" * 10)
+    for batch in batches:
+        cleanup.delete(batch, LATER)
+    assert list_kept(results, products, tmp_path) == dict.fromkeys((keys["mosaic"], keys["stars"]), KeepReason.CHANGED)
+
+
+def test_the_pictures_of_a_campaign_are_kept_for_the_period_after_they_were_made(results, folder, tmp_path):
+    keys = store_exposure(results, folder, 20200101, run="again")
+    assert keys["mosaic"] not in run_cleanup(results, folder, tmp_path, EVERYTHING, datetime.now(UTC) + timedelta(29))
+    assert keys["mosaic"] in run_cleanup(results, folder, tmp_path, EVERYTHING, datetime.now(UTC) + timedelta(31))
+
+
+@pytest.mark.parametrize(("code", "is_deleted"), [(errno.ENOSPC, True), (errno.EACCES, False)])
+def test_nothing_is_deleted_without_a_record_but_a_full_disk_is_freed(code, is_deleted, folder, tmp_path, monkeypatch):
+    results = open_results(str(tmp_path / "results.sqlite"))
+    keys, put = store_exposure(results, folder, OLD_NIGHT), folder.put
+
+    def put_once_there_is_room(*arguments, **options):
+        if folder.exists(keys["mosaic"]):
+            raise StoreError("cannot write", errno=code)
+        put(*arguments, **options)
+
+    monkeypatch.setattr(folder, "put", put_once_there_is_room)
+    deleted = run_cleanup(results, folder, tmp_path, EVERYTHING)
+    history = Cleanup(CAMERA, results, folder, tmp_path, EVERYTHING).history
+    assert (keys["mosaic"] in deleted) == is_deleted
+    assert {key for record in history.read() for key in record.files} == deleted
 
 
 def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results, folder, tmp_path, monkeypatch):
@@ -241,12 +324,28 @@ async def test_the_head_cleans_up_only_while_no_exposures_arrive(results, folder
         make_cleanup=lambda store: Cleanup(CAMERA, store, folder, tmp_path / "calibs", EVERYTHING)
     )
     task = IdleCleanup(LeaderContext(CAMERA, None, results, settings=settings))
-    await task.run_once(LATER)
+    await task.run_once(LATER, elapsed=timedelta(0))
+    await task.run_once(LATER + timedelta(hours=1), elapsed=timedelta(hours=1))
+    assert folder.exists(old["mosaic"]), "only the system clock says that 30 days have passed since the newest night"
+    results.put_summary(make_summary(day_obs=CAMERA.day_obs_at(LATER), gathered_at=LATER + timedelta(minutes=50)))
+    await task.run_once(LATER + timedelta(hours=1), elapsed=timedelta(hours=1))
     assert folder.exists(old["mosaic"])
-    await task.run_once(LATER + timedelta(hours=1))
+    await task.run_once(LATER + timedelta(hours=2), elapsed=timedelta(hours=2))
     assert (folder.exists(old["mosaic"]), folder.exists(last["mosaic"])) == (False, True)
-    await task.run_once(LATER + timedelta(days=1))
+    await task.run_once(LATER + timedelta(days=1), elapsed=timedelta(days=1))
     assert not folder.exists(last["mosaic"])
+
+
+async def test_the_head_pauses_when_the_clock_and_the_dates_of_the_camera_jump_together(folder, tmp_path):
+    results = open_results(str(tmp_path / "results.sqlite"))
+    keys = store_exposure(results, folder, LAST_NIGHT)
+    settings = ServiceSettings(make_cleanup=lambda store: Cleanup(CAMERA, store, folder, tmp_path, EVERYTHING))
+    task, wrong_time = IdleCleanup(LeaderContext(CAMERA, None, results, settings=settings)), LATER + timedelta(3650)
+    await task.run_once(LATER, elapsed=timedelta(0))
+    results.put_summary(make_summary(day_obs=CAMERA.day_obs_at(wrong_time)))
+    for days, is_kept in ((0, True), (6, True), (8, False)):
+        await task.run_once(wrong_time + timedelta(days), elapsed=timedelta(days, hours=1))
+        assert folder.exists(keys["mosaic"]) == is_kept
 
 
 def invoke(data, *options):
@@ -264,7 +363,66 @@ def test_the_command_shows_what_it_would_delete_and_then_deletes_it(folder, tmp_
     assert folder.exists(keys["stars"])
     report = json.loads(invoke(tmp_path, "--keep-star-lists-days", "5", "--delete", "--json"))
     assert report["star_lists"] == {"n_files": 1, "size_bytes": 1000, "n_recent": 0, "nights": [20200101]}
-    assert set(folder.list()) == set(keys.values()) - {keys["stars"]}
+    assert list_products(folder) == set(keys.values()) - {keys["stars"]}
+
+
+def test_the_command_lists_what_it_has_deleted_and_what_it_leaves_alone(folder, tmp_path):
+    results = open_results(str(tmp_path / "results.sqlite"))
+    stars = folder.root / store_exposure(results, folder, 20200101)["stars"]
+    own_file = stars.with_name(os.fsdecode(b"my\nfigure \xff.png"))
+    own_file.touch()
+    assert invoke(tmp_path, "--history") == "No deletion is recorded.\n"
+    assert invoke(tmp_path, "--keep-star-lists-days", "5", "--null") == f"{stars}\0"
+    assert "1 file (0 B, 20200101). The results store does not know" in invoke(tmp_path)
+    listing = ["cleanup", "--data", str(tmp_path), "--list-kept"]
+    assert CliRunner().invoke(app, [*listing, "--null"]).stdout_bytes == os.fsencode(own_file) + b"\0"
+    refused = CliRunner().invoke(app, listing)
+    assert (refused.exit_code, refused.stdout) == (1, "")
+    invoke(tmp_path, "--keep-star-lists-days", "5", "--delete")
+    heading, line = invoke(tmp_path, "--history").splitlines()
+    assert heading.endswith("deleted 1 file (10 B): star lists after 5 days")
+    assert line == f"  {stars}"
+
+
+def test_what_a_restore_has_lost_is_recovered_and_expires_only_after_its_adoption(folder, tmp_path):
+    lost = open_results(str(tmp_path / "lost.sqlite"))
+    calib = certify(CalibStore(tmp_path / "calibs", lost), 2)
+    keys = store_exposure(lost, folder, 20200101, provenance=use_calibs(bias=calib))
+    folder.put("LSSTCam/20200101/000002/prompt/quicklook/summary.v1.json", b"damaged")
+    results, expire = open_results(str(tmp_path / "results.sqlite")), ("--keep-pictures-days", "0", "--delete")
+    assert json.loads(invoke(tmp_path, *expire, "--json"))["kept"]["unknown"]["n_files"] == len(keys) + 2
+    outcome = CliRunner().invoke(app, ["cleanup", "--data", str(tmp_path), "--recover"])
+    assert (outcome.exit_code, outcome.stdout.splitlines()[0]) == (1, "Recovered 1 exposure and 1 calib.")
+    assert "000002/prompt/quicklook/summary.v1.json" in outcome.stderr
+    assert results.summaries("LSSTCam") == lost.summaries("LSSTCam")
+    ((result,), (original,)) = results.results(2020010100001), lost.results(2020010100001)
+    assert (result.products, result.provenance) == (original.products, original.provenance)
+    results.set_calib_state("LSSTCam", calib.calib_id, CalibState.CERTIFIED, author="test")
+    assert CalibStore(tmp_path / "calibs", results).load(results.calib("LSSTCam", calib.calib_id)).image[0, 0] == 2
+    assert "Nothing was deleted" in invoke(tmp_path, *expire)
+    assert "Adopted 5 files" in invoke(tmp_path, "--adopt")
+    assert json.loads(invoke(tmp_path, *expire, "--json"))["pictures"]["n_files"] == 4
+
+
+def test_a_copy_of_the_database_deletes_only_in_a_copy_of_the_products(tmp_path, monkeypatch):
+    results = open_results(str(tmp_path / "original" / "results.sqlite"))
+    store_exposure(results, open_products(str(tmp_path / "original" / "products")), 20200101)
+    results.close()
+    copy, options = shutil.copytree(tmp_path / "original", tmp_path / "copy"), ("--keep-pictures-days", "0", "--json")
+    assert json.loads(invoke(copy, *options))["pictures"]["n_files"] == 4
+    monkeypatch.setenv("RAPID_PRODUCTS_URL", str(tmp_path / "original" / "products"))
+    report = json.loads(invoke(copy, *options))
+    assert (report["pictures"]["n_files"], report["kept"]["inherited"]["n_files"]) == (0, 4)
+    invoke(copy, "--adopt")
+    assert json.loads(invoke(copy, *options))["pictures"]["n_files"] == 4
+
+
+@pytest.mark.parametrize("prefix", ["", "sqlite:///", "sqlite+pysqlite:///"])
+def test_a_mistyped_database_is_refused_and_not_created(prefix, tmp_path):
+    settings = {"RAPID_RESULTS_URL": f"{prefix}{tmp_path}/typo/results.sqlite"}
+    outcome = CliRunner().invoke(app, ["cleanup", "--delete"], env=settings)
+    assert "there is no results store" in f"{outcome.exception} {outcome.output}"
+    assert not (tmp_path / "typo").exists()
 
 
 def test_the_command_says_how_long_the_disk_will_last_without_a_running_system(folder, tmp_path, monkeypatch):
@@ -281,11 +439,32 @@ def test_the_command_says_how_long_the_disk_will_last_without_a_running_system(f
     assert disk["nights_left"] is None or disk["nights_left"] > 100
 
 
-@pytest.mark.parametrize("release", ["e761e73", "2e0fdabf", "2dc2454f"])
-def test_the_data_of_earlier_releases_has_no_orphans(release, tmp_path, monkeypatch):
+@pytest.mark.parametrize("release", ["e761e73", "2e0fdabf", "2dc2454f", "b122d50d"])
+def test_the_products_of_earlier_releases_expire_once_they_are_adopted(release, tmp_path, monkeypatch):
     source = ROOT / "tests" / "compatibility" / "data" / release
     data = shutil.copytree(source / "data", tmp_path / "data")
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(source / "cameras"))
-    for camera in (data / "products").iterdir():
-        report = json.loads(invoke(data, "--camera", camera.name, "--list", "--json"))
-        assert report["orphans"]["n_files"] == 0, report["files"]
+    policy = RetentionPolicy({FileCategory.PICTURES: 0})
+    for name in (folder.name for folder in (data / "products").iterdir()):
+        results, products = open_results(str(data / "results.sqlite")), open_products(str(data / "products"))
+        cleanup = Cleanup(load_camera(name), results, products, data / "calibs", policy)
+        before = list(cleanup.survey_all(LATER + timedelta(days=36500)))
+        assert {reason for survey in before for reason in survey.kept} == {KeepReason.UNRECORDED}
+        assert {batch.category for survey in before for batch in survey.batches} <= {FileCategory.CACHES}
+        invoke(data, "--camera", name, "--adopt")
+        assert not any(survey.kept for survey in cleanup.survey_all(LATER + timedelta(days=36500)))
+
+
+def test_a_lost_database_is_recovered_from_the_products_of_a_real_night(tmp_path, monkeypatch):
+    source = ROOT / "tests" / "compatibility" / "data" / "b122d50d"
+    data = shutil.copytree(source / "data", tmp_path / "data")
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(source / "cameras"))
+    lost = open_results(str((data / "results.sqlite").rename(tmp_path / "lost.sqlite")))
+    results = open_results(str(data / "results.sqlite"))
+    for name in (folder.name for folder in (data / "products").iterdir()):
+        invoke(data, "--camera", name, "--recover")
+        assert invoke(data, "--camera", name, "--list-kept") == ""
+        for original, recovered in zip(lost.summaries(name), results.summaries(name), strict=True):
+            assert (recovered.verdict, recovered.products) == (original.verdict, original.products)
+            for first, second in zip(lost.results_of(original), results.results_of(recovered), strict=True):
+                assert (first.products, first.provenance.calibs) == (second.products, second.provenance.calibs)

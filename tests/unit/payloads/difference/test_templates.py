@@ -146,12 +146,12 @@ def test_the_same_exposures_give_identical_bytes_and_no_new_version(folder, fram
         assert other.read_bytes() == record.path.read_bytes()
 
 
-def test_a_new_template_replaces_the_old_one_which_is_kept_for_one_version(frames, tmp_path) -> None:
+def test_a_new_template_replaces_the_old_one_which_is_kept(frames, tmp_path) -> None:
     for n in (1, 2, 3):
         reports = build(tmp_path / "store", frames[:n], min_exposures=1)
         assert {report.version for report in reports if report.reason == ""} == {n}
     record = TemplateStore(tmp_path / "store").records()[0]
-    assert sorted(path.name for path in record.path.parent.iterdir()) == ["v0002.fits", "v0003.fits"]
+    assert sorted(path.name for path in record.path.parent.iterdir()) == ["v0001.fits", "v0002.fits", "v0003.fits"]
     provenance = json.loads(fits.getdata(record.path, "PROVENANCE").tobytes())
     assert provenance["exposures"] == [frame.info.exposure_id for frame in frames]
     assert [source["scale_from"] for source in provenance["inputs"]] == ["exposure time", "stars", "stars"]
