@@ -11,6 +11,8 @@ from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.s3 import S3Store, is_s3_uri, parse_store_url
 
+__all__ = ["ListableStore", "ProductsStore", "open_products"]
+
 
 class ProductsStore(Protocol):
     """Stores products by key (see `rapid.stores.products.naming`). Threads and processes may share a store."""
