@@ -24,6 +24,36 @@ from typing import Any, ClassVar
 
 import rapid.redaction
 
+__all__ = [
+    "BadNameError",
+    "BadRecordError",
+    "BadRequestError",
+    "ConfigurationError",
+    "CorruptRawError",
+    "EmptyRawError",
+    "FieldError",
+    "HeaderError",
+    "LeaseLostError",
+    "NotFitsError",
+    "NotFoundError",
+    "PayloadError",
+    "PayloadRetryError",
+    "ProcessedCopyError",
+    "RapidError",
+    "RawError",
+    "RefusedError",
+    "Retry",
+    "SharedBeginError",
+    "SmallerCopyError",
+    "StackedImageError",
+    "StoreError",
+    "TruncatedRawError",
+    "UndatedRawError",
+    "UnlikeCameraError",
+    "UnreadableRawError",
+    "WrongCameraError",
+]
+
 MAX_MESSAGE, MAX_NAME = 8000, 500
 """Maximum length of a message and of a quoted name [characters]. Errors go into logs, responses and stores."""
 

@@ -28,6 +28,8 @@ from rapid.stores.results.changes import NO_NIGHT, DeliveryLedger, DueSummary
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
+__all__ = ["ResultsDestination"]
+
 log = structlog.get_logger()
 
 CHUNK_SIZE = 20

@@ -6,6 +6,8 @@ from enum import StrEnum
 
 from rapid.stores.alerts.models import Alert, Severity
 
+__all__ = ["Message", "Status"]
+
 
 class Status(StrEnum):
     """The reason for a notification."""

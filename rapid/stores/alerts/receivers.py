@@ -28,6 +28,8 @@ from rapid.redaction import describe_server, list_url_secrets, remember_setting
 from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Alert, Severity
 
+__all__ = ["Receiver", "WebAddress", "channel_names"]
+
 BUILT_IN_CHANNELS = {
     "alertmanager": "rapid.publish.alerts.channels.alertmanager:Alertmanager",
     "apprise": "rapid.publish.alerts.channels.apprise_services:AppriseService",
