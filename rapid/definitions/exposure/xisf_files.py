@@ -1,100 +1,243 @@
 """Convert XISF files, which PixInsight and N.I.N.A. write, to FITS in memory.
 
-The optional package ``xisf`` decodes them. It is not a dependency, because its licence is the GPL.
+Source: the XISF 1.0 specification, https://pixinsight.com/doc/docs/XISF-1.0-spec/XISF-1.0-spec.html. The package ``xisf``
+is not used, because it ignores most attributes of an image, and its licence is the GPL.
 """
 
 import contextlib
 import math
-import tempfile
-from collections.abc import Mapping
+import re
+import xml.etree.ElementTree as ET
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
 from typing import Any
+from xml.etree.ElementTree import Element
+
+import numpy as np
+from numpy.typing import NDArray
 
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
+from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
 SIGNATURE = b"XISF0100"
+HEADER_OFFSET = 16
+MAX_HEADER_BYTES = 1 << 25
+"""Maximum size of the XML header. A parsed one takes many times its size in memory."""
 
-_STRUCTURE_KEYS = ("SIMPLE", "BITPIX", "NAXIS", "BZERO", "BSCALE", "EXTEND", "END", "COMMENT", "HISTORY", "CONTINUE")
+MAX_TEXT_BYTES = 4096
+"""Maximum size of a text property."""
+
+FULL_SCALE_ADU = 65_535.0
+"""The counts that the upper bound of a normalized image stands for. Programs divide the counts of 16 bits by this."""
+
+MIN_BOUND_IN_ADU = 255.0
+"""Floating-point pixels with an upper bound of at least this are counts already."""
+
+MAX_GAIN_E_PER_ADU = 20.0
+"""A higher value of the gain property is the camera's setting, which some programs write there."""
+
+_SAMPLE_TYPES = {
+    "UInt8": "u1", "UInt16": "u2", "UInt32": "u4", "UInt64": "u8", "Float32": "f4", "Float64": "f8",
+    "Byte": "u1", "UShort": "u2", "UInt": "u4", "Float": "f4", "Double": "f8",
+}  # fmt: skip
+_BYTE_ORDERS = {"little": "<", "big": ">"}
+_N_COLOUR_CHANNELS = {"Gray": 1, "RGB": 3}
+"""Further channels are transparency, and are dropped."""
+
+_KEY = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_ .:-]{0,39}")
+_STRUCTURE_KEY = re.compile(
+    r"SIMPLE|XTENSION|BITPIX|NAXIS\d*|[PG]COUNT|BZERO|BSCALE|BLANK|EXTEND|END|COMMENT|HISTORY|CONTINUE|CHECKSUM|DATASUM"
+)
+_TEXT_KEYS = frozenset({"OBJECT", "FILTER", "INSTRUME", "TELESCOP", "OBSERVER", "DATE-OBS"})
+"""Keys whose values stay text even if they look like numbers and have no quotes."""
+
 _FITS_KEY_BY_PROPERTY = {
     "Instrument:Camera:Name": "INSTRUME",
-    "Instrument:ExposureTime": "EXPTIME",
-    "Instrument:Filter:Name": "FILTER",
+    "Instrument:Camera:Gain": "EGAIN",
+    "Instrument:Camera:ISOSpeed": "ISOSPEED",
+    "Instrument:Camera:ReadoutNoise": "RDNOISE",
     "Instrument:Camera:XBinning": "XBINNING",
     "Instrument:Camera:YBinning": "YBINNING",
+    "Instrument:ExposureTime": "EXPTIME",
+    "Instrument:Filter:Name": "FILTER",
+    "Instrument:Focuser:Position": "FOCUSPOS",
+    "Instrument:Sensor:TargetTemperature": "SET-TEMP",
+    "Instrument:Sensor:Temperature": "CCD-TEMP",
     "Instrument:Sensor:XPixelSize": "XPIXSZ",
-    "Observation:Time:Start": "DATE-OBS",
+    "Instrument:Sensor:YPixelSize": "YPIXSZ",
+    "Instrument:Telescope:Aperture": "APTDIA",
+    "Instrument:Telescope:FocalLength": "FOCALLEN",
+    "Instrument:Telescope:Name": "TELESCOP",
     "Observation:Center:RA": "RA",
     "Observation:Center:Dec": "DEC",
+    "Observation:Equinox": "EQUINOX",
+    "Observation:Location:Elevation": "SITEELEV",
     "Observation:Location:Latitude": "SITELAT",
     "Observation:Location:Longitude": "SITELONG",
     "Observation:Object:Name": "OBJECT",
+    "Observation:Time:Start": "DATE-OBS",
 }
 """FITS keys for the standard properties of XISF. They fill what the file's own FITS keywords lack."""
 
+_MAX_LENGTH_M = {"APTDIA": 15.0, "FOCALLEN": 150.0}
+"""The properties in metres whose keys are in millimetres. Old versions of N.I.N.A. wrote larger numbers, in millimetres."""
+
 
 def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
-    """Return the first image of an XISF file as a FITS file, with its keywords. The order of the rows is kept.
+    """Return the first image of an XISF file as a FITS file in counts, with its keywords. The order of the rows is kept.
 
     Raises
     ------
     NotFitsError
-        Raised if the package ``xisf`` is not installed.
+        Raised, with the reason, if the file uses a feature that is not supported.
     TruncatedRawError, CorruptRawError
         Raised if the file is incomplete, or damaged or larger than ``max_bytes``.
     """
     try:
-        from xisf import XISF
-    except ImportError:
-        raise NotFitsError("XISF files need an optional package: pip install xisf") from None
-    if len(content) < 16 + int.from_bytes(content[8:12], "little"):
+        root = _parse_header(content)
+        if (image := root.find("{*}Image")) is None:
+            raise NotFitsError("the XISF file has no image")
+        pixels = _to_counts(_read_pixels(image, content, max_bytes), image.get("bounds", "0:1"))
+        return _as_fits(pixels, _read_keywords(root, image, content))
+    except (ValueError, LookupError, ET.ParseError) as error:
+        raise CorruptRawError(f"damaged XISF file: {str(error)[:200]}") from error
+
+
+def _parse_header(content: bytes) -> Element:
+    size = int.from_bytes(content[8:12], "little")
+    if size > MAX_HEADER_BYTES:
+        raise CorruptRawError(f"the XISF header has more than {MAX_HEADER_BYTES} bytes")
+    if len(content) < HEADER_OFFSET + size:
         raise TruncatedRawError("the XISF file ends inside its header", got_bytes=len(content))
-    with tempfile.NamedTemporaryFile(suffix=".xisf") as file:  # the library opens files by name
-        file.write(content)
-        file.flush()
-        try:
-            reader = XISF(file.name)
-            metadata = reader.get_images_metadata()[0]
-            _check_size(metadata, len(content), max_bytes)
-            pixels = reader.read_image(0, data_format="channels_first")
-        except (TruncatedRawError, CorruptRawError):
-            raise
-        except Exception as error:
-            raise CorruptRawError(f"damaged XISF file: {type(error).__name__}: {error}") from error
-    return _as_fits(pixels, _read_keywords(metadata))
+    text = content[HEADER_OFFSET : HEADER_OFFSET + size].rstrip(b"\0").decode("utf-8-sig", "replace")
+    if "<!DOCTYPE" in text:
+        raise ValueError("its header has a document type, which could define entities of any size")
+    return ET.fromstring(text)  # noqa: S314 - it has no entities
 
 
-def _check_size(metadata: Mapping[str, Any], n_bytes: int, max_bytes: int) -> None:
-    method, *position = metadata["location"]
-    if method == "attachment" and sum(position) > n_bytes:
-        raise TruncatedRawError("the XISF file ends inside its image", wanted_bytes=sum(position), got_bytes=n_bytes)
-    if math.prod(metadata["geometry"]) * metadata["dtype"].itemsize > max_bytes:
+def _choose(image: Element, attribute: str, default: str, choices: Mapping[str, Any]) -> Any:
+    value = image.get(attribute, default)
+    for name, choice in choices.items():
+        if name.lower() == value.lower():
+            return choice
+    raise NotFitsError(f"the XISF image has the {attribute} {value[:20]!r}; supported are {', '.join(choices)}")
+
+
+def _read_pixels(image: Element, content: bytes, max_bytes: int) -> NDArray[Any]:
+    """Return the colour channels of an image, shape (n_channels, height, width)."""
+    geometry = [int(length) for length in image.get("geometry", "0").split(":")]
+    if min(geometry) < 1:
+        raise ValueError("the geometry of its image is missing or not positive")
+    if len(geometry) != 3:
+        raise NotFitsError(f"the XISF image has {len(geometry) - 1} dimensions; only two are supported")
+    width, height, n_channels = geometry
+    byte_order = _choose(image, "byteOrder", "little", _BYTE_ORDERS)
+    dtype = np.dtype(byte_order + _choose(image, "sampleFormat", "", _SAMPLE_TYPES))
+    is_planar = _choose(image, "pixelStorage", "Planar", {"Planar": True, "Normal": False})
+    n_colours = _choose(image, "colorSpace", "Gray", _N_COLOUR_CHANNELS)
+    n_bytes = math.prod(geometry) * dtype.itemsize
+    if n_bytes > max_bytes:
         raise CorruptRawError(f"the XISF image has more than {max_bytes} bytes")
+    block = read_block(image, content, max_bytes=n_bytes)
+    if len(block) != n_bytes:
+        raise ValueError(f"its image has {len(block)} bytes, but its geometry needs {n_bytes}")
+    samples = np.frombuffer(block, dtype)
+    if is_planar:
+        return samples.reshape(n_channels, height, width)[:n_colours]
+    return samples.reshape(height, width, n_channels).transpose(2, 0, 1)[:n_colours]
 
 
-def _read_keywords(metadata: Mapping[str, Any]) -> dict[str, CardValue]:
-    properties = metadata["XISFProperties"]
-    texts = {key: properties[name].get("value") for name, key in _FITS_KEY_BY_PROPERTY.items() if name in properties}
-    if "imageType" in metadata:
-        texts["IMAGETYP"] = metadata["imageType"]
-    texts |= {key: cards[0]["value"] for key, cards in metadata["FITSKeywords"].items()}
+def _to_counts(pixels: NDArray[Any], bounds: str) -> NDArray[Any]:
+    """Return the pixels in counts. ``bounds`` gives the values of black and white in a floating-point image."""
+    if pixels.dtype.kind != "f":
+        return pixels
+    low, high = (float(bound) for bound in bounds.split(":"))
+    if not (low < high and math.isfinite(high - low)):
+        raise ValueError(f"the bounds {bounds[:40]} of its image are not a range")
+    # Some programs write the bounds 0:1 whatever the pixels are.
+    if high >= MIN_BOUND_IN_ADU or 2 * np.count_nonzero(pixels > high) > pixels.size:
+        return pixels
+    with np.errstate(over="ignore", invalid="ignore"):
+        return ((pixels - np.float64(low)) * (FULL_SCALE_ADU / (high - low))).astype(np.float32)
+
+
+def _find_children(root: Element, image: Element, tag: str) -> Iterator[Element]:
+    """Yield an image's elements of one kind, including those that it shares with other images by reference."""
+    yield from image.iterfind(f"{{*}}{tag}")
+    references = {reference.get("ref") for reference in image.iterfind("{*}Reference")} - {None}
+    yield from (element for element in root.iterfind(f".//{{*}}{tag}") if element.get("uid") in references)
+
+
+def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, CardValue]:
+    keywords: dict[str, CardValue] = {}
+    for keyword in _find_children(root, image, "FITSKeyword"):
+        key = keyword.get("name", "").strip()
+        if _KEY.fullmatch(key) and not _STRUCTURE_KEY.fullmatch(key.upper()):
+            keywords.setdefault(key, _parse_value(key, keyword.get("value", "")))
+    from_properties: dict[str, CardValue] = {"IMAGETYP": image.get("imageType")}
+    for element in (*root.iterfind("{*}Property"), *_find_children(root, image, "Property")):
+        if property_key := _FITS_KEY_BY_PROPERTY.get(element.get("id", "")):
+            from_properties[property_key] = _read_property(property_key, element, content)
+    gain = from_properties.get("EGAIN")
+    if isinstance(gain, int | float) and (gain > MAX_GAIN_E_PER_ADU or gain == keywords.get("GAIN")):
+        from_properties["GAIN"] = from_properties.pop("EGAIN")
+    for element in _find_children(root, image, "ColorFilterArray"):
+        from_properties["BAYERPAT"] = _read_colour_pattern(element)
     return {
-        key: _parse_value(str(text))
-        for key, text in texts.items()
-        if text is not None and 0 < len(key) <= 40 and key.isascii() and not key.startswith(_STRUCTURE_KEYS)
+        key: re.sub(r"[\x00-\x1f\x7f]", " ", value) if isinstance(value, str) else value
+        for key, value in (*from_properties.items(), *keywords.items())
+        if value is not None
     }
 
 
-def _parse_value(text: str) -> CardValue:
-    """Return a keyword's value with its type; XISF stores all as text."""
+def _read_property(key: str, element: Element, content: bytes) -> CardValue:
+    """Return the value of a property in the unit of its FITS key."""
+    if "location" in element.attrib:
+        text = read_block(element, content, max_bytes=MAX_TEXT_BYTES)[:MAX_TEXT_BYTES].decode(errors="replace")
+    else:
+        text = element.get("value", element.text or "")[:MAX_TEXT_BYTES]
+    if key == "DATE-OBS":  # a time point may have a time zone, and FITS has none
+        with contextlib.suppress(ValueError, OverflowError):
+            if (moment := datetime.fromisoformat(text.strip())).tzinfo:
+                return moment.astimezone(UTC).replace(tzinfo=None).isoformat()
+    value = (text.strip() or None) if key in _TEXT_KEYS else _parse_value(key, text)
+    if isinstance(value, int | float) and 0 < value < _MAX_LENGTH_M.get(key, 0.0):
+        return round(1000.0 * value, 3)
+    return value
+
+
+def _read_colour_pattern(element: Element) -> str | None:
+    pattern = element.get("pattern", "").upper()
+    if len(set(pattern)) <= 1:  # all pixels are alike
+        return None
+    if (element.get("width"), element.get("height"), sorted(pattern)) != ("2", "2", sorted("RGGB")):
+        raise NotFitsError(f"the XISF image has the colour filters {pattern[:40]}; only Bayer patterns are supported")
+    return pattern
+
+
+def _parse_value(key: str, text: str) -> CardValue:
+    """Return a value with its type. XISF has it as on a FITS card, but some programs leave out the quotes of texts.
+
+    Examples
+    --------
+    >>> [_parse_value("TARGET", text) for text in ("'0042    '", "0042", "1.5D2", "T", "M 31", "'Barnard''s'", "")]
+    ['0042', 42, 150.0, True, 'M 31', "Barnard's", None]
+    """
+    text = text.strip()
+    if len(text) >= 2 and text[0] == text[-1] == "'":
+        return text[1:-1].replace("''", "'").rstrip()
+    if key in _TEXT_KEYS or not text:
+        return text or None
     for number_type in (int, float):
         with contextlib.suppress(ValueError):
-            number = number_type(text)
+            number = number_type(text.replace("D", "E"))
             if "_" not in text and len(text) <= 25 and math.isfinite(number):
                 return number
     return {"T": True, "F": False}.get(text, text)
 
 
-def _as_fits(pixels: Any, keywords: Mapping[str, CardValue]) -> bytes:
+def _as_fits(pixels: NDArray[Any], keywords: Mapping[str, CardValue]) -> bytes:
     """Return a FITS file of an array of shape (n_channels, height, width)."""
     bytes_per_pixel, dtype_kind = pixels.dtype.itemsize, pixels.dtype.kind
     axis_lengths = pixels.shape[:0:-1] if len(pixels) == 1 else pixels.shape[::-1]
