@@ -6,7 +6,7 @@ import signal
 import sys
 import threading
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, TextIO
 
 import typer
 
@@ -136,9 +136,9 @@ def up(
     if wavefront_workers is not None:
         pool_workers["wavefront"] = wavefront_workers
     supervisor = Supervisor(settings, n_workers=workers, pool_workers=pool_workers, embedded=should_start_redis)
-    supervisor.on_restart = lambda role, status: print(
+    supervisor.on_restart = lambda role, status: _print_line(
         f"{role} ended with status {status}; restarting it. Its last log lines:\n{supervisor.read_log_tail(role)}",
-        file=sys.stderr,
+        sys.stderr,
     )
     stop = threading.Event()
     for signal_number in (signal.SIGINT, signal.SIGTERM):
@@ -146,9 +146,8 @@ def up(
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
     scaler = WorkerScaler(supervisor, camera_name, max_workers=max(max_workers or get_max_workers(workers), workers))
     ingest_note = ", ingest" if needs_ingest(settings) else ""
-    print(
-        f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {camera_name}; data in {settings.data}",
-        flush=True,
+    _print_line(
+        f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {camera_name}; data in {settings.data}"
     )
     with contextlib.ExitStack() as exit_stack:
         exit_stack.callback(supervisor.stop)
@@ -165,30 +164,34 @@ def up(
             args=(supervisor.redis_url, camera_name),
             kwargs={
                 "n_workers": sum(role.startswith("worker-") for role in supervisor.role_names),
-                "report": lambda text: print(f"workers   {text}", flush=True),
+                "report": lambda text: _print_line(f"workers   {text}"),
                 "stop": stop,
             },
             daemon=True,
         ).start()
         url = supervisor.wait_for_display(stop)
         if url:
-            print(f"display   {url}", flush=True)
+            _print_line(f"display   {url}")
             if "host" not in settings.model_fields_set:
-                print("          only from this computer; --host 0.0.0.0 lets others open it", flush=True)
+                _print_line("          only from this computer; --host 0.0.0.0 lets others open it")
             if not has_authentication:
-                print(
-                    "          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET",
-                    flush=True,
-                )
-        print(f"raws      {hide_known_secrets(str(raws))}", flush=True)
+                _print_line("          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET")
+        _print_line(f"raws      {hide_known_secrets(str(raws))}")
         if needs_ingest(settings):
-            print(f"butler    {hide_known_secrets(settings.butler)}", flush=True)
-        print(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}", flush=True)
-        print("Ctrl-C stops all roles.", flush=True)
+            _print_line(f"butler    {hide_known_secrets(settings.butler)}")
+        _print_line(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}")
+        _print_line("Ctrl-C stops all roles.")
         end_startup()
         stop.wait()
-        print("rapid: stopping, workers finish their jobs", flush=True)
-    print("rapid: stopped", flush=True)
+        _print_line("rapid: stopping, workers finish their jobs")
+    _print_line("rapid: stopped")
+
+
+def _print_line(text: str, stream: TextIO | None = None) -> None:
+    """Print a line in one piece. ``print`` writes the text and the line break separately, so threads could merge lines."""
+    stream = stream or sys.stdout
+    stream.write(f"{text}\n")
+    stream.flush()
 
 
 def _make_raws_folder(raws: Path) -> None:
