@@ -1,7 +1,7 @@
 """Fixtures for job queues on a real Valkey, whose invariants are checked at teardown."""
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import pytest
 import redis
@@ -23,9 +23,20 @@ def valkey(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EmbeddedValkey]
 
 
 @pytest.fixture
-def make_board(valkey: EmbeddedValkey) -> Iterator[Callable[..., JobQueue]]:
-    """Create job queue clients on an empty server, each like that of a separate process."""
+def running_clock() -> None:
+    """Let the job queue's clock follow the server's. The test must then pass on a machine of any speed."""
+
+
+@pytest.fixture
+def make_board(valkey: EmbeddedValkey, request: pytest.FixtureRequest) -> Iterator[Callable[..., JobQueue]]:
+    """Create job queue clients on an empty server, each like that of a separate process.
+
+    The job queue's clock stands still and moves only with ``advance_clock``, unless the test uses `running_clock`.
+    """
     flush(valkey)
+    if "running_clock" not in request.fixturenames:
+        with closing(JobQueue(valkey.url, "LSSTCam")) as first:
+            first.freeze_clock()
     boards: list[JobQueue] = []
 
     def make(**settings: object) -> JobQueue:

@@ -16,6 +16,7 @@ from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec,
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S, wait_until
 from tests.unit.rapid.head.test_choice import LSSTCAM, Control, info
 
+pytestmark = pytest.mark.usefixtures("running_clock")
 RATES = [pytest.param(1.0, id="at its own pace"), pytest.param(10.0, id="ten times as fast")]
 
 

@@ -13,6 +13,7 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from tests.integration.rapid.board.dispatch.conftest import make_spec, worker
 from tests.support.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.usefixtures("running_clock")
 FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 HOUR_S = 3600
 

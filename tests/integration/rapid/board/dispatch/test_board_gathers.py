@@ -330,6 +330,7 @@ def test_a_waiting_gatherer_is_woken_by_the_last_completion(valkey, make_board: 
         assert due.result(timeout=TIMEOUT_S).reason is GatherReason.COMPLETE
 
 
+@pytest.mark.usefixtures("running_clock")
 def test_a_waiting_gatherer_wakes_when_the_timeout_comes(make_board: Callable[..., JobQueue]) -> None:
     board, waiting = make_board(), make_board()
     board.post(make_spec(1, [0, 1], gather_timeout_ms=300))
@@ -357,6 +358,7 @@ def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callab
     board.claim(worker("dead"))
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(make_board().next_gather, "g0", timeout_s=BEYOND_TIMEOUT_S)
+        board.advance_clock(201)
         # A claim would run the timers too, so the job must be back before it.
         wait_until(lambda: EventKind.JOB_RETURNED in {event.kind for event in board.events("0", timeout_s=0.01)})
         other = make_board(lease_ms=600_000)
@@ -367,7 +369,6 @@ def test_a_waiting_gatherer_requeues_the_jobs_of_dead_workers(make_board: Callab
 
 
 def test_a_gather_is_retried_indefinitely_while_its_stores_are_full(board: JobQueue) -> None:
-    board.freeze_clock()
     board.post(make_spec(1, [0]))
     board.complete(board.claim(worker()), {})
     for _ in range(12):

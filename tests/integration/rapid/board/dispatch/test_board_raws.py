@@ -32,7 +32,6 @@ async def call_as_head(board: JobQueue, valkey):
 
 
 def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: JobQueue) -> None:
-    board.freeze_clock()
     board.post(make_spec(1, [0]))
     job, pauses_s = board.claim(worker()), []
     for _ in range(9):

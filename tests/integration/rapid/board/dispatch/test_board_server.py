@@ -274,6 +274,7 @@ async def test_the_asyncio_client_behaves_like_the_blocking_one(
         assert receipt.queued == 2
         frozen = await claim
         # Its lease of 300 ms expires, and the timers give the job to a waiting worker.
+        await other.advance_clock(301)
         job = await other.claim(worker("w1"), timeout_s=TIMEOUT_S)
         done = {job.detector}
         following = await other.complete(job, {"n": 1}, claim_next=True)
