@@ -36,6 +36,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
+from rapid.stores.nightlog.hindsight import judge_whole_night
 from rapid.stores.nightlog.page import render_report
 from rapid.stores.nightlog.report import night_report
 from rapid.stores.results.models import ExposureSummary
@@ -395,7 +396,9 @@ class Demo:
         """Print the results of the night, write its report, and return the verdicts by exposure id."""
         results = open_results(self.settings.results)
         summaries = results.summaries(self.simulator.camera.name, day_obs=self.plan.day_obs, limit=10_000)
-        report = render_report(night_report(self.simulator.camera, results, self.plan.day_obs))
+        camera, day_obs = self.simulator.camera, self.plan.day_obs
+        hindsight = judge_whole_night(results, camera.name, day_obs, requirements=self.settings.requirements)
+        report = render_report(night_report(camera, results, day_obs, hindsight=hindsight))
         (self.folder / "report.html").write_text(report, encoding="utf-8")
         results.close()
         by_exposure = {

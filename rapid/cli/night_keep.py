@@ -12,7 +12,7 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_lists import FileList, NullOption
-from rapid.cli.night_choice import OptionalDayObs, find_newest_night
+from rapid.cli.night_choice import OptionalDayObs, find_newest_night, find_requirements
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -43,6 +43,8 @@ def keep(
 ) -> None:
     """Print the raws of a night that are worth keeping. A grade set by an observer replaces the computed one.
 
+    Each exposure is graded with hindsight, against the whole night.
+
     Example: rapid night keep 20261120 --link keepers
     """
     from rapid.stores.nightlog.keepers import graded_exposures, list_raw_files
@@ -55,7 +57,9 @@ def keep(
         nights = [day for day, _ in stores.results.nights(camera_name)]
         if day_obs is not None and day_obs not in nights:
             raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
-        exposures = graded_exposures(stores.results, camera_name, day_obs or find_newest_night(stores))
+        exposures = graded_exposures(
+            stores.results, camera_name, day_obs or find_newest_night(stores), requirements=find_requirements(stores)
+        )
         files_by_kept_exposure = {
             exposure: [
                 _find_current_path(uri)
@@ -80,6 +84,10 @@ def keep(
         print(
             f"rapid: cannot find {pluralize(len(missing_files), 'raw')}, such as {missing_files[0]!r}", file=sys.stderr
         )
+    for exposure in exposures:
+        if exposure.is_regraded:
+            change = f"is {exposure.grade.word} with hindsight, and was {exposure.grade_at_the_time.word} at the time"
+            print(f"rapid: {exposure.exposure_id} {change}", file=sys.stderr)
     omitted_grade_counts = Counter(
         exposure.grade.word for exposure in exposures if exposure not in files_by_kept_exposure
     )
