@@ -33,6 +33,7 @@ from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.optics_keys import read_optics
 from rapid.definitions.exposure.readout_keys import read_readout
 
 MAX_NOISE_RATIO = 1.5
@@ -111,7 +112,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         f"aliases: {json.dumps([instrument] if instrument else [])}",
         f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",
         *format_header_lines(files, values, header_preset, instrument_preset),
-        _readout_line(files, layout),
+        _readout_line(files, layout, values),
         *format_optics_lines(values, instrument_preset, pixel_um),
         format_value_line(
             "parity", _read_parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
@@ -168,14 +169,20 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     return "\n".join(lines) + "\n"
 
 
-def _readout_line(files: Sequence[SampleRaw], layout: InferredLayout) -> str:
-    """Return the line with the most frequent readout mode, preferably of the exposures of the sky."""
+def _readout_line(files: Sequence[SampleRaw], layout: InferredLayout, values: HeaderValues) -> str:
+    """Return the line with the most frequent readout mode, preferably of the exposures of the sky.
+
+    Its optics are those of ``values``, from which the definition's pixel scale comes.
+    """
     sky_raws = [structure for _, structure in files if read_image_type(structure).is_sky]
     modes = Counter(
-        read_readout(HeaderValues(merged_header(raw))) for raw in sky_raws or [structure for _, structure in files]
+        read_readout(HeaderValues(merged_header(raw))).model_copy(update={"optics": None})
+        for raw in sky_raws or [structure for _, structure in files]
     )
     per_detector_fields = {"size", "origin", "section", "gain", "offset"} if len(layout.detectors) > 1 else set()
     default_mode = modes.most_common(1)[0][0].model_dump(mode="json", exclude_none=True, exclude=per_detector_fields)
+    if optics := read_optics(values):
+        default_mode["optics"] = optics.model_dump(mode="json", exclude_defaults=True)
     return f"readout: {to_flow_yaml(default_mode)}  # the mode that this file describes"
 
 

@@ -11,25 +11,19 @@ from payloads.raw.camera_layout import read_binning
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
 from payloads.raw.known_instruments import InstrumentPreset
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.optics_keys import SCALE_KEYS, read_focal_length_mm
 
 ARCSEC_PER_RADIAN = 206_264.806
 
 SCALE_TOLERANCE = 0.05
 """Maximum relative difference of two pixel scales that agree. A nominal focal length is often a few percent off."""
 
-_SCALE_KEYS = (
-    "SECPIXX", "PIXSCAL1", "PIXSCALE", "SECPIX", "SECPIX1", "ESO INS PIXSCALE", "IM_SCALE", "IMSCALE", "PIX_SCAL", "PIXSCAL",
-    "XPIXSCAL", "CCDSCALE", "PIXELSCL", "PIXSCL", "PXSCALE", "SECPPIX", "XSECPIX", "CCDSCL", "IMGSCALE", "PIXSCALX",
-    "SCALE",
-)  # fmt: skip
-"""Keys with the pixel scale [arcsec]. Most programs write that of the binned pixels."""
 _DEGREES_PER_UNIT = {"arcmin": 1 / 60, "arcsec": 1 / 3600, "mas": 1 / 3_600_000}
 _CELESTIAL_AXES = ("RA-", "DEC", "GLON", "GLAT", "ELON", "ELAT")
 _PLATE_SCALE_KEYS = ("PLTSCALE", "PLATESCL", "PLATESCA", "PLATE_SC", "TELSCALE")
 """Keys with the plate scale in arcsec/mm."""
 MIN_PLATE_SCALE = 1.5
 """Minimum plate scale [arcsec/mm], at a focal length of 137 m. Some programs write arcsec/pixel into the same keys."""
-_FOCAL_LENGTH_KEYS = ("FOCALLEN", "FOCLEN", "FOCAL", "FOC_LEN", "FOC-LEN", "FOCAL_L", "FLENGTH")
 
 
 def format_optics_lines(values: HeaderValues, preset: InstrumentPreset, pixel_um: float | None) -> list[str]:
@@ -73,10 +67,7 @@ def format_optics_lines(values: HeaderValues, preset: InstrumentPreset, pixel_um
 
 def _read_focal_length(values: HeaderValues) -> float | None:
     """Return the focal length from its own key, from the plate scale, or from the focal ratio and the aperture [mm]."""
-    # Keys other than FOCALLEN may be in metres, so only large numbers are taken to be millimetres.
-    if focal_mm := values.number("FOCALLEN", low=10.0, high=1e6) or values.number(
-        *_FOCAL_LENGTH_KEYS, low=200, high=1e6
-    ):
+    if focal_mm := read_focal_length_mm(values):
         return focal_mm
     if plate_scale := values.number(*_PLATE_SCALE_KEYS, low=MIN_PLATE_SCALE, high=2e4):
         return ARCSEC_PER_RADIAN / plate_scale
@@ -128,7 +119,7 @@ def _read_scale_key(values: HeaderValues, other_estimates: Sequence[float]) -> f
     The key is taken for the size of an unbinned pixel if another estimate confirms that, or if it is the PIXSCAL of
     Lowell Observatory's program LOIS.
     """
-    key = next((key for key in _SCALE_KEYS if values.number(key, low=1e-4, high=1000.0)), None)
+    key = next((key for key in SCALE_KEYS if values.number(key, low=1e-4, high=1000.0)), None)
     scale = values.number(key) if key else None
     if scale is None or any(_is_same_scale(scale, other) for other in other_estimates):
         return scale

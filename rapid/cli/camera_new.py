@@ -23,6 +23,7 @@ from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import choose_camera
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.processed_files import count_processing_indications
 from rapid.definitions.exposure.reader import read_info
@@ -80,7 +81,7 @@ class InferredCamera:
 def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: Iterable[Path] = ()) -> list[Path]:
     """Return the given files, and the files with a raw's name below the given folders, sorted within each folder.
 
-    Hidden folders, data folders of Rapid Analysis and the ``skipped`` folders are not searched.
+    Hidden folders, recycle bins, snapshots, data folders of Rapid Analysis and the ``skipped`` folders are not searched.
     """
     skipped_folders = {folder.resolve() for folder in skipped}
     raws: list[Path] = []
@@ -90,7 +91,9 @@ def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: I
         for folder, subfolders, names in os.walk(path):
             current = Path(folder)
             subfolders[:] = sorted(
-                name for name in subfolders if name[0] != "." and (current / name).resolve() not in skipped_folders
+                name
+                for name in subfolders
+                if not is_ignored_folder(name) and (current / name).resolve() not in skipped_folders
             )
             if "results.sqlite" in names:
                 subfolders[:] = [name for name in subfolders if name not in {"calibs", "products", "sky"}]
@@ -99,7 +102,7 @@ def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: I
 
 
 def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> InferredCamera:
-    """Return the camera that took most of the files. Write its definition into ``folder``, unless one is already there.
+    """Return the main camera of the files. Write its definition into ``folder``, unless one is already there.
 
     Parameters
     ----------
@@ -149,7 +152,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
 
 
 def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
-    """Sample the files evenly, and return the headers of those from the most frequent instrument.
+    """Sample the files evenly, and return the headers of those from the instrument that has collected the most light.
 
     Calibrated copies are left out. These are the files whose headers have more indications of processing than that of the
     least processed sky exposure.
@@ -162,7 +165,7 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
                 samples_by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
                     (path, structure)
                 )
-    samples = max(samples_by_instrument.values(), key=len, default=[])
+    samples = max(samples_by_instrument.values(), key=_count_pixel_seconds, default=[])
     n_processing_indications = [
         count_processing_indications(HeaderValues(merged_header(structure)), str(path)) for path, structure in samples
     ]
@@ -176,6 +179,15 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
         for sample, n_indications in zip(samples, n_processing_indications, strict=True)
         if n_indications <= min(n_indications_of_sky_exposures or n_processing_indications)
     ]
+
+
+def _count_pixel_seconds(samples: Sequence[SampleRaw]) -> float:
+    """Return the sum of pixels times exposure time. A guide camera writes more files, but they are small and short."""
+    return sum(
+        sum(math.prod(image_shape(image)) for image in structure.images)
+        * max(HeaderValues(merged_header(structure)).number("EXPTIME", "EXPOSURE", low=0.0, high=1e5) or 0.0, 1.0)
+        for _, structure in samples
+    )
 
 
 def _find_definition(folder: Path, instrument: str, name: str) -> Path | None:

@@ -12,16 +12,9 @@ from pathlib import Path
 from payloads.raw.camera_samples import has_wcs, merged_header, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera_new import scan_headers
+from rapid.definitions.camera.readout import FOCAL_LENGTH_TOLERANCE, NOMINAL_FOCAL_LENGTH_TOLERANCE
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.errors import NotFoundError, RawError, UnreadableRawError
-
-FOCAL_LENGTH_TOLERANCE = 0.1
-"""Relative tolerance of the focal length. Plate solvers write a slightly different value into each file."""
-NOMINAL_FOCAL_LENGTH_TOLERANCE = 0.25
-"""The tolerance between a solved and an unsolved file of one folder.
-
-The files that cannot be solved, which are often the bad ones, keep the value that the user has entered.
-"""
 
 
 @dataclass(frozen=True)

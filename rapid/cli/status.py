@@ -158,6 +158,7 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
         list_newly_quarantined,
     )
     from rapid.definitions.exposure.detector_files import split_uri
+    from rapid.errors import WrongCameraError
 
     status = job_queue.status()
     lines = [f"{store.name} not reachable: {store.text}" for store in job_queue.execute(read_unavailable_stores)]
@@ -170,7 +171,15 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
     lines += [f"jobs wait: {reason}" for reason in job_queue.execute(explain_waiting_jobs, status)]
     if status.dead_letters:
         lines.append(f"failed jobs: {status.dead_letters}; `rapid jobs failed` lists them")
-    quarantined = job_queue.execute(list_newly_quarantined, status)
+    events = job_queue.execute(list_newly_quarantined, status)
+    quarantined = [event for event in events if event.data.get("code") != WrongCameraError.code]
+    if foreign := [event for event in events if event.data.get("code") == WrongCameraError.code]:
+        file = split_uri(str(foreign[0].data.get("uri")))[0]
+        lines.append(
+            f"{pluralize(len(foreign), 'file')} of another camera quarantined, the last is {file}: "
+            f"{foreign[0].data.get('reason')}. Is that your main camera? Then restart `rapid up`, if necessary with "
+            "--camera and the file that `rapid camera new FILE` writes"
+        )
     for event in quarantined[:MAX_ERRORS_SHOWN]:
         time_text = time.strftime("%H:%M:%S", time.gmtime(event.at_ms / 1000))
         file = split_uri(str(event.data.get("uri")))[0]

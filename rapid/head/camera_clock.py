@@ -14,7 +14,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.times import exposure_id_to_day_obs, tai_to_utc
+from rapid.definitions.exposure.times import chronological_key, exposure_id_to_day_obs, tai_to_utc
 from rapid.outside.arrival.models import RawVersion
 from rapid.stores.results.models import ExposureSummary
 
@@ -218,6 +218,9 @@ class CameraClock:
         if not is_sorted_after:
             if is_copied and not (newest.is_ahead and not arrival.is_ahead):
                 return arrival  # The order of a copy means nothing.
+            is_date_in_future = chronological_key(arrival.exposure_id) > chronological_key(newest.exposure_id)
+            if is_date_in_future and self._arrivals[-1] is newest:
+                return arrival  # A single raw with an impossible date must not replace the night.
             stamp = replace(stamp, clock_epoch=stamp.clock_epoch + 1)
         if not newest.stamp.is_archival:
             earliest = newest.stamp.observed_at + timedelta(milliseconds=1)

@@ -17,6 +17,7 @@ from watchdog.events import FileSystemEvent, FileSystemEventHandler
 from watchdog.observers import Observer
 
 from rapid.base.runtime.backoff import wait_for_event
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.errors import StoreError
 from rapid.ingest.files import FileRule, find_rule
 from rapid.ingest.inbox import IngestQueue
@@ -132,7 +133,7 @@ class NonRawFileSource:
         root = self._root
         assert root is not None  # noqa: S101 - checked by `_list`
         for folder, folders, names in os.walk(root):
-            folders[:] = [name for name in folders if not name.startswith(".")]
+            folders[:] = [name for name in folders if not is_ignored_folder(name)]
             for name in names:
                 path = Path(folder) / name
                 with contextlib.suppress(OSError):  # gone, or a dangling link

@@ -1,17 +1,26 @@
 """Let commands find the `rapid up` process that uses a data folder, because its Redis port changes with each start."""
 
 import contextlib
+import functools
 import json
 import os
+import sys
 import threading
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import StoreError
+
+CAMERAS_FOLDER = "cameras"
+"""Subfolder of the data folder that holds camera definitions."""
 
 RUNNING_FILE = "running.json"
 REQUIREMENTS_FILE = "requirements.path"
 """The file with the path of the site's requirements with which the roles were last started. It outlasts them."""
+
+LAST_START_FILE = "last_start.json"
+"""The file with the camera and the Redis server with which `rapid up` was last started. It outlasts the process too."""
 
 DISK_TIMEOUT_S = 7.0
 """Timeout after which the data folder counts as unresponsive [s]. The roles use the same value."""
@@ -25,6 +34,8 @@ def write_running_settings(data: Path, settings: Mapping[str, str]) -> Iterator[
         text = json.dumps({"pid": os.getpid(), "command": _read_command_line(os.getpid()), "settings": dict(settings)})
         path.touch(mode=0o600)  # the Redis URL may contain a password
         path.write_text(text, encoding="utf-8")
+        last_start = {"camera": settings["camera"], "redis_url": strip_credentials(settings["redis_url"])}
+        (data / LAST_START_FILE).write_text(json.dumps(last_start), encoding="utf-8")
     try:
         yield
     finally:
@@ -47,6 +58,36 @@ def recall_requirements(data: Path) -> Path | None:
         if path := (data / REQUIREMENTS_FILE).read_text(encoding="utf-8").removesuffix("\n"):
             return Path(path)
     return None
+
+
+def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
+    """Return the camera for which `rapid up` was last started on a data folder; None if that is unknown.
+
+    In the folder of an earlier release, it is the camera whose definition was saved last, as each start saves one.
+
+    Parameters
+    ----------
+    redis_url
+        The server that the user has named, if any. Another one than that of `rapid up` belongs to another system.
+    """
+    check_data_folder(data)
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        last_start = json.loads((data / LAST_START_FILE).read_text(encoding="utf-8"))
+        is_same_system = redis_url is None or strip_credentials(redis_url) == last_start["redis_url"]
+        return str(last_start["camera"]) if is_same_system else None
+    with contextlib.suppress(OSError, ValueError):
+        if redis_url is None:
+            return max((data / CAMERAS_FOLDER).glob("*.yaml"), key=lambda path: path.stat().st_mtime_ns).stem
+    return None
+
+
+@functools.cache
+def report_default_camera(camera: str) -> None:
+    """Tell a person at a terminal, once, that a command uses the default camera because nothing names one."""
+    if sys.stderr.isatty():
+        sys.stderr.write(
+            f"rapid: no camera is named, so {camera} is used. Give --camera or --data, or set RAPID_CAMERA.\n"
+        )
 
 
 def check_data_folder(data: Path) -> None:

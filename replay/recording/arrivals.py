@@ -8,6 +8,7 @@ from typing import Any
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import RapidError
 from rapid.outside.arrival.arrival_filter import parse_sidecar_name
@@ -73,7 +74,7 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
         return
     root = url_to_path(url)
     for folder, folders, names in os.walk(root):
-        folders[:] = sorted(name for name in folders if not name.startswith("."))
+        folders[:] = sorted(name for name in folders if not is_ignored_folder(name))
         for name in sorted(names):
             path = Path(folder) / name
             kind = classify_file(str(path), camera)

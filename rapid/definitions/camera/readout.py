@@ -1,9 +1,9 @@
-"""The readout mode of a camera: binning, window, gain, offset and speed."""
+"""The readout mode of a camera: binning, window, gain, offset and speed, and the optics in front of it."""
 
 import math
 import re
 
-from pydantic import Field, PositiveInt
+from pydantic import Field, PositiveFloat, PositiveInt
 
 from rapid.documents import FiniteFrozenModel
 
@@ -13,12 +13,71 @@ GAIN_TOLERANCE = 0.02
 Some observatories write a measured gain into the header, which varies slightly from exposure to exposure.
 """
 
+FOCAL_LENGTH_TOLERANCE = 0.1
+"""Relative tolerance of the focal length. Plate solvers write a slightly different value into each file."""
+
+NOMINAL_FOCAL_LENGTH_TOLERANCE = 0.25
+"""The tolerance between a solved and an unsolved file.
+
+The files that cannot be solved, which are often the bad ones, keep the value that the user has entered.
+"""
+
+_OPTICS_NAME = re.compile(r"(?:^|,)(?:focal([\d.]+)mm|scale([\d.]+))$")
+
 _GEOMETRY_NAME_PATTERNS = {
     "binning": r"bin(\d+)x(\d+)",
     "size": r"(\d+)x(\d+)",
     "origin": r"at(\d+)x(\d+)",
     "section": r"data(\d+)-(\d+)x(\d+)-(\d+)",
 }
+
+
+class Optics(FiniteFrozenModel):
+    """What a header says about the telescope. It shows a change of telescope, even if its value is not the true one."""
+
+    focal_length_mm: PositiveFloat | None = Field(default=None, description="Focal length in the header.")
+    pixel_arcsec: PositiveFloat | None = Field(
+        default=None, description="Pixel scale in a header without a focal length."
+    )
+    is_solved: bool = Field(
+        default=False, description="Whether the header has a WCS, so that the value may be measured."
+    )
+
+    @classmethod
+    def from_mode_name(cls, name: str) -> "Optics | None":
+        """Return the optics in the name of a readout mode; None if they are those of the camera's definition."""
+        match = _OPTICS_NAME.search(name)
+        return match and cls.model_validate({"focal_length_mm": match[1], "pixel_arcsec": match[2]})
+
+    def find_scale_ratio(self, default: "Optics") -> float:
+        """Return the pixel scale with these optics as a multiple of that with the default ones; 1 if it is unknown."""
+        if self.focal_length_mm and default.focal_length_mm:
+            return default.focal_length_mm / self.focal_length_mm
+        return self.pixel_arcsec / default.pixel_arcsec if self.pixel_arcsec and default.pixel_arcsec else 1.0
+
+    def differs_from(self, default: "Optics") -> bool:
+        """Return whether these are other optics than the default ones."""
+        tolerance = FOCAL_LENGTH_TOLERANCE if self.is_solved == default.is_solved else NOMINAL_FOCAL_LENGTH_TOLERANCE
+        return not math.isclose(self.find_scale_ratio(default), 1.0, rel_tol=tolerance)
+
+    @property
+    def name(self) -> str:
+        """A name with the value rounded to within 2.5 %, so that a plate solver's results have the same name."""
+        value = self.focal_length_mm or self.pixel_arcsec or 1.0
+        step = 10.0 ** math.floor(math.log10(value / 20))
+        rounded = f"{round(value / step) * step:.7f}".rstrip("0").rstrip(".")
+        return f"focal{rounded}mm" if self.focal_length_mm else f"scale{rounded}"
+
+
+def remove_optics(name: str) -> str:
+    """Return the name of a readout mode without the optics, on which biases and darks do not depend.
+
+    Examples
+    --------
+    >>> remove_optics("gain200,focal400mm"), remove_optics("scale1.2")
+    ('gain200', '')
+    """
+    return _OPTICS_NAME.sub("", name)
 
 
 class Readout(FiniteFrozenModel):
@@ -34,6 +93,7 @@ class Readout(FiniteFrozenModel):
     offset: float | None = Field(default=None, description="Offset setting, in the camera's own unit.")
     speed: str | None = Field(default=None, description="Name of the readout speed or mode.")
     temperature_c: float | None = Field(default=None, description="Temperature to which the sensor is cooled.")
+    optics: Optics | None = Field(default=None, description="The telescope, as the headers describe it.")
 
     @classmethod
     def geometry_from_name(cls, name: str) -> "Readout":
@@ -58,6 +118,11 @@ class Readout(FiniteFrozenModel):
         }
         if self.gain and default.gain and math.isclose(self.gain, default.gain, rel_tol=GAIN_TOLERANCE):
             changed.pop("gain", None)
+        # A pixel scale in a header may or may not include the binning, so it says nothing in another binning.
+        if self.optics and default.optics:
+            is_ambiguous = "binning" in changed and not self.optics.focal_length_mm
+            if is_ambiguous or not self.optics.differs_from(default.optics):
+                changed.pop("optics", None)
         if self.section is not None and self.section == default.section:
             if "binning" in changed:
                 changed["section"] = self.section
@@ -82,5 +147,6 @@ class Readout(FiniteFrozenModel):
             self.gain is not None and f"gain{self.gain:.3g}",
             self.offset is not None and f"offset{self.offset:g}",
             self.speed and "speed-" + re.sub(r"[^a-z0-9.]+", "-", self.speed.lower())[:24],
+            self.optics and self.optics.name,
         )
         return ",".join(part for part in parts if part)

@@ -7,7 +7,7 @@ import threading
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.definition import CcdType, Electronics
 from rapid.definitions.camera.models import Amp, Box, Camera, Detector
-from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.readout import Optics, Readout, remove_optics
 from rapid.definitions.camera.sections import AmpSections, Section, parse_section
 
 MIN_OVERSCAN_LINES = 4
@@ -22,9 +22,9 @@ _lock = threading.Lock()
 
 
 def camera_in_mode(camera: Camera, readout_mode: str) -> Camera:
-    """Return a camera with the pixel size and the detector geometry of a readout mode.
+    """Return a camera with the pixel size, the detector geometry and the plate scale of a readout mode.
 
-    Gains and read noises count as guesses in any mode but the default. If the geometry cannot be derived, as for
+    Gains and read noises count as guesses unless only the optics differ from the default. If the geometry cannot be derived, as for
     rectangular binning, it stays that of the definition, and reading a raw then fails with the reason.
 
     Parameters
@@ -50,11 +50,14 @@ def _derive_camera(camera: Camera, readout_mode: str) -> Camera:
     if mode != Readout() and binning_ratios[0] == binning_ratios[1]:
         with contextlib.suppress(ValueError):
             detectors = tuple(_detector_in_mode(detector, mode, default, binning_ratios[0]) for detector in detectors)
-    detectors = tuple(
-        _replace_fields(detector, amps=tuple(amp.model_copy(update={"is_guess": True}) for amp in detector.amps))
-        for detector in detectors
-    )
+    if remove_optics(readout_mode):
+        detectors = tuple(
+            _replace_fields(detector, amps=tuple(amp.model_copy(update={"is_guess": True}) for amp in detector.amps))
+            for detector in detectors
+        )
     fields = {name: getattr(camera, name) for name in Camera.model_fields}
+    if optics := Optics.from_mode_name(readout_mode):
+        fields["plate_scale_arcsec_per_mm"] = _find_plate_scale(camera, optics)
     if camera.aim_point is not None:
         aim_point, old = camera.aim_point, camera.by_id[camera.aim_point.detector]
         new = next(detector for detector in detectors if detector.id == old.id)
@@ -66,6 +69,16 @@ def _derive_camera(camera: Camera, readout_mode: str) -> Camera:
         ) / 2
         fields["aim_point"] = aim_point.model_copy(update={"x": x, "y": y})
     return Camera(**{**fields, "detectors": detectors, "variants": {}})
+
+
+def _find_plate_scale(camera: Camera, optics: Optics) -> float:
+    """Return the plate scale of a camera on another telescope [arcsec/mm]."""
+    if not camera.has_pixel_scale or camera.readout.optics is None:
+        return camera.plate_scale_arcsec_per_mm
+    if optics.focal_length_mm:
+        # It is not scaled from the definition, which may correct an error that only the former headers had.
+        return 3600 * math.degrees(1 / optics.focal_length_mm)
+    return camera.plate_scale_arcsec_per_mm * optics.find_scale_ratio(camera.readout.optics)
 
 
 def _replace_fields(detector: Detector, **changes: object) -> Detector:

@@ -6,7 +6,7 @@ version of a summary never replaces a newer one, and applying an event twice has
 
 import heapq
 from collections.abc import Iterable, Mapping
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
@@ -21,7 +21,7 @@ from rapid.display.live.image_age import make_beat
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
-from rapid.errors import NOT_A_RAW_CODES
+from rapid.errors import NOT_A_RAW_CODES, WrongCameraError
 from rapid.stores.alerts.rhythm import Beat
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
@@ -34,6 +34,11 @@ MIN_DROP_AT_COUNTER_WRAP = 5000
 
 Counters wrap at 9999 or later, and no night has this many exposures.
 """
+
+MIN_EXPOSURES_OF_A_CAMERA = 3
+"""Number of files from which a camera counts as being in use. Fewer may be test frames."""
+
+MAX_NIGHT_DURATION = timedelta(hours=12)
 
 PLACES_PER_EPOCH = 1_000_000
 """Step of the sort key from one epoch of the camera's clock to the next. It exceeds all differences within a night."""
@@ -143,9 +148,12 @@ class LiveNight:
         """Add the exposures whose raws are all quarantined (unusable); return the changed statuses by exposure id."""
         changed: dict[int, list[LiveDetectorStatus]] = {}
         self._unassigned_raw = None
+        of_other_cameras: list[QuarantineRecord] = []
         for raw in raws:
             if raw.code in NOT_A_RAW_CODES and self.exposures:
-                # Report files of other cameras only if the night is empty, where they suggest a wrong camera setting.
+                # Files of other cameras are reported only where they suggest a wrong camera setting.
+                if raw.code == WrongCameraError.code:
+                    of_other_cameras.append(raw)
                 continue
             if raw.exposure is None or raw.detector is None:
                 self._unassigned_raw = self._unassigned_raw or raw
@@ -163,9 +171,19 @@ class LiveNight:
                 at=as_utc(raw.quarantined_at),
             )
             changed[raw.exposure] = changed.get(raw.exposure, []) + detector_statuses
+        if self._unassigned_raw is None and self._suggests_wrong_camera(of_other_cameras):
+            self._unassigned_raw = of_other_cameras[0]
         return {
             exposure_id: detector_statuses for exposure_id, detector_statuses in changed.items() if detector_statuses
         }
+
+    def _suggests_wrong_camera(self, raws: list[QuarantineRecord]) -> bool:
+        """Whether several files of another camera came after a stray first file, or long after the last exposure."""
+        newest = self.exposures.get(self.newest or 0)
+        if len(raws) < MIN_EXPOSURES_OF_A_CAMERA or newest is None or newest.first_seen is None:
+            return False
+        is_night_over = as_utc(raws[0].quarantined_at) - as_utc(newest.first_seen) > MAX_NIGHT_DURATION
+        return is_night_over or len(self.exposures) < MIN_EXPOSURES_OF_A_CAMERA
 
     def put_detector(
         self,

@@ -33,6 +33,7 @@ from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, split_uri
 from rapid.definitions.exposure.identity import with_seq_num
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name, split_stand_in_uri
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
@@ -235,8 +236,9 @@ class _DirectoryWatcher:
         return classify_file(path, self._source.camera)
 
     def ignores(self, path: str) -> bool:
-        """Whether a path is hidden, is below a hidden folder, or is below an output folder of Rapid Analysis."""
-        return "/." in path.removeprefix(str(self._root)) or f"{path}/".startswith(self._source.excluded_prefixes)
+        """Whether a path is hidden, or is below an ignored folder or an output folder of Rapid Analysis."""
+        names = path.removeprefix(str(self._root)).split("/")
+        return any(map(is_ignored_folder, names)) or f"{path}/".startswith(self._source.excluded_prefixes)
 
     def handle_event(self, path: str, is_folder: bool) -> None:
         """Handle a file system event: queue a file for a check, or a folder for a listing."""

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -183,7 +184,7 @@ class RawListing:
             )
 
         for parent, folders, names in os.walk(root, followlinks=True):
-            folders[:] = [name for name in folders if not name.startswith(".") and may_contain(name)]
+            folders[:] = [name for name in folders if not is_ignored_folder(name) and may_contain(name)]
             for name in names:
                 if not name.startswith(".") and parse_time_key(name) == day * 1_000_000 + number:
                     yield f"{parent}/{name}"
@@ -203,7 +204,7 @@ class RawListing:
             entries = [Path(entry.path) for entry in os.scandir(root) if entry.is_dir() or entry.is_file()]
         except OSError:
             return []
-        folders = [entry for entry in entries if entry.is_dir() and not entry.name.startswith(".")]
+        folders = [entry for entry in entries if entry.is_dir() and not is_ignored_folder(entry.name)]
         if any(classify_file(entry.name, self._camera) is FileKind.RAW for entry in entries):
             return [root]
         if any(_DAY.match(entry.name) for entry in folders):

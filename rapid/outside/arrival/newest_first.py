@@ -14,6 +14,8 @@ from heapq import heappop, heappush, merge
 
 import structlog
 
+from rapid.definitions.exposure.ignored_folders import is_ignored_folder
+
 log = structlog.get_logger()
 
 CHUNK_SIZE = 10_000
@@ -305,6 +307,8 @@ class NewestFirstFileIterator:
                     is_folder = entry.is_dir()
                 except OSError:
                     continue  # a broken link
+                if is_folder and is_ignored_folder(name):
+                    continue
                 if (include_known_files and not is_folder) or not self._is_known(
                     directory, f"{name}/" if is_folder else name
                 ):

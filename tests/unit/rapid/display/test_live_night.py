@@ -9,7 +9,7 @@ from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.live.night import MAX_EXPOSURES_WITH_DETECTOR_DATA, LiveNight, order_in_night
 from rapid.display.live.table_rows import compute_medians
 from rapid.display.models import ExposureState
-from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
+from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, QuarantineRecord
 from tests.support.records import make_summary
 
 DETECTOR_NAMES = {number: f"R22_S{number:02d}" for number in range(9)}
@@ -60,6 +60,15 @@ def test_exposures_after_a_clock_was_set_back_are_the_newest(night):
     add_exposure(night, -100_000 + 5, info={"clock_epoch": 2})
     set_detector_state(night, 0, S.FINISHED, seq_num=10)
     assert (night.day_obs, night.has_gone_back) == (20261119, True)
+
+
+@pytest.mark.parametrize(("n_own", "hours", "is_reported"), [(1, 0.1, True), (5, 0.1, False), (5, 24, True)])
+def test_files_of_another_camera_are_reported_only_if_it_may_be_the_main_one(night, n_own, hours, is_reported):
+    for seq_num in range(1, n_own + 1):
+        add_exposure(night, seq_num)
+    fields = {"code": "raw_wrong_camera", "reason": "other", "quarantined_at": EVENT_TIME + timedelta(hours=hours)}
+    night.put_quarantined(QuarantineRecord(camera="Cam", uri=f"/{number}.fits", **fields) for number in range(3))
+    assert night.processing_problem == ("0.fits is not processed: other" if is_reported else None)
 
 
 def test_a_revised_verdict_replaces_the_first(night):

@@ -111,7 +111,6 @@ CHANGES = [
     (0, 10),
     (0.1, 0),
     (0, -0.1),
-    (0, 9000),
     (9000, 0),
     (-4, -5),
 ]
@@ -129,6 +128,13 @@ def test_a_clock_that_is_set_during_the_night_interrupts_nothing(before_h, after
     assert all(site.observe("ggg", offset=after_h * HOUR))
     firing = [problem.rule for problem in site.monitor.decide(site.now)]
     assert firing == (["camera_clock"] if abs(after_h) >= 1 else [])
+
+
+def test_a_date_in_the_future_is_followed_only_when_it_comes_twice():
+    site = Observatory()
+    site.observe("ggg")
+    assert site.observe("g", offset=YEAR) + site.observe("g") == [False, True]
+    assert site.observe("ggg", offset=YEAR) == [False, True, True]
 
 
 def test_a_right_clock_changes_nothing():

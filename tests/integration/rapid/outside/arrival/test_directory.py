@@ -311,7 +311,7 @@ async def test_a_bad_list_of_sensors_is_quarantined(root, watched, text, code):
     assert messages.code == code
 
 
-@pytest.mark.parametrize("name", [".tmpX", "products"])
+@pytest.mark.parametrize("name", [".tmpX", "#snapshot", "products"])
 async def test_hidden_folders_and_the_systems_own_are_not_searched(root, watch, lsstcam, name):
     folder = root / "20261120" / name
     folder.mkdir(parents=True)

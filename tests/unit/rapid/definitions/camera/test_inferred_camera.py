@@ -123,6 +123,14 @@ def test_other_cameras_copies_and_broken_files_do_not_matter(tmp_path):
     assert (camera.name, round(camera.pixel_scale_arcsec, 2)) == ("Small", 0.93)
 
 
+def test_neither_a_busy_guide_camera_nor_a_recycle_bin_decides_the_camera(tmp_path):
+    write_raw(tmp_path / "night/light.fits", EXPTIME=300.0)
+    for number in range(5):
+        write_raw(tmp_path / f"night/guide_{number}.fits", INSTRUME="Guide", EXPTIME=2.0)
+        write_raw(tmp_path / f"night/#recycle/{number}.fits", INSTRUME="Sold", EXPTIME=300.0)
+    assert infer_camera([tmp_path / "night"], tmp_path / "cameras").camera.name == "Small"
+
+
 def test_the_next_start_keeps_the_edits_of_the_user(tmp_path, capsys):
     write_raw(tmp_path / "night/a.fits")
     path = tmp_path / "data/cameras/Small.yaml"
