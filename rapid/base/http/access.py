@@ -27,8 +27,7 @@ from pydantic import BaseModel, Field, SecretStr
 from starlette.exceptions import HTTPException
 
 from rapid.base.http.error_responses import UNAUTHORIZED_RESPONSES, ErrorResponse, ForbiddenError, UnauthorizedError
-from rapid.base.http.scopes import TOKEN_HEADER, ScopeCheck, ScopeSettings
-from rapid.config import read_table
+from rapid.base.http.scopes import TOKEN_HEADER, ScopeCheck
 from rapid.documents import FrozenModel
 from rapid.errors import (
     ConfigurationError,
@@ -56,7 +55,9 @@ class AccessSettings(FrozenModel):
 
     token: SecretStr | None = Field(default=None, description="Token, or several, one per line: name, space, token.")
     proxy_header: str = Field(default="", description="Header with the user name from an auth proxy; empty for none.")
-    proxy_scope: dict[str, str] = Field(default_factory=dict, description="The fields of `ScopeSettings`, or none.")
+    proxy_scope: dict[str, str] = Field(
+        default_factory=dict, description="Scope for changes and URL of its check, or none."
+    )
     trusted_proxies: str = Field(
         default="", description="Addresses or networks of that proxy, comma separated: 10.0.3.7, 10.1.0.0/16."
     )
@@ -120,8 +121,7 @@ class Access:
             raise ConfigurationError(
                 "trusted_proxies", f"must name the proxy's addresses, or anybody could send {self._proxy_header}"
             )
-        scope = settings.proxy_scope
-        self._scope_check = ScopeCheck(read_table(ScopeSettings, scope, field="proxy_scope")) if scope else None
+        self._scope_check = ScopeCheck(settings.proxy_scope) if settings.proxy_scope else None
 
     @property
     def auth_methods(self) -> list[str]:

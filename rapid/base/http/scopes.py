@@ -5,12 +5,14 @@ has, and describes it at ``/auth/api/v1/token-info``. Source: lsst-sqre/gafaelfa
 """
 
 import re
+from collections.abc import Mapping
 
-from pydantic import Field
+from pydantic import Field, ValidationError
 
 from rapid.base.http.http_client import HttpClient
+from rapid.base.text.validation_errors import locate_first_error
 from rapid.documents import FrozenModel
-from rapid.errors import StoreError
+from rapid.errors import ConfigurationError, StoreError
 
 TOKEN_HEADER = "X-Auth-Request-Token"  # noqa: S105 - the name of a header
 TIMEOUT_S = 5.0
@@ -26,9 +28,14 @@ class ScopeSettings(FrozenModel):
 
 
 class ScopeCheck:
-    """Checks delegated tokens for one scope."""
+    """Checks delegated tokens for one scope. Raises `ConfigurationError` if the setting is not a `ScopeSettings`."""
 
-    def __init__(self, settings: ScopeSettings) -> None:
+    def __init__(self, setting: Mapping[str, str]) -> None:
+        try:
+            settings = ScopeSettings.model_validate(setting)
+        except ValidationError as error:
+            field, reason = locate_first_error(error, ScopeSettings)
+            raise ConfigurationError(f"proxy_scope.{field}", reason) from None
         self.scope = settings.scope
         self._url = settings.url
         self._http = HttpClient(connect_s=TIMEOUT_S, read_s=TIMEOUT_S)
