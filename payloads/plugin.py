@@ -8,7 +8,7 @@ and call it. Third parties register theirs in the entry-point group ``rapid.payl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, ClassVar, Generic, Protocol, TypeVar, cast
+from typing import Any, ClassVar, Generic, Protocol, TypeVar, cast, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,9 +18,12 @@ from payloads.measured import Metric as Metric
 from payloads.row_strips import RowStrips
 from payloads.small_blocks import SmallBlocks
 from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
+
+__all__ = ["CalibPlane", "Calibs", "Frame", "NoCalibs", "Payload", "PayloadConfig", "ProductFile"]
 
 
 class PayloadConfig(FrozenModel):
@@ -32,6 +35,15 @@ class Calibs(Protocol):
 
     def get(self, kind: str) -> "CalibPlane | None":
         """Return the certified (approved for use) calib of a kind ("bias", "dark", ...) for this frame, or None."""
+        ...
+
+
+@runtime_checkable
+class CalibsWithAlternatives(Calibs, Protocol):
+    """A provider that can choose again if a calib turns out to make the image worse."""
+
+    def without(self, calib_id: str, reason: str) -> "CalibsWithAlternatives":
+        """Return a provider that gives the next best calib in place of this one, or none."""
         ...
 
 
@@ -85,6 +97,8 @@ class CalibPlane:
         For defects, these are all marked pixels.
     calib_ids
         The calibs that were applied to its exposures, by kind.
+    conditions
+        How its exposures were taken, if that is recorded. A dark may include the bias, and rows may be in another order.
     """
 
     calib_id: str
@@ -95,6 +109,7 @@ class CalibPlane:
     bias_inputs: tuple[int, ...] = ()
     missing_bits: NDArray[np.uint8] | None = field(default=None, kw_only=True)
     calib_ids: Mapping[str, str] = field(default_factory=dict, kw_only=True)
+    conditions: CalibConditions | None = field(default=None, kw_only=True)
 
     @property
     def pixels(self) -> CalibPixels:
@@ -193,6 +208,8 @@ class Frame:
     """When a calib is built: its table by amp name. If None, the amps' metrics are used."""
     valid_from: datetime | None = field(default=None, kw_only=True)
     """When a calib is built: the start of its validity [TAI]; None for that of its newest exposure."""
+    calib_conditions: CalibConditions | None = field(default=None, kw_only=True)
+    """When a calib is built: how its exposures were taken."""
     inputs: "list[Callable[[], Frame]]" = field(default_factory=list)
     """For a payload that combines exposures: functions that load the other frames, one at a time."""
     input_ids: tuple[int, ...] = field(default=(), kw_only=True)

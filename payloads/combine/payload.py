@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads.combine.contamination import count_stars, measure_uneven_light
 from payloads.combine.kernels import combine_clipped, prepare_input
 from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
@@ -33,6 +34,9 @@ from payloads.measured import as_finite_float
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame, PayloadConfig
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
+from rapid.definitions.exposure.calib_conditions import CalibConditions
+from rapid.definitions.exposure.common_keys import has_rubin_headers
+from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.errors import PayloadError
 
 
@@ -53,6 +57,7 @@ class _InputStatistics:
     """Statistics collected from the inputs."""
 
     exposures: list[int] = field(default_factory=list)
+    temperatures_c: list[float] = field(default_factory=list)
     levels: list[float] = field(default_factory=list)
     scales: list[float] = field(default_factory=list)
     noise: list[NDArray[np.float64]] = field(default_factory=list)
@@ -121,7 +126,7 @@ class _BuildBase:
         RawError
             Raised if an input cannot be read.
         """
-        if len(frame.inputs) < self.config.min_inputs:
+        if len(frame.inputs) < (1 if frame.info.is_master else self.config.min_inputs):
             raise PayloadError(
                 f"{pluralize(len(frame.inputs), 'exposure')} to build a {self.kind} from; {self.config.min_inputs} are needed",
                 n_inputs=len(frame.inputs),
@@ -155,6 +160,28 @@ class _BuildBase:
             if stack is None or layout is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
             self._combine(frame, stack, layout, inputs, exposure)
+        if frame.image is not None and not has_rubin_headers(frame.camera):
+            self._record_conditions(frame, inputs)
+            self._measure_contamination(frame, frame.image)
+
+    def _record_conditions(self, frame: Frame, inputs: _InputStatistics) -> None:
+        """Record how the inputs were taken, so that the calib is chosen only for exposures that it fits."""
+        is_offset_removed = frame.detector.amps[0].has_overscan or {"bias", BIAS_ALREADY_SUBTRACTED} & set(
+            frame.applied
+        )
+        includes_bias = self.kind == "dark" and not is_offset_removed
+        temperature_c = float(np.median(inputs.temperatures_c)) if inputs.temperatures_c else None
+        frame.calib_conditions = CalibConditions.of(frame.info).model_copy(
+            update={"includes_bias": includes_bias, "temperature_c": temperature_c}
+        )
+        if includes_bias:
+            frame.metrics["includes_bias"] = 1
+        if frame.info.is_master:
+            frame.metrics["is_imported"] = 1
+            frame.variance = None  # the noise of a single image says nothing about that of the combination
+
+    def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
+        """Add the metrics of what does not belong into a calib of this kind."""
 
     def _check_input(self, frame: Frame, exposure: Frame) -> None:
         if exposure.info.is_guider:
@@ -165,6 +192,11 @@ class _BuildBase:
             raise PayloadError(
                 f"exposure {exposure.info.exposure_id} is of {exposure.info.camera} {exposure.info.detector_name}, "
                 f"not {frame.info.camera} {frame.info.detector_name}",
+                exposure=exposure.info.exposure_id,
+            )
+        if CalibConditions.of(frame.info).is_upside_down_for(exposure.info.row_order):
+            raise PayloadError(
+                f"exposure {exposure.info.exposure_id} has its rows {exposure.info.row_order}, unlike the newest one",
                 exposure=exposure.info.exposure_id,
             )
 
@@ -200,6 +232,8 @@ class _BuildBase:
         levels = np.array([as_finite_float(amp["image_mean_electron"]) or 0.0 for amp in amps])
         levels = np.full_like(levels, statistics[1]) if is_colour else levels
         inputs.exposures.append(exposure.info.exposure_id)
+        if exposure.info.sensor_temperature_c is not None:
+            inputs.temperatures_c.append(exposure.info.sensor_temperature_c)
         inputs.levels.append(statistics[1])
         inputs.scales.append(scale)
         inputs.noise.append(np.sqrt(noise**2 + np.maximum(levels, 0.0)) / scale)
@@ -324,7 +358,10 @@ class BuildBias(_BuildBase):
 
 
 class BuildDark(_BuildBase):
-    """Payload ``build_dark``: combined dark [electron/s] from bias-subtracted exposures with the shutter closed."""
+    """Payload ``build_dark``: combined dark [electron/s] from exposures with the shutter closed.
+
+    Without an overscan and a master bias, it includes the bias, divided by the dark time like the rest.
+    """
 
     name: ClassVar[str] = "build_dark"
     kind = "dark"
@@ -336,6 +373,10 @@ class BuildDark(_BuildBase):
         if not time_s:
             raise PayloadError(f"exposure {frame.info.exposure_id} has no dark time", exposure=frame.info.exposure_id)
         return time_s
+
+    def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
+        frame.metrics["uneven_light_e_per_s"] = measure_uneven_light(image)
+        frame.metrics["input_time_s"] = frame.info.dark_time_s or frame.info.exposure_time_s
 
 
 class FlatConfig(BuildConfig):
@@ -415,6 +456,9 @@ class BuildFlat(_BuildBase):
         mean /= np.float32(norm)
         variance /= np.float32(norm * norm)
         return norm
+
+    def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
+        frame.metrics["n_stars_in_flat"] = count_stars(image, is_colour=has_colour_filters(frame.header))
 
     def _clear_invalid(self, mean: NDArray[np.float32], counts: NDArray[np.int32]) -> None:
         # An image cannot be divided by a pixel without response. Missing pixels become defects.

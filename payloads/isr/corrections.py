@@ -10,12 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.calib_pixels import as_pixels
 from payloads.isr.config import IsrConfig
-from payloads.isr.inputs import (
-    AmpLayout,
-    IsrInputs,
-    crosstalk_matrix,
-    make_amp_layout,
-)
+from payloads.isr.inputs import AmpLayout, IsrInputs, crosstalk_matrix, make_amp_layout
 from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
 from payloads.raw.segments import UndecodedSegments
@@ -68,6 +63,12 @@ class IsrInputsBuilder:
         )
         return _with_gain_setting(inputs, frame) if self.config.gain else inputs
 
+    def make_master_inputs(self, frame: Frame, amps: tuple[Amp, ...]) -> IsrInputs:
+        """Return the corrections for a master of another program. Its scale is arbitrary, so no pixel is saturated."""
+        unlimited = np.full(len(amps), np.inf, dtype=np.float32)
+        inputs = self._inputs_from_calibs(frame, amps, ())
+        return replace(inputs, saturation=unlimited, suspect=unlimited, adc_max=INT32_MAX)
+
     def _adc_max(self, frame: Frame, segments: UndecodedSegments) -> int:
         """Return the maximum count: the configured or the camera's value, limited by the file's format."""
         is_configured = "adc_max" in self.config.model_fields_set
@@ -112,6 +113,9 @@ class IsrInputsBuilder:
                 f"{kind} {calib.calib_id} is {calib.pixels.shape[::-1]} px, detector {frame.detector.name} {size[::-1]}"
             )
             raise PayloadError(message, calib_id=calib.calib_id)
+        if calib is not None and calib.conditions and calib.conditions.is_upside_down_for(frame.info.row_order):
+            flipped: CalibPlane = self._cached("flipped", calib.calib_id, lambda: _flip_rows(calib))
+            return flipped
         return calib
 
     def _cached(self, kind: str, key: Any, compute: Any) -> Any:
@@ -119,7 +123,7 @@ class IsrInputsBuilder:
         cache = self._caches.setdefault(kind, OrderedDict())
         if key not in cache:
             cache[key] = compute()
-            if len(cache) > (MAX_CACHED_PLANES if kind == "defects" else MAX_CACHED_VALUES):
+            if len(cache) > (MAX_CACHED_PLANES if kind in {"defects", "flipped"} else MAX_CACHED_VALUES):
                 cache.popitem(last=False)
         cache.move_to_end(key)
         return cache[key]
@@ -168,6 +172,12 @@ class IsrInputsBuilder:
         if dark is not None and self._is_dark_too_short(frame, dark, layout, read_noise):
             del frame.calib_ids["dark"]
             dark = None
+        bias_scale = 1.0
+        if dark is not None and dark.conditions and dark.conditions.includes_bias and dark.conditions.dark_time_s:
+            if bias is None:
+                dark_time_s = dark.conditions.dark_time_s  # its bias must not be scaled
+            else:
+                bias_scale -= (dark_time_s or 0.0) / dark.conditions.dark_time_s  # the rest comes with the dark
         defects = self._use_image_calib(frame, "defects", enabled=config.defects)
         flat = self._use_image_calib(frame, "flat", enabled=config.flat)
         steps = {
@@ -191,7 +201,7 @@ class IsrInputsBuilder:
         # The gain that is applied: 1 if the image stays in ADU.
         applied_gain = gain if config.gain else np.ones_like(gain)
         noise_variance = (read_noise / (gain / applied_gain)) ** 2
-        noise_variance += self._calib_variance_per_amp("bias", bias, layout)
+        noise_variance += self._calib_variance_per_amp("bias", bias, layout) * bias_scale**2
         noise_variance += self._calib_variance_per_amp("dark", dark, layout) * (dark_time_s or 0.0) ** 2
         linearity_splines = (
             self._cached("linearity", linearity.calib_id, lambda: make_linearity_splines(linearity.table, names))
@@ -211,7 +221,7 @@ class IsrInputsBuilder:
             crosstalk=crosstalk_matrix(crosstalk.table, names) if crosstalk else None,
             quadratic_crosstalk=crosstalk_matrix(quadratic.table, names) if quadratic else None,
             linearity=linearity_splines,
-            bias=bias.pixels if bias else None,
+            bias=bias.pixels.multiply(bias_scale) if bias else None,
             dark=dark.pixels if dark else None,
             dark_scale=dark_time_s or 0.0,
             flat=flat.pixels if flat else None,
@@ -225,9 +235,10 @@ class IsrInputsBuilder:
     ) -> bool:
         """Return whether a dark is so much shorter than a sky image that its scaled noise would dominate the image.
 
-        This happens if the only darks are the short ones taken to calibrate flats.
+        This happens if the only darks are the short ones taken to calibrate flats. A dark whose conditions are recorded
+        is not chosen for such an image in the first place.
         """
-        if frame.camera.headers.preset == "rubin" or not frame.info.image_type.is_sky:
+        if frame.camera.headers.preset == "rubin" or dark.conditions or not frame.info.image_type.is_sky:
             return False
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s or 0.0
         dark_current = self._cached(
@@ -279,6 +290,12 @@ class IsrInputsBuilder:
 
         variances: NDArray[np.float64] = self._cached(f"{kind} variance", calib.calib_id, measure_medians)
         return variances
+
+
+def _flip_rows(calib: CalibPlane) -> CalibPlane:
+    """Return a calib with its rows in the opposite order. Its variance is used only as a median, and stays as it is."""
+    pixels = replace(calib.pixels, stored=np.ascontiguousarray(calib.pixels.stored[::-1]), mapping=None)
+    return replace(calib, image=pixels, variance=calib.variance_pixels)
 
 
 def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:

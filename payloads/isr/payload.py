@@ -1,6 +1,7 @@
 """Payload ``isr``: calibrate one detector with the available calibs, and record the applied corrections.
 
-It never fails because of a missing calib. It uses calibs of the kinds bias, dark, flat, defects, crosstalk, linearity and
+It never fails because of a missing calib, and does without one that makes a sky image worse
+(`payloads.isr.calib_check`). It uses calibs of the kinds bias, dark, flat, defects, crosstalk, linearity and
 ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial_cti and brighter_fatter
 (`payloads.isr.optional`). Some calibs are tables:
 
@@ -11,6 +12,8 @@ ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial
 """
 
 import threading
+from collections.abc import Mapping
+from functools import partial
 from typing import ClassVar
 
 import numpy as np
@@ -18,6 +21,8 @@ import numpy as np
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
+from payloads.isr.calib_check import CalibProblem, RowSample, find_calib_problem
+from payloads.isr.calib_refusal import find_conditions_to_check, handle_calib_problem
 from payloads.isr.colours import equalise_colour_levels, has_colour_filters
 from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
@@ -28,19 +33,21 @@ from payloads.isr.inputs import (
     IsrPlanes,
     make_amp_layout,
 )
+from payloads.isr.masters import read_master
 from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
 from payloads.isr.readout import SegmentBuffer, read_segments
 from payloads.isr.statistics import measure_region
-from payloads.isr.steps import run_steps
+from payloads.isr.steps import place_amps, run_steps
 from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
 from payloads.isr.subtracted_sky import with_subtracted_sky_noise
-from payloads.plugin import Frame
+from payloads.plugin import Calibs, Frame, NoCalibs
 from payloads.raw.guider import measure_stamps
 from payloads.raw.segments import SegmentReader, UndecodedSegments
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.models import Amp, Box
-from rapid.definitions.exposure.fits_header import scan
+from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.errors import PayloadError
 
 __all__ = ["Isr", "IsrConfig"]
@@ -108,9 +115,33 @@ class Isr:
             measure_stamps(structure, frame)
             frame.applied.append("measure_stamps")
             return
+        if frame.info.is_master:
+            self._calibrate_master(frame, structure)
+            return
         frame.detector = detector_variant_for_raw(structure, frame)
         segments = UndecodedSegments(structure, frame.detector)
-        excluded = self._inputs_builder.find_excluded_amps(frame)
+        earlier_steps, offered_calibs = list(frame.applied), frame.calibs
+        while True:
+            excluded = self._inputs_builder.find_excluded_amps(frame)
+            inputs, planes, problem = self._calibrate(frame, segments, excluded)
+            if problem is None or not handle_calib_problem(frame, problem):
+                break
+            frame.applied, frame.calib_ids = list(earlier_steps), {}
+            del planes  # so that its buffers are used again
+        self._finish(frame, inputs, planes, excluded)
+        if frame.strips is not None:
+            frame.calibrate_again = partial(self._run_with, offered_calibs)
+            self._extrapolate_from_strips(frame, frame.strips, planes)
+
+    def _run_with(self, calibs: Calibs, frame: Frame) -> None:
+        """Run again with the calibs that were offered at first, so that any refusal is recorded again."""
+        frame.calibs, frame.calib_ids = calibs, {}
+        self.run(frame)
+
+    def _calibrate(
+        self, frame: Frame, segments: UndecodedSegments, excluded: Mapping[str, str]
+    ) -> tuple[IsrInputs, IsrPlanes, CalibProblem | None]:
+        """Decode a raw and apply the frame's calibs. Return the corrections, their result, and any harm that they do."""
         inputs = self._inputs_builder.make_inputs(frame, segments, excluded)
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None
@@ -123,19 +154,43 @@ class Isr:
             for calib in (inputs.bias, inputs.dark, inputs.flat):
                 if isinstance(calib, CalibPixels):
                     calib.expect_all_rows()
+        conditions, sample = find_conditions_to_check(frame) if self.config.gain else {}, None
         planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
         if read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
             inputs = with_subtracted_sky_noise(inputs, readout.counts)
+            if conditions:
+                sample = RowSample.take(readout.counts, inputs, is_in_readout_order=True)
             run_kernels(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
             stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
             inputs = with_subtracted_sky_noise(inputs, stack)
-            planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
             imaging_box = inputs.layout.data
+            if conditions:
+                place_amps(stack[:, *imaging_box.slices], inputs.layout, planes.image)
+                sample = RowSample.take(planes.image, inputs, is_in_readout_order=False)
+            planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
             overscan_rows = stack[:, slice(*inputs.layout.parallel_rows or (0, 0)), imaging_box.x0 : imaging_box.x1]
         if inputs.layout.serial_columns is None and inputs.parallel_overscan:
             planes.overscan_noise[:] = [measure_parallel_noise(amp_rows) for amp_rows in overscan_rows]
+        if sample is None:
+            return inputs, planes, None
+        includes_bias = "dark" in conditions and conditions["dark"].includes_bias
+        return inputs, planes, find_calib_problem(sample, inputs, planes, dark_includes_bias=includes_bias)
+
+    def _calibrate_master(self, frame: Frame, structure: FitsStructure) -> None:
+        """Apply the corrections that the program which made a master has left out."""
+        master, calibs = read_master(structure, frame), frame.calibs
+        if master.is_calibrated:
+            frame.calibs = NoCalibs()
+            frame.applied.append(BIAS_ALREADY_SUBTRACTED)
+        inputs = self._inputs_builder.make_master_inputs(frame, master.amps)
+        frame.calibs = calibs
+        self._finish(frame, inputs, run_steps(master.segments, inputs), {})
+        frame.metrics["is_imported"] = 1
+
+    def _finish(self, frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded: Mapping[str, str]) -> None:
+        """Apply the optional steps, and put the planes and their metrics into the frame."""
         frame.unit = "electron" if self.config.gain else "ADU"
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
             equalise_colour_levels(planes.image)
@@ -146,8 +201,6 @@ class Isr:
         frame.binned = planes.binned
         measure_amps(frame, inputs, planes, excluded)
         frame.blocks = planes.block_means
-        if strips is not None:
-            self._extrapolate_from_strips(frame, strips, planes)
 
     def _choose_strips(self, frame: Frame) -> RowStrips | None:
         """Return the strips of rows to calibrate in order to save time; None for all rows.
@@ -160,7 +213,7 @@ class Isr:
 
     def _extrapolate_from_strips(self, frame: Frame, strips: RowStrips, planes: IsrPlanes) -> None:
         """Scale the results from the strips to the whole detector; calibrate all rows if the strips do not suffice."""
-        frame.binned, frame.calibrate_again = strips.spread_binned(planes.binned), self.run
+        frame.binned = strips.spread_binned(planes.binned)
         frame.metrics["measured_fraction"] = round(strips.fraction, 3)
         for metrics in (frame.metrics, *frame.amps.values()):
             strips.scale_counts(metrics, COUNT_METRICS)

@@ -46,7 +46,7 @@ def with_subtracted_sky_noise(inputs: IsrInputs, counts: NDArray[Any]) -> IsrInp
     if inputs.layout.serial_columns is not None:
         return inputs  # The zero level is measured, so the sign of the counts means nothing.
     sample = np.asarray(counts[..., ::SAMPLE_STEP, ::SAMPLE_STEP], dtype=np.float64).ravel()
-    if inputs.bias is not None:
+    if inputs.bias is not None or inputs.dark is not None:
         return _with_bias_drift(inputs, sample)
     if np.count_nonzero(sample < 0) <= MIN_NEGATIVE_FRACTION * sample.size:
         return inputs

@@ -19,6 +19,7 @@ from payloads.verification.measures import (
     ExposureInputs,
     Statistic,
     get_number,
+    is_applicable,
 )
 from payloads.verification.models import (
     DetectorOutcome,
@@ -130,9 +131,10 @@ def verify_detector(
     observing_day = to_date(target.day_obs)
 
     def limits_for(scope: Scope, **selection: object) -> dict[str, Threshold]:
-        return thresholds.applicable(
+        entries = thresholds.applicable(
             kind=target.kind, subject=target.subject, scope=scope, camera=target.camera, at=observing_day, detector=target.detector, **selection,  # type: ignore[arg-type] # amp, or nothing
         )  # fmt: skip
+        return {test: entry for test, entry in entries.items() if is_applicable(test, target.kind, metrics)}
 
     excluded = {name: str(row["excluded"]) for name, row in amps.items() if row.get("excluded")}
     levels = [
@@ -141,7 +143,8 @@ def verify_detector(
     measured_values: dict[str, dict[str, Measurement]] = {}
     limits: dict[str, Limits] = {}
     amp_limits: dict[str, Limits] = {}
-    outcomes: list[Outcome] = []
+    # Few tests apply to a master of another program, and it passes unless one of them objects.
+    outcomes = [Outcome.PASS] if metrics.get("is_imported") else []
     for amp in target.detector.amps:
         if amp.name in excluded:
             continue

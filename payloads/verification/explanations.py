@@ -68,6 +68,12 @@ _EXPLANATIONS = {
         "The flat is faint: its level is {value}", "Repeat the flat with more light or a longer exposure time.",
         _format_electrons),
     "DARK_CURRENT": _Explanation("The dark current is {value}", _CHECK_DARKNESS, lambda value: f"{_format_electrons(value)}/s"),
+    "LIGHT": _Explanation(
+        "Light has reached the darks: their level varies by {value} across the sensor",
+        "Repeat the darks at night, or with the camera covered.", lambda value: f"{_format_electrons(value)}/s"),
+    "STARS": _Explanation(
+        "There are {value} stars in the master flat", "Move the telescope between sky flats, and take five or more.",
+        _format_plain),
     "HOT_PIXELS": _Explanation("Hot pixels cover {value} of the area", _CHECK_DARKNESS, _format_percent),
     "SATURATED": _Explanation(
         "Saturated pixels cover {value} of the area", "Repeat the flat with a shorter exposure time.", _format_percent),

@@ -33,6 +33,9 @@ The median of a few integer pixel values scatters more than the formula for cont
 OFFSET_DRIFT_E = 3.0
 """Typical drift of the offset within a night for a camera without overscan [electron]."""
 
+OFFSET_SLOPE_E = 20.0
+"""Typical difference of the offset between the two halves of a sensor [electron]."""
+
 ELECTRONICS_TESTS = {
     "bias": frozenset({"READ_NOISE", "NOISE", "CR_NOISE", "INPUT_SCATTER"}),
     "dark": frozenset({"READ_NOISE", "NOISE", "INPUT_SCATTER"}),
@@ -437,12 +440,32 @@ def _detector_metric(name: str) -> Callable[[DetectorInputs], Statistic]:
     return measure
 
 
+def _uneven_light(inputs: DetectorInputs) -> Statistic:
+    value, time_s = (get_number(inputs.metrics, name) for name in ("uneven_light_e_per_s", "input_time_s"))
+    if value is None or not time_s:
+        return Statistic(note="not measured")
+    # In a short dark, a slope of the offset would otherwise look like much light.
+    return Statistic(value, (OFFSET_SLOPE_E if inputs.metrics.get("includes_bias") else OFFSET_DRIFT_E) / time_s)
+
+
+def is_applicable(test: str, kind: str, metrics: Mapping[str, Metric]) -> bool:
+    """Return whether a test has a meaning for the exposure or calib with these metrics."""
+    if test in _METRIC_BY_OPTIONAL_TEST:
+        return _METRIC_BY_OPTIONAL_TEST[test] in metrics
+    if test in {"DARK_CURRENT", "NOISE"} and metrics.get("includes_bias"):
+        return False  # the dark current, which gives the expected noise, cannot be told from the offset
+    return not metrics.get("is_imported") or test == "PIXELS" or (kind, test) == ("bias", "LEVEL")
+
+
+_METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "STARS": "n_stars_in_flat"}
+"""The tests that are not made for Rubin's cameras, whose builds lack these metrics."""
+
 _BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _detector_metric("n_clipped_fraction")}
 
 DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Statistic]]] = {
     "bias": dict(_BUILD_MEASURES),
-    "dark": dict(_BUILD_MEASURES),
-    "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter},
+    "dark": {**_BUILD_MEASURES, "LIGHT": _uneven_light},
+    "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter, "STARS": _detector_metric("n_stars_in_flat")},
     "ptc": {"N_PAIRS": _detector_metric("n_pairs")},
     "linearity": {"N_LEVELS": _detector_metric("n_levels")},
     "crosstalk": {},

@@ -14,6 +14,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.calib_build import DEADLINE_S as DEADLINE_S
 from rapid.cli.calib_build import MAX_LINES_SHOWN, build
+from rapid.cli.calib_choice import show_exposure_calibs
 from rapid.cli.calib_import import import_calibs
 from rapid.cli.calib_redo import affected, exclude, redo
 from rapid.cli.calib_trend import parse_detector, trend
@@ -292,19 +293,29 @@ def _print_calibs(records: "list[CalibRecord]", *, as_json: bool) -> None:
 
 
 def show(
-    calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`.")],
-    show_passed: Annotated[bool, typer.Option("--all", help="Also print the tests that passed.")] = False,
+    calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`, or an exposure id.")],
+    show_passed: Annotated[
+        bool,
+        typer.Option("--all", help="Also print the tests that passed, or all calibs that an exposure did not get."),
+    ] = False,
+    detector: Annotated[
+        str | None, typer.Option(help="With an exposure id: its detector, such as R22_S11 or 94; the first by default.")
+    ] = None,
     camera: CameraName = None,
     data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
-    """Show a calib: validity, inputs, verification and history.
+    """Show a calib: validity, inputs, verification and history. Or show which calibs an exposure got, and why.
 
     Example: rapid calib show LSSTCam-094-bias-20261120T200100-v1
     """
     from payloads.verification.models import Verification
 
     stores = Stores(camera, data=data)
+    if calib_id.isdecimal():
+        detector_id = None if detector is None else parse_detector(stores.camera, detector)
+        show_exposure_calibs(stores, int(calib_id), detector=detector_id, show_all=show_passed, as_json=as_json)
+        return
     record = stores.results.calib(stores.camera.name, calib_id)
     events = stores.results.calib_events(stores.camera.name, calib_id)
     if as_json:
@@ -323,6 +334,11 @@ def show(
     )
     print(f"  file {stores.settings.calibs.absolute() / record.path}")
     print(f"  sha256 {record.sha256}")
+    if record.conditions is not None:
+        conditions = record.conditions.model_dump(exclude_defaults=True)
+        print(
+            one_line(f"  conditions: {', '.join(f'{name} {value}' for name, value in conditions.items()) or 'unknown'}")
+        )
     if record.inputs:
         print(f"  built from {pluralize(len(record.inputs), 'exposure')}, {record.inputs[0]} to {record.inputs[-1]}")
     for event in events:

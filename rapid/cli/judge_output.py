@@ -7,6 +7,7 @@ import sys
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -73,6 +74,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "n_files": len(judged_exposure.files),
         "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
+        "calib_choices": [asdict(use) for use in judged_exposure.calib_choices],
         "verdict": verdict.model_dump(mode="json"),
         "error": None,
     }
@@ -89,6 +91,7 @@ def describe_problem(problem: FileProblem) -> Row:
         "n_files": 1,
         "files": [_escape_invalid_utf8(as_operand(problem.path))],
         "calibs": [],
+        "calib_choices": [],
         "verdict": None,
         "error": {"code": problem.code, "message": message},
     }

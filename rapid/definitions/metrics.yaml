@@ -265,6 +265,10 @@ metrics:
   n_suspect: {title: Pixels above the linear range, description: "Number of pixels above the linear range of an amplifier."}
   n_bad_px: {title: Masked pixels, description: "Number of pixels that were ignored when the stars were measured, such as defects and cosmic rays."}
   n_calibs: {title: Number of calibs applied, description: "Number of calibs that were applied."}
+  calib_problem: {title: Problem with a calib, description: "A sentence on the first calib that made the image worse when it was tried."}
+  calib_problem_kind: {title: Kind of the calib with a problem, description: "The kind of that calib: bias, dark or flat."}
+  calibs_refused: {title: Calibs refused, description: "The ids of the calibs that were not applied because they made the image worse, each with the reason."}
+  is_imported: {title: Master of another program, unit: "", decimals: 0, description: "It is 1 for a master that another program has combined."}
   measured_fraction: {title: Rows measured, decimals: 2, description: "Fraction of the rows that was measured, if not all. Counts are estimates for the whole CCD."}
   all_rows_note: {title: Why all rows were measured, description: "The reason why all rows were measured instead of a sample."}
   n_excluded_amps: {title: Amplifiers excluded, description: "Number of excluded amplifiers."}
@@ -297,6 +301,9 @@ metrics:
   trail_angle_deg: {title: Trail direction, decimals: 0, description: "Direction of the trails on the detector, from +x towards +y."}
   n_point_sources: {title: Untrailed sources, description: "Number of bright untrailed sources among trails, such as a tracked moving target."}
   is_blank: {title: Blank image, description: "Whether a long exposure of a wide field shows no star and no target."}
+  margin_fraction: {title: Empty margin, decimals: 2, description: "Fraction of an aligned image that the alignment has left empty."}
+  seam_row_px: {title: Row of a seam, decimals: 0, description: "Row of the raw at which two parts meet that have changed places in the transfer."}
+  seam_column_px: {title: Column of a seam, decimals: 0, description: "Column of the raw at which two parts meet that have changed places in the transfer."}
   n_streaks: {title: Satellite streaks, description: "Number of streaks of satellites, aircraft and meteors."}
   extended_fraction: {title: Area fraction with diffuse light, decimals: 2, description: "Fraction of the detector that a cluster, galaxy, nebula, halo or local glow covers."}
   psf_sigma_px: {title: PSF sigma, decimals: 2, consdb: {detector: psf_sigma, visit: psf_sigma}, description: "Gaussian sigma of the PSF, from the second moments of the stars."}
@@ -451,6 +458,10 @@ metrics:
 
   # Building calibs
   n_inputs: {title: Exposures combined, description: "Number of exposures from which the calib is built."}
+  includes_bias: {title: Dark includes the bias, unit: "", decimals: 0, description: "It is 1 for a dark from which no offset was subtracted."}
+  input_time_s: {title: Dark time of the inputs, decimals: 1, description: "Dark time of the exposures in a master dark."}
+  uneven_light_e_per_s: {title: Light in the darks, decimals: 3, description: "Difference between the quartiles of a master dark's level across the sensor, beyond what dark current explains."}
+  n_stars_in_flat: {title: Stars in the flat, description: "Number of compact spots in a master flat that are over 3 % brighter than their surroundings."}
   n_clipped_fraction: {title: Fraction of input pixels clipped, unit: "", decimals: 5, description: "Fraction of the input pixels that were clipped."}
   n_pixels_without_input: {title: Pixels without valid data, description: "Number of pixels without a valid value in any input."}
   input_level_mean_electron: {title: Mean level of the input exposures, decimals: 1, description: "Mean level of the exposures that were combined."}

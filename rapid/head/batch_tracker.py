@@ -14,7 +14,6 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.board.dispatch.redo import RedoSkipped, redo
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, choose_excluded, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
@@ -46,10 +45,6 @@ class StoredBatch:
     def physical_filter(self) -> str | None:
         """The filter of the exposure."""
         return self.summary.metadata.physical_filter if self.summary else None
-
-    def calib_key(self, kind: str) -> str:
-        """Return the lookup key (filter and readout mode) of the calibs of a kind that apply to the exposure."""
-        return calib_key(kind, self.summary.metadata) if self.summary else ""
 
     def select_metrics(self, detectors: Container[int]) -> dict[int, dict[str, Scalar]]:
         """Return the metrics of those of the given detectors that have a result."""

@@ -372,6 +372,7 @@ class ChildWorker:
             note=f"{pipeline.name} {pipeline.version}",
             provenance=run.result.provenance,
             verified=verification,
+            conditions=frame.calib_conditions,
         )
         run.result.metrics["calib_id"] = record.calib_id
         run.result.metrics["calib_state"] = record.state.value

@@ -115,7 +115,8 @@ class CalibVerifier:
         metrics: dict[str, Scalar] = dict(result.metrics)
         amps = {name: dict(amp_metrics) for name, amp_metrics in result.amps.items()}
         # A master bias, dark or flat is tested by calibrating one of its inputs. Other calibs are judged by their build's metrics.
-        if kind in calib_kind(kind).image_types:
+        # A master of another program is its own only input, so it cannot be tested with one.
+        if kind in calib_kind(kind).image_types and not run.info.is_master:
             plane = CalibPlane("candidate", calib.image, calib.variance)
             test_run = self._runner.run(
                 newest_raw,

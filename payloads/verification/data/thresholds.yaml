@@ -142,6 +142,15 @@ thresholds:
     error: {low: -5, high: 200}
     reason: "Small cameras have little or no cooling, so a few electrons per second are normal. The test needs a master bias."
     valid_from: 1990-01-01
+  - test: LIGHT
+    kinds: [dark]
+    scope: detector
+    subjects: [master]
+    unit: electron/s
+    warn: {high: 0.05}
+    error: {high: 0.5}
+    reason: "The value is the difference between the quartiles of the level across the sensor, beyond what dark current explains. The glow of an amplifier covers too little of the sensor to count. Rubin's cameras do not have this test."
+    valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
     subjects: [exposure]
@@ -187,6 +196,14 @@ thresholds:
     error: {low: 200}
     required: [exposure, master]
     reason: "At lower levels, the read noise dominates."
+    valid_from: 1990-01-01
+  - test: STARS
+    kinds: [flat]
+    scope: detector
+    subjects: [master]
+    warn: {high: 2}
+    error: {high: 5}
+    reason: "The value is the number of compact spots that are over 3 % brighter than their surroundings. Each leaves a hole in every image. A sensor may have a few such blemishes. Rubin's cameras do not have this test."
     valid_from: 1990-01-01
   - test: SATURATED
     kinds: [flat]

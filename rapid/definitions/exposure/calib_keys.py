@@ -29,12 +29,20 @@ def calib_key(kind: str, exposure: ExposureInfo | StoredMetadata) -> str:
     ['[bin2x2,gain200]', '[bin2x2,gain200,-10C]', 'R [bin2x2]']
     """
     physical_filter = (exposure.physical_filter or "") if calib_kind(kind).is_per_filter else ""
-    mode = exposure.readout_mode
-    if mode and kind in _GEOMETRIC_KINDS:
-        mode = Readout.geometry_from_name(mode).name
+    mode = select_mode(kind, exposure.readout_mode)
     if kind == "dark" and exposure.dark_temperature_c is not None:
         mode = f"{mode},{exposure.dark_temperature_c:g}C".removeprefix(",")
+    return join_key(physical_filter, mode)
+
+
+def select_mode(kind: str, readout_mode: str) -> str:
+    """Return the part of a readout mode's name on which the calibs of a kind depend."""
+    return Readout.geometry_from_name(readout_mode).name if readout_mode and kind in _GEOMETRIC_KINDS else readout_mode
+
+
+def join_key(label: str, mode: str) -> str:
+    """Return the key for a label, such as a filter, and a readout mode."""
     if not mode:
-        return physical_filter
-    key = f"{physical_filter} [{mode}]".lstrip()
+        return label
+    key = f"{label} [{mode}]".lstrip()
     return key if len(key) <= MAX_KEY_LENGTH else f"{key[: MAX_KEY_LENGTH - 10]}~{crc32(key.encode()):08x}]"

@@ -13,6 +13,8 @@ from pydantic import Field
 
 from rapid.documents import FiniteFrozenModel, FrozenModel
 
+__all__ = ["ExposureInfo", "ImageType", "RawWcs", "make_exposure_id"]
+
 
 class ImageType(StrEnum):
     """The purpose of an exposure."""
@@ -87,6 +89,9 @@ _OPTIONAL_FIELDS = {
     "pixel_scale_arcsec",
     "sensor_temperature_c",
     "dark_temperature_c",
+    "row_order",
+    "rotator_position_deg",
+    "is_master",
 }
 """Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
 
@@ -162,6 +167,11 @@ class ExposureInfo(FrozenModel):
         default=None,
         description="VIGN_MIN: the least vignetting by the dome, such as PARTIALLY; None if there is none.",
     )
+    row_order: str | None = Field(default=None, description="ROWORDER: top-down or bottom-up.")
+    rotator_position_deg: float | None = Field(
+        default=None, description="Position that the rotator reports, by which flats are chosen. Its zero is arbitrary."
+    )
+    is_master: bool = Field(default=False, description="Whether it is a master calibration made by another program.")
 
     def to_stored(self) -> dict[str, Any]:
         """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""

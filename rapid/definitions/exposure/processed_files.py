@@ -4,9 +4,10 @@ import re
 
 from rapid.definitions.exposure.header_values import HeaderValues
 
+_BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
 _CALIBRATION_KEYS = (
-    "CALSTAT", "CCDPROC", "ZEROCOR", "BIASCOR", "DARKCOR", "FLATCOR", "BIASCORR", "DARKCORR", "FLATCORR", "SUBBIAS",
-    "SUBDARK", "SUBTRACT_BIAS", "SUBTRACT_DARK", "FLAT_CORRECT", "PROCTYPE",
+    *_BIAS_KEYS, "CALSTAT", "CCDPROC", "DARKCOR", "FLATCOR", "DARKCORR", "FLATCORR", "SUBDARK", "SUBTRACT_DARK",
+    "FLAT_CORRECT", "PROCTYPE",
 )  # fmt: skip
 _STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
 _STACK_COUNT_KEYS = ("NCOMBINE", "STACKCNT", "NSTACK", "NUMSTACK", "NSTACKED")
@@ -27,6 +28,21 @@ def is_stack(values: HeaderValues) -> bool:
     return values.integer(*_STACK_COUNT_KEYS, low=2) is not None or "master" in image_type
 
 
+def is_bias_subtracted(values: HeaderValues) -> bool:
+    """Return whether a header says that a bias was subtracted from its image.
+
+    Examples
+    --------
+    >>> [is_bias_subtracted(HeaderValues(keys)) for keys in ({"SUBBIAS": "ccd=..."}, {"CALSTAT": "BM"}, {"CALSTAT": "M"})]
+    [True, True, False]
+    """
+    return "B" in (values.text("CALSTAT") or "") or any(_is_step_applied(values, key) for key in _BIAS_KEYS)
+
+
+def _is_step_applied(values: HeaderValues, key: str) -> bool:
+    return (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key)
+
+
 def count_processing_indications(values: HeaderValues, uri: str) -> int:
     """Return how many indications there are that a file was processed. Of two files of one exposure, the raw has fewer.
 
@@ -40,10 +56,7 @@ def count_processing_indications(values: HeaderValues, uri: str) -> int:
     """
     *folders, name = uri.split("/")
     indications = (
-        any(
-            (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key)
-            for key in _CALIBRATION_KEYS
-        ),
+        any(_is_step_applied(values, key) for key in _CALIBRATION_KEYS),
         values.integer("RLEVEL", low=1) is not None,
         (values.number("ZBITPIX", "BITPIX") or 0) < 0,
         values.integer("ZNAXIS3", "NAXIS3") == 3,

@@ -44,7 +44,11 @@ def read_info(
     structure = scan(data)
     images = structure.images
     info = translate(
-        structure.primary, segment=images[0].header if images else None, camera=camera, name=parse_raw_name(uri)
+        structure.primary,
+        segment=images[0].header if images else None,
+        camera=camera,
+        name=parse_raw_name(uri),
+        file_name=uri.rpartition("/")[2],
     )
     if not images:
         raise CorruptRawError(f"no image among {pluralize(len(structure.hdus), 'HDU')}", n_hdus=len(structure.hdus))

@@ -9,6 +9,8 @@ from rapid.definitions.exposure.header_values import HeaderValues
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")
 _TEMPERATURE_KEYS = ("CCD-TEMP", "CCDTEMP", "CCD_TEMP", "CCDATEMP", "DETTEMP", "CAMTEMP", "TEMPDET", "SET-TEMP")
+_ROTATOR_KEYS = ("ROTATANG", "ROTATOR", "ROTPOSN", "ROTPOS", "ROT_ANGL", "ROTANGLE", "ROTPA")
+"""Keys of the rotator's position. The mechanical angles come before those that some programs measure on the sky."""
 _MAX_BINNING = 64
 TEMPERATURE_STEP_C = 5.0
 """Step to which the measured sensor temperature is rounded if it is more than half a step from the set point."""
@@ -60,6 +62,17 @@ def _read_dark_temperature(values: HeaderValues) -> float | None:
     if actual_c is not None and abs(actual_c - set_point_c) > TEMPERATURE_STEP_C / 2:
         return TEMPERATURE_STEP_C * round(actual_c / TEMPERATURE_STEP_C)
     return float(round(set_point_c))
+
+
+def read_row_order(values: HeaderValues) -> str | None:
+    """Return whether the rows are stored ``top-down`` or ``bottom-up``; None if the header does not say."""
+    row_order = re.sub(r"[ _]", "-", (values.text("ROWORDER") or "").lower())
+    return row_order if row_order in {"top-down", "bottom-up"} else None
+
+
+def read_rotator_position_deg(values: HeaderValues) -> float | None:
+    """Return the position that the rotator reports [degree]."""
+    return values.number(*_ROTATOR_KEYS, low=-720.0, high=720.0)
 
 
 def sensor_temperature_c(values: HeaderValues) -> float | None:

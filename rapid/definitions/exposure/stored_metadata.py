@@ -93,6 +93,7 @@ class StoredMetadata:
     begin = _LazyField(_as_datetime)
     end = _LazyField(_as_datetime)
     exposure_time_s = _LazyField(_as_float)
+    dark_time_s = _LazyField(_as_float)
     physical_filter = _LazyField(_as_text)
     band = _LazyField(_as_text)
     ra_deg = _LazyField(_as_float)
@@ -106,6 +107,8 @@ class StoredMetadata:
     pixel_scale_arcsec = _LazyField(_as_float)
     sensor_temperature_c = _LazyField(_as_float)
     dark_temperature_c = _LazyField(_as_float)
+    row_order = _LazyField(_as_text)
+    rotator_position_deg = _LazyField(_as_float)
 
     @property
     def header_conflicts(self) -> tuple[HeaderConflict, ...]:
@@ -138,6 +141,11 @@ class StoredMetadata:
     def is_deliberately_defocused(self) -> bool:
         """Whether the header declares that the observer has requested a defocus."""
         return self.info.get("is_deliberately_defocused") is True
+
+    @property
+    def is_master(self) -> bool:
+        """Whether it is a master calibration made by another program."""
+        return self.info.get("is_master") is True
 
     @property
     def is_moving_target(self) -> bool:

@@ -24,11 +24,17 @@ from rapid.definitions.exposure.deliberate_defocus import is_deliberately_defocu
 from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
+from rapid.definitions.exposure.masters import as_master_header, find_master_type
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.moving_target import is_moving_target
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
-from rapid.definitions.exposure.readout_keys import read_readout, sensor_temperature_c
+from rapid.definitions.exposure.readout_keys import (
+    read_readout,
+    read_rotator_position_deg,
+    read_row_order,
+    sensor_temperature_c,
+)
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, HeaderError
@@ -53,7 +59,6 @@ _IMAGE_TYPES = {
     "OFFSET": ImageType.BIAS,
     **dict.fromkeys(("DFLAT", "LAMPFLAT", "SFLAT", "TWIFLAT"), ImageType.FLAT),
     "DARKFRAME": ImageType.DARK,
-    "DARKFLAT": ImageType.DARK,  # a dark as long as the flats, in N.I.N.A.
     "LIGHT": ImageType.SCIENCE,
     "LIGHTFRAME": ImageType.SCIENCE,
     "TRICOLOR": ImageType.SCIENCE,
@@ -113,11 +118,15 @@ def parse_image_type(*spellings: str | None) -> ImageType:
     --------
     >>> parse_image_type("UNKNOWN", None, "skyexp").value
     'science'
+    >>> [parse_image_type(spelling).value for spelling in ("Flat Dark", "FlatDark", "DARKFLAT", "MasterFlat")]
+    ['dark', 'dark', 'dark', 'flat']
     """
     for spelling in spellings:
         if spelling is None:
             continue
-        normalised = re.sub(r"[\s,-]+", "_", spelling.strip().upper())
+        normalised = re.sub(r"^MASTER_?|_?MASTER$", "", re.sub(r"[\s,-]+", "_", spelling.strip().upper()))
+        if "DARK" in normalised and "FLAT" in normalised:
+            return ImageType.DARK  # a dark as long as the flats
         for candidate in (normalised, normalised.split("_")[0]):
             if candidate in _IMAGE_TYPES:
                 return _IMAGE_TYPES[candidate]
@@ -310,6 +319,8 @@ class Translator:
             pixel_scale_arcsec=camera_in_readout_mode.pixel_scale_arcsec if non_default_readout.binning else None,
             dark_temperature_c=non_default_readout.temperature_c,
             sensor_temperature_c=None if has_rubin_headers(camera) else sensor_temperature_c(values),
+            row_order=None if has_rubin_headers(camera) else read_row_order(values),
+            rotator_position_deg=None if has_rubin_headers(camera) else read_rotator_position_deg(values),
         )
 
 
@@ -399,6 +410,7 @@ def translate(
     segment: Mapping[str, Any] | None = None,
     camera: Camera | None = None,
     name: RawName | None = None,
+    file_name: str = "",
 ) -> ExposureInfo:
     """Return the metadata of one raw.
 
@@ -410,6 +422,8 @@ def translate(
         The camera that is expected; chosen by the header if not given.
     name
         Metadata from the file's name, used where the header has none.
+    file_name
+        The name itself, which may show that the file is a master calibration.
 
     Raises
     ------
@@ -433,6 +447,13 @@ def translate(
             header = merge_headers(primary, segment)  # primary headers of other observatories may be almost empty
     early_date_warning = describe_early_date(header, camera)
     header = with_standard_keys(header, camera, name)
+    master_type = None
+    if not has_rubin_headers(camera):
+        values = HeaderValues(header)
+        image_type = parse_image_type(*(values.text(key) for key in Translator.image_type_keys))
+        master_type = find_master_type(values, image_type, file_name, camera)
+    if master_type is not None:
+        header = as_master_header(header, master_type, camera)
     try:
         info = TRANSLATORS[camera.translator]().translate(header, camera=camera, name=name)
     except ValidationError as error:
@@ -441,6 +462,8 @@ def translate(
         raise HeaderError(
             str(first_error["loc"][0]), f"{first_error['input']!r} is impossible: {first_error['msg']}"
         ) from error
+    if master_type is not None:
+        info = info.model_copy(update={"is_master": True})
     if early_date_warning is None:
         return info
     return info.model_copy(update={"header_conflicts": {"early_date": early_date_warning, **info.header_conflicts}})

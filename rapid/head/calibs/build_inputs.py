@@ -13,17 +13,17 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, DetectorPurpose
-from rapid.definitions.camera.readout import Readout
-from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.common_keys import has_rubin_headers
+from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.head.calibs.decide import CalibSequence
-from rapid.head.calibs.ungrouped_sequences import MIN_DARK_TIME_FRACTION
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.decide import begin_utc, choose_excluded
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.results.models import CalibRecord, DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 NO_USABLE_INPUT = "no usable input"
@@ -115,6 +115,12 @@ def find_build_inputs(
     return BuildInputs({detector: raws[detector] for detector in usable_detectors}, unusable_reasons, usable_exposures)
 
 
+def find_sequence_inputs(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> BuildInputs:
+    """Return the detectors for which a sequence's calib can be built."""
+    min_inputs = 1 if sequence.is_master else None
+    return find_build_inputs(results, camera, sequence.kind, sequence.exposure_ids, min_inputs=min_inputs)
+
+
 def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> dict[int, set[str]]:
     """Return, by detector, the input calibs that a stored build lacks because they were created after it.
 
@@ -122,67 +128,55 @@ def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> di
     of a bad calib does not count, because `rapid calib redo` reprocesses the affected results.
     """
     late_calib_ids: dict[int, set[str]] = {}
-    applied_kinds = _list_applied_kinds(key.pipeline)
+    chooser = CalibChooser(results)
     for build_result in results.results(key.exposure_id, camera=camera.name, run=key.run, pipeline=key.pipeline):
-        for kind in applied_kinds:
-            for record in _find_valid_calib(results, build_result, kind):
-                applied_calib_id = build_result.provenance.calibs.get(kind)
-                if (
-                    applied_calib_id == record.calib_id
-                    or build_result.finished_at is None
-                    or record.created_at <= build_result.finished_at
-                ):
-                    continue
-                if (
-                    applied_calib_id is None
-                    or results.calib(camera.name, applied_calib_id).valid_from < record.valid_from
-                ):
-                    late_calib_ids.setdefault(build_result.detector, set()).add(record.calib_id)
+        for record in _choose_input_calibs(results, chooser, build_result):
+            applied_calib_id = build_result.provenance.calibs.get(record.kind)
+            if (
+                applied_calib_id == record.calib_id
+                or build_result.finished_at is None
+                or record.created_at <= build_result.finished_at
+            ):
+                continue
+            if applied_calib_id is None or _supersedes(record, results.calib(camera.name, applied_calib_id)):
+                late_calib_ids.setdefault(build_result.detector, set()).add(record.calib_id)
     return late_calib_ids
+
+
+def _supersedes(chosen: CalibRecord, applied: CalibRecord) -> bool:
+    """Return whether a calib is chosen because it fits better than the applied one, and not because that one is bad."""
+    if chosen.conditions is not None and applied.state is CalibState.CERTIFIED:
+        return True
+    return applied.valid_from < chosen.valid_from
 
 
 def find_blocking_reason(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> str | None:
     """Return why a calib cannot be built yet; None if it can.
 
-    Without overscan, only a master bias can remove the ADC's offset from darks and flats.
+    Without overscan, only a master bias or a dark that includes it can remove the ADC's offset from flats. Darks can
+    keep theirs, if their conditions are recorded.
     """
-    if sequence.kind not in {"dark", "flat"} or all(amp.has_overscan for amp in camera.detectors[0].amps):
+    blocked_kinds = {"dark", "flat"} if has_rubin_headers(camera) else {"flat"}
+    if (
+        sequence.kind not in blocked_kinds
+        or sequence.is_master
+        or all(amp.has_overscan for amp in camera.detectors[0].amps)
+    ):
         return None
-    metadata = _read_metadata(results, camera.name, sequence.exposure_ids[-1])
+    metadata, chooser = _read_metadata(results, camera.name, sequence.exposure_ids[-1]), CalibChooser(results)
+    for detector in camera.detectors:
+        bias, dark = (chooser.choose(camera.name, detector.id, metadata, kind) for kind in ("bias", "dark"))
+        if bias is not None or (dark is not None and dark.conditions is not None and dark.conditions.includes_bias):
+            return None
+    exposures = "biases" if has_rubin_headers(camera) else "biases or flat darks"
     key = calib_key("bias", metadata)
-    if results.calibs(camera.name, kind="bias", physical_filter=key, at=metadata.begin, limit=1):
-        return None
-    return f"it needs a bias, because the camera has no overscan: take three or more biases {key}".rstrip()
-
-
-def has_longer_dark(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> bool:
-    """Return whether the master dark in use has a much longer exposure time, so these darks must not replace it."""
-    if sequence.image_type != "dark":
-        return False
-
-    def exposure_time_s(exposure: int) -> float:
-        summaries = results.summary_versions(camera.name, exposure)
-        return max((summary.metadata.exposure_time_s or 0.0 for summary in summaries), default=0.0)
-
-    valid_darks = results.calibs(
-        camera.name, kind="dark", physical_filter=sequence.calib_key, at=sequence.valid_from, limit=1
-    )
-    return any(
-        exposure_time_s(sequence.exposure_ids[-1]) < MIN_DARK_TIME_FRACTION * exposure_time_s(summary.inputs[-1])
-        for summary in valid_darks
-        if summary.inputs
-    )
+    return f"it needs a bias, because the camera has no overscan: take three or more {exposures} {key}".rstrip()
 
 
 def used_current_calibs(results: ResultsStore, build_result: DetectorResult) -> bool:
     """Return whether an earlier build used the currently valid calibs. Withdrawn ones without a replacement are ignored."""
-    applied_kinds = _list_applied_kinds(build_result.pipeline)
-    current_calibs = {
-        record.kind: record.calib_id
-        for kind in applied_kinds
-        for record in _find_valid_calib(results, build_result, kind)
-    }
-    return current_calibs.items() <= build_result.provenance.calibs.items()
+    records = _choose_input_calibs(results, CalibChooser(results), build_result)
+    return {record.kind: record.calib_id for record in records}.items() <= build_result.provenance.calibs.items()
 
 
 def explain_unusable(
@@ -231,22 +225,17 @@ def _read_metadata(results: ResultsStore, camera: str, exposure: int) -> StoredM
     return summaries[0].metadata if summaries else StoredMetadata({})
 
 
-def _find_valid_calib(results: ResultsStore, build_result: DetectorResult, kind: str) -> list[CalibRecord]:
-    """Return the calib of a kind that the build would apply if it ran now, as a list of zero or one records."""
-    has_readout_modes = load_camera(build_result.camera).readout != Readout()
-    key = (
-        calib_key(kind, _read_metadata(results, build_result.camera, build_result.exposure))
-        if has_readout_modes
-        else ""
-    )
-    return results.calibs(
-        build_result.camera,
-        kind=kind,
-        detector=build_result.detector,
-        physical_filter=key,
-        at=build_result.begin,
-        limit=1,
-    )
+def _choose_input_calibs(
+    results: ResultsStore, chooser: CalibChooser, build_result: DetectorResult
+) -> list[CalibRecord]:
+    """Return the calibs that a build would apply to its inputs if it ran now."""
+    if BIAS_ALREADY_SUBTRACTED in build_result.provenance.applied:
+        return []
+    stored = _read_metadata(results, build_result.camera, build_result.exposure)
+    metadata = StoredMetadata({**stored.info, "begin": build_result.begin})
+    kinds = _list_applied_kinds(build_result.pipeline)
+    records = (chooser.choose(build_result.camera, build_result.detector, metadata, kind) for kind in kinds)
+    return [record for record in records if record is not None]
 
 
 def _list_applied_kinds(pipeline: str) -> list[str]:

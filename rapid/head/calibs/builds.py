@@ -14,9 +14,9 @@ from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, 
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.head.calibs.build_inputs import find_build_inputs, find_late_calibs
+from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
-from rapid.head.calibs.late_calibs import LateCalibReprocessor
+from rapid.head.calibs.late_calibs import LateCalibReprocessor, select_earlier_nights
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.stores.exclusions.rule_store import RuleStore
@@ -71,8 +71,11 @@ class CalibBuilder(LeaderService):
         if build_days := [
             _get_day_obs(event) for event in events if self._planner.has_ungrouped_exposures and _is_build_event(event)
         ]:
-            # Newer nights are processed first, so their builds may be waiting for this calib of an older night.
+            # The builds of other nights may be waiting for this calib, or may have had to do without it.
             days_to_check |= {day for day in self._next_check_s if day > min(build_days)}
+            if any(_is_build_event(event) and event.data.get("image_type") != "flat" for event in events):
+                nights = await asyncio.to_thread(self._results.nights, self._camera.name)
+                days_to_check |= set(select_earlier_nights(nights, min(build_days)))
         for day_obs in sorted(
             days_to_check | {day for day, at_s in self._next_check_s.items() if at_s < time.monotonic()}
         ):
@@ -145,9 +148,7 @@ class CalibBuilder(LeaderService):
         late_ids = frozenset(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
         if not late_calibs_by_detector or (*sequence.key, late_ids) in self._rebuilt:
             return False
-        inputs = await asyncio.to_thread(
-            find_build_inputs, self._results, self._camera, sequence.kind, sequence.exposure_ids
-        )
+        inputs = await asyncio.to_thread(find_sequence_inputs, self._results, self._camera, sequence)
         raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late_calibs_by_detector}
         if await self._batches.redo(key, raws) is RedoSkipped.SUMMARY_IN_PROGRESS:
             return True  # the gather's summary event will trigger this check again

@@ -37,6 +37,8 @@ class CalibSequence:
     valid_from
         Only for exposures without a GROUPID: the start of the calib's validity [TAI]. It is the start of the calibration
         session or of the observing day, so that the calib also applies to exposures that were taken before it.
+    is_master
+        Whether its only exposure is a master that another program has combined.
     """
 
     image_type: str
@@ -47,6 +49,7 @@ class CalibSequence:
     kind: str = ""
     valid_from: datetime | None = None
     calib_key: str = ""
+    is_master: bool = False
 
     def __post_init__(self) -> None:
         if not self.kind:
@@ -67,7 +70,7 @@ def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, st
         if kind not in SEQUENCE_TYPES or summary.pipeline not in pipelines:
             continue
         group_id = summary.metadata.group_id or ""
-        if not group_id:
+        if not group_id or summary.metadata.is_master:
             continue
         # The GROUPID header may differ for each image of a sequence; each group then has one exposure.
         filter_name = summary.metadata.physical_filter if kind in {"flat", "spot"} else None

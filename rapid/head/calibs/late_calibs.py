@@ -1,13 +1,13 @@
 """Reprocess sky images that arrived before their calibs.
 
 The newest image never waits for a calib. An image is therefore processed without its calibs if the head starts on a
-folder that already has a whole night's raws (the newest go first), or if the biases are taken in the morning. Once the
+folder that already has a whole night's raws (the newest go first), or if the biases are taken on a later day. Once the
 calibs exist, its jobs run again as backlog, and a new summary follows.
 """
 
 import asyncio
-from collections.abc import Iterable
-from datetime import UTC, datetime, timedelta
+from collections.abc import Iterable, Sequence
+from datetime import timedelta
 
 import structlog
 
@@ -15,12 +15,13 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import is_on_sky
+from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import PipelineRegistry, base_pipeline_name, is_calib_build_pipeline
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, DetectorResult
 
 log = structlog.get_logger()
@@ -36,6 +37,9 @@ MAX_CHECKED_BATCHES = 100
 MAX_NIGHTS = 30
 """Maximum number of nights that are reprocessed automatically. Older ones need a reprocessing campaign."""
 
+MAX_EARLIER_NIGHTS = 7
+"""Number of nights before that of a new calib which are checked. They get it if they have none that is closer in time."""
+
 CERTIFICATION_DELAY = timedelta(seconds=10)
 """Margin between a calib's creation and its certification. A job that started within it may have missed the calib."""
 
@@ -47,6 +51,7 @@ class LateCalibReprocessor:
         self._camera = batches.camera
         self._job_queue = batches.job_queue
         self._results = batches.results
+        self._chooser = CalibChooser(batches.results)
         self._pipelines = pipelines
         self._batches = batches
         self._first_night_to_check: int | None = None
@@ -61,7 +66,7 @@ class LateCalibReprocessor:
         return bool(self._unchecked_batches) or self._first_night_to_check is not None
 
     def check_from(self, day_obs: int) -> None:
-        """Schedule a check of the images of a night and of all later ones."""
+        """Schedule a check of the images of a night, of a few earlier ones and of all later ones."""
         self._first_night_to_check = min(day_obs, self._first_night_to_check or day_obs)
 
     def record_events(self, events: Iterable[Event]) -> None:
@@ -93,9 +98,11 @@ class LateCalibReprocessor:
 
     def _list_sky_batches(self, first_night: int) -> set[BatchKey]:
         name = self._camera.name
+        nights = self._results.nights(name)[:MAX_NIGHTS]
+        first_night = min(select_earlier_nights(nights, first_night), default=first_night)
         return {
             key
-            for day_obs, _ in self._results.nights(name)[:MAX_NIGHTS]
+            for day_obs, _ in nights
             if day_obs >= first_night
             for summary in self._results.summaries(name, day_obs=day_obs, limit=None, run=PROMPT)
             if _is_prompt_sky_batch(
@@ -132,18 +139,13 @@ class LateCalibReprocessor:
 
     def _find_late_calibs(self, stored_batch: StoredBatch) -> dict[int, set[str]]:
         """Return the calibs that the results of a batch lack, by detector."""
+        self._chooser.refresh()
         late_calibs_by_detector: dict[int, set[str]] = {}
         for result in stored_batch.results.values():
-            # Workers give an exposure without a start time the calibs that are valid now.
-            at = result.begin or datetime.now(UTC).replace(tzinfo=None)
-            valid_calibs, _ = self._results.calibs_in_force(self._camera.name, result.detector, at)
-            metadata = (
-                stored_batch.summary.metadata
-                if stored_batch.summary
-                else StoredMetadata({"physical_filter": result.physical_filter})
-            )
+            info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
+            metadata, refused = StoredMetadata({**info, "begin": result.begin}), read_refused_calibs(result.metrics)
             for kind in CHECKED_CALIB_KINDS:
-                record = valid_calibs.get((kind, calib_key(kind, metadata)))
+                record = self._chooser.choose(self._camera.name, result.detector, metadata, kind, refused=refused)
                 if record is not None and self._is_late(record, result):
                     late_calibs_by_detector.setdefault(result.detector, set()).add(record.calib_id)
         return late_calibs_by_detector
@@ -162,6 +164,11 @@ class LateCalibReprocessor:
             applied_calib_id is None
             or self._results.calib(self._camera.name, applied_calib_id).state is CalibState.CERTIFIED
         )
+
+
+def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> list[int]:
+    """Return the nights before a calib's own that may need it, from those of `ResultsStore.nights` (the newest first)."""
+    return [night for night, _ in nights if night < day_obs][:MAX_EARLIER_NIGHTS]
 
 
 def _is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:

@@ -8,6 +8,7 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import CalibSequence
 from rapid.head.calibs.ungrouped_sequences import MIN_UNGROUPED_EXPOSURES, find_ungrouped_sequences
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.models import CalibRecord, CalibState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -20,6 +21,8 @@ ADVICE_BY_FAILED_TEST = {
     "LEVELS": "take three flats of about the same level; take biases and darks without light",
     "SCATTER": "correct the gains in the camera's definition",
     "DARK_CURRENT": "cover the telescope, cool the camera, and take biases before the darks",
+    "LIGHT": "retake the darks at night, or with the camera covered",
+    "STARS": "move the telescope between sky flats, and take five or more",
     "CLIPPED": "leave out the exposure that differs: rapid exclude exposure ID --reason WHY",
 }
 """Advice for the observer, by the name of the verification test that a calib failed."""
@@ -38,26 +41,42 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
         return []
     summaries = results.summaries(camera.name, day_obs=nights[0][0], limit=None)
     sequences = find_ungrouped_sequences(summaries, now=now)
-    illuminated_metadata = [
-        summary.metadata for summary in reversed(summaries) if summary.image_type in {"flat", "science"}
-    ]
-    readout_metadata = illuminated_metadata or [StoredMetadata({})]
+    # Of the exposures that need a calib, the newest one of the sky comes last, and so decides whether it fits.
+    illuminated = [summary for summary in summaries if summary.image_type in {"flat", "science"}]
+    illuminated.sort(key=lambda summary: (summary.image_type == "science", summary.exposure))
+    illuminated_metadata = [summary.metadata for summary in illuminated]
     needed_calibs = {
-        (kind, calib_key(kind, metadata)): None for kind in ("bias", "dark") for metadata in readout_metadata
+        (kind, calib_key(kind, metadata)): metadata
+        for kind in ("bias", "dark")
+        for metadata in illuminated_metadata or [StoredMetadata({})]
     }
-    needed_calibs |= {("flat", calib_key("flat", metadata)): None for metadata in illuminated_metadata}
-    lines = []
-    for kind, key in needed_calibs:
-        records = results.calibs(camera.name, kind=kind, physical_filter=key, state=None, limit=20)
-        if any(record.state is CalibState.CERTIFIED for record in records):
+    needed_calibs |= {("flat", calib_key("flat", metadata)): metadata for metadata in illuminated_metadata}
+    lines, chooser = [], CalibChooser(results)
+    for (kind, key), metadata in needed_calibs.items():
+        choices = [
+            choice
+            for detector in camera.detectors
+            for choice in chooser.explain(camera.name, detector.id, _as_sky_exposure(metadata), kind)
+            if choice.reason is None or choice.reason.code not in {"filter", "readout_mode"}
+        ]
+        certified = [choice for choice in choices if choice.record.state is CalibState.CERTIFIED]
+        if any(choice.reason is None or metadata.image_type != "science" for choice in certified):
+            continue
+        name = f"{kind} in {key}" if key else kind
+        if certified and certified[0].reason:
+            lines.append(f"no {name}: {certified[0].record.calib_id} does not fit, because {certified[0].reason.text}")
             continue
         matching_sequences = [sequence for sequence in sequences if (sequence.kind, sequence.calib_key) == (kind, key)]
-        name = f"{kind} in {key}" if key else kind
         matching_summaries = [summary for summary in summaries if calib_key(kind, summary.metadata) == key]
+        records = [choice.record for choice in choices]
         lines.append(
             f"no {name}: {_explain_kind(results, camera, kind, matching_summaries, matching_sequences, records)}"
         )
     return lines
+
+
+def _as_sky_exposure(metadata: StoredMetadata) -> StoredMetadata:
+    return StoredMetadata({**metadata.info, "image_type": "science"})
 
 
 def _explain_kind(

@@ -14,7 +14,7 @@ from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
-from rapid.head.calibs.build_inputs import find_blocking_reason, find_build_inputs, has_longer_dark
+from rapid.head.calibs.build_inputs import find_blocking_reason, find_sequence_inputs
 from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import ExposureSummary
@@ -51,12 +51,9 @@ class BuildPlanner:
         """
         sequences = find_grouped_sequences(summaries, timed_out_exposures=timed_out_exposures)
         if self.has_ungrouped_exposures:
-            ungrouped = find_ungrouped_sequences(
+            sequences += find_ungrouped_sequences(
                 summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
             )
-            sequences += [
-                sequence for sequence in ungrouped if not has_longer_dark(self.results, self.camera, sequence)
-            ]
         return sequences
 
     def plan_build(self, sequence: CalibSequence) -> BatchSpec | None:
@@ -64,7 +61,7 @@ class BuildPlanner:
 
         Detectors without enough usable exposures are excluded from the batch, with the reason.
         """
-        inputs = find_build_inputs(self.results, self.camera, sequence.kind, sequence.exposure_ids)
+        inputs = find_sequence_inputs(self.results, self.camera, sequence)
         if not (inputs.raws or inputs.unusable_reasons) or find_blocking_reason(self.results, self.camera, sequence):
             return None
         key = make_build_key(sequence)

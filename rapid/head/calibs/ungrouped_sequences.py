@@ -1,17 +1,25 @@
 """Find the sequences among calibration exposures whose camera software writes no GROUPID header keyword.
 
 A session is a period of a night without a sky image and without a long break. Its exposures of one type and readout mode
-(and of one filter, for flats) form a sequence, in whichever order the types were taken. A sequence is complete when
-another exposure has followed it, or when the next one is overdue. The functions are pure.
+form a sequence, in whichever order the types were taken. Darks must also agree in exposure time and temperature, and flats
+in filter and rotator angle. A sequence is complete when another exposure has followed it, or when the next one is
+overdue. The functions are pure.
 """
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 
 from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import kinds_built_after
+from rapid.definitions.exposure.calib_conditions import (
+    ROTATOR_TOLERANCE_DEG,
+    TIME_TOLERANCE,
+    CalibConditions,
+    angle_between_deg,
+)
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.head.calibs.decide import CalibSequence
 from rapid.stores.results.models import ExposureSummary
 
@@ -23,11 +31,8 @@ MIN_UNGROUPED_EXPOSURES = 3
 MAX_LEVEL_RATIO = 1.75
 """Maximum ratio between the levels of flats that are combined. They have equal weights, so faint ones add noise."""
 
-MIN_DARK_TIME_FRACTION = 0.2
-"""Minimum ratio of the exposure time of new darks to that of the darks that they replace.
-
-Shorter darks are assumed to be flat darks, which are taken to calibrate flats and not sky images.
-"""
+MAX_TEMPERATURE_GAP_C = 3.0
+"""A larger gap between the sensor temperatures of darks separates them into sequences."""
 
 SETTLING_TIME = timedelta(seconds=8)
 """Time after the last result of a sequence during which further results are awaited."""
@@ -54,58 +59,48 @@ def find_ungrouped_sequences(
     timed_out_exposures
         Exposures whose missing detectors are no longer awaited.
     day_start_offset
-        Time from midnight UTC to the start of the observing day. With it, the night's first calib of each kind, and its
-        longest dark, are valid for the whole night: many observers take flats at dusk, and biases and darks at dawn.
+        Time from midnight UTC to the start of the observing day. With it, the night's first calib of each series is valid
+        for the whole night: many observers take flats at dusk, and biases and darks at dawn.
     """
     chronological = _sort_by_time(summaries)
     calib_sequences: list[CalibSequence] = []
-    longest_dark_time: dict[tuple[str, str], timedelta] = {}
+    seen_series: set[tuple[str, str]] = set()
     for session in _split_sessions(chronological):
         session_start = session[0].metadata.begin
-        for (kind, key, _), sequence in _group_by_kind(session).items():
-            selected = _drop_failed(_select_longest(sequence) if kind == ImageType.DARK.value else sequence)
-            selected = _select_similar_levels(selected) if kind == ImageType.FLAT.value else selected
-            if len(selected) < MIN_UNGROUPED_EXPOSURES:
+        for sequence in _split_session(session):
+            selected = _select_inputs(sequence)
+            if not selected:
                 continue
-            # Darks for flats are often taken at dusk, and the long ones at dawn.
-            dark_time = _exposure_time(selected[0]) if kind == ImageType.DARK.value else timedelta()
-            if dark_time < MIN_DARK_TIME_FRACTION * longest_dark_time.get((kind, key), dark_time):
-                continue
-            is_valid_all_night = (kind, key) not in longest_dark_time or 0.9 * dark_time > longest_dark_time[kind, key]
-            if is_valid_all_night:
-                longest_dark_time[kind, key] = dark_time
-            n_earlier = sum((item.image_type, item.calib_key) == (kind, key) for item in calib_sequences)
-            has_ended = all(item.exposure in timed_out_exposures or item.has_ended for item in sequence)
+            kind, metadata = selected[-1].image_type, selected[-1].metadata
+            series = kind, CalibConditions.of(metadata).key(kind)
+            valid_from = session_start if series in seen_series else _start_of_day(session_start, day_start_offset)
+            seen_series.add(series)
+            is_complete = all(item.exposure in timed_out_exposures or item.has_ended for item in sequence) and (
+                metadata.is_master or _has_ended(sequence, is_followed=sequence[-1] is not chronological[-1], now=now)
+            )
             calib_sequences.extend(
                 CalibSequence(
                     image_type=kind,
                     group_id="",
-                    physical_filter=selected[0].metadata.physical_filter if kind == ImageType.FLAT.value else None,
-                    calib_key=key,
+                    physical_filter=metadata.physical_filter if kind == ImageType.FLAT.value else None,
+                    calib_key=calib_key(kind, metadata),
                     exposure_ids=tuple(item.exposure for item in selected),
-                    is_complete=has_ended
-                    and _has_ended(sequence, is_followed=sequence[-1] is not chronological[-1], now=now),
-                    valid_from=_start_of_day(session_start, day_start_offset, n_earlier)
-                    if is_valid_all_night
-                    else session_start,
+                    is_complete=is_complete,
+                    valid_from=valid_from,
                     kind=built_kind,
+                    is_master=metadata.is_master,
                 )
                 for built_kind in kinds_built_after(kind)
             )
     return calib_sequences
 
 
-def _start_of_day(moment: datetime | None, day_start_offset: timedelta | None, n_earlier: int) -> datetime | None:
-    """Return the start of the observing day that contains a time, plus one second for each earlier calib of its kind.
-
-    The offset gives the later calib the later start of validity, whichever of the builds finishes first.
-    """
+def _start_of_day(moment: datetime | None, day_start_offset: timedelta | None) -> datetime | None:
+    """Return the start of the observing day that contains a time, in whole minutes because it is in the calib's name."""
     if moment is None or day_start_offset is None:
         return moment
-    offset = timedelta(
-        minutes=day_start_offset // timedelta(minutes=1)
-    )  # whole minutes: the time is in the calib's name
-    return (moment - offset).replace(hour=0, minute=0, second=0, microsecond=0) + offset + timedelta(seconds=n_earlier)
+    offset = timedelta(minutes=day_start_offset // timedelta(minutes=1))
+    return (moment - offset).replace(hour=0, minute=0, second=0, microsecond=0) + offset
 
 
 def _sort_by_time(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:
@@ -137,25 +132,69 @@ def _split_sessions(chronological: Iterable[ExposureSummary]) -> Iterator[list[E
 
 def _has_announced_length(summary: ExposureSummary) -> bool:
     """Return whether the header gives the size of the exposure's group; `rapid.head.calibs.decide` handles these."""
-    return bool(summary.metadata.group_id) and (summary.metadata.group_size or 0) > 0
+    metadata = summary.metadata
+    return bool(metadata.group_id) and (metadata.group_size or 0) > 0 and not metadata.is_master
 
 
-def _group_by_kind(session: Iterable[ExposureSummary]) -> dict[tuple[str, str, str], list[ExposureSummary]]:
-    """Group the exposures that can be combined, by image type, calib lookup key and readout mode."""
-    by_kind: dict[tuple[str, str, str], list[ExposureSummary]] = {}
+def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[ExposureSummary]]:
+    """Yield the groups of exposures that can be combined, each in time order. A master is a group by itself."""
+    groups: dict[Hashable, list[ExposureSummary]] = {}
     for summary in session:
-        kind = summary.image_type
-        by_kind.setdefault((kind, calib_key(kind, summary.metadata), summary.metadata.readout_mode), []).append(summary)
-    return by_kind
+        kind, metadata = summary.image_type, summary.metadata
+        set_up = kind, calib_key(kind, metadata), metadata.readout_mode, metadata.row_order
+        groups.setdefault(summary.exposure if metadata.is_master else set_up, []).append(summary)
+    for group in groups.values():
+        if group[0].image_type == ImageType.DARK.value:
+            for darks in _split_by_time(group):
+                yield from _split_at_gaps(darks, _are_temperatures_close)
+        elif group[0].image_type == ImageType.FLAT.value:
+            yield from _split_at_gaps(group, _are_angles_close)
+        else:
+            yield group
 
 
-def _select_longest(darks: list[ExposureSummary]) -> list[ExposureSummary]:
-    """Return the darks of the longest exposure time that has enough of them. Shorter ones would add only read noise."""
-    for time in sorted(set(map(_exposure_time, darks)), reverse=True):
-        similar = [summary for summary in darks if 0.9 * time <= _exposure_time(summary) <= time]
-        if len(similar) >= MIN_UNGROUPED_EXPOSURES:
-            return similar
-    return darks
+def _split_by_time(darks: list[ExposureSummary]) -> Iterator[list[ExposureSummary]]:
+    """Yield the darks of each exposure time, the longest first."""
+    while darks:
+        shortest = (1.0 - TIME_TOLERANCE) * max(map(_exposure_time, darks))
+        yield [dark for dark in darks if _exposure_time(dark) >= shortest]
+        darks = [dark for dark in darks if _exposure_time(dark) < shortest]
+
+
+def _split_at_gaps(
+    exposures: list[ExposureSummary], are_close: Callable[[StoredMetadata, StoredMetadata], bool]
+) -> list[list[ExposureSummary]]:
+    """Return groups in which each exposure is close to an earlier one, so that a slow drift does not divide them.
+
+    If no group is large enough, the value has changed throughout, and the exposures stay together.
+    """
+    groups: list[list[ExposureSummary]] = []
+    for exposure in exposures:
+        near = (group for group in groups if any(are_close(exposure.metadata, other.metadata) for other in group[::-1]))
+        if (group := next(near, None)) is None:
+            groups.append([exposure])
+        else:
+            group.append(exposure)
+    return groups if max(map(len, groups)) >= MIN_UNGROUPED_EXPOSURES else [exposures]
+
+
+def _are_temperatures_close(first: StoredMetadata, second: StoredMetadata) -> bool:
+    first_c, second_c = first.sensor_temperature_c, second.sensor_temperature_c
+    return first_c is None or second_c is None or abs(first_c - second_c) <= MAX_TEMPERATURE_GAP_C
+
+
+def _are_angles_close(first: StoredMetadata, second: StoredMetadata) -> bool:
+    return angle_between_deg(first.rotator_position_deg, second.rotator_position_deg) <= ROTATOR_TOLERANCE_DEG
+
+
+def _select_inputs(sequence: list[ExposureSummary]) -> list[ExposureSummary]:
+    """Return the exposures from which a sequence's calib is built; none if there are too few."""
+    if sequence[0].metadata.is_master:
+        return sequence
+    selected = _drop_failed(sequence)
+    if sequence[0].image_type == ImageType.FLAT.value:
+        selected = _select_similar_levels(selected)
+    return selected if len(selected) >= MIN_UNGROUPED_EXPOSURES else []
 
 
 def _select_similar_levels(flats: list[ExposureSummary]) -> list[ExposureSummary]:

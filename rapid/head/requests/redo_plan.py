@@ -14,6 +14,7 @@ from rapid.head.batch_tracker import StoredBatch, TrackedBatch
 from rapid.head.requests.build_calib import VERIFY_SUFFIX
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.replace import make_withdrawal_reason, replace_calib
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.results.models import CalibRecord, CalibState
@@ -176,17 +177,14 @@ def find_unreplaceable(
 ) -> dict[int, str]:
     """Return the detectors of a batch without a replacement for a bad calib, with the reason."""
     reasons: dict[int, str] = {}
-    if stored_batch.begin is None:
+    if stored_batch.summary is None or stored_batch.begin is None:
         return reasons
+    chooser, metadata = CalibChooser(results), stored_batch.summary.metadata
     for detector in batch.requested_detectors & stored_batch.results.keys():
         for kind, calib_id in stored_batch.results[detector].provenance.calibs.items():
             if calib_id not in bad_calib_ids:
                 continue
-            calib_key = stored_batch.calib_key(kind)
-            replacements = results.calibs(
-                camera.name, kind=kind, detector=detector, physical_filter=calib_key, at=stored_batch.begin, limit=1
-            )
-            if not replacements:
+            if chooser.choose(camera.name, detector, metadata, kind) is None:
                 reasons[detector] = f"there is no certified {kind} to replace {calib_id}"
                 break
     return reasons

@@ -119,8 +119,8 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
         data.switch_to_decompressed()
     metadata = raw_format.read(content, uri=uri, camera=camera)
     raw_camera, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
-    if raw_camera.headers.skip_stacks and is_stack(values):
-        raise StackedImageError("it is a stack or a master calibration, not an exposure")
+    if raw_camera.headers.skip_stacks and is_stack(values) and not metadata.info.is_master:
+        raise StackedImageError("it is a stack, not an exposure")
     if metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)
     header = _truncate_header(metadata.header)

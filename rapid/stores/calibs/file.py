@@ -15,13 +15,14 @@ The extensions are optional:
     Numbers for each amplifier, in the columns AMP, NAME and VALUE.
 """
 
+import io
 import json
 import mmap
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,6 +33,9 @@ from rapid.definitions.exposure import fits_cards
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import Provenance
+
+if TYPE_CHECKING:
+    from astropy.io import fits
 
 Table = Mapping[str, Mapping[str, float]]
 
@@ -147,8 +151,12 @@ def _write_table(table: Table) -> list[bytes | memoryview]:
     return _write_hdu(header, rows)
 
 
-def read_table(structure: FitsStructure) -> dict[str, dict[str, float]]:
+def read_table(structure: "FitsStructure | fits.HDUList") -> dict[str, dict[str, float]]:
     """Return the table of values by amplifier from a parsed FITS file. The oldest files have it in a header key."""
+    if not isinstance(structure, FitsStructure):  # Earlier releases took a file that astropy had opened.
+        buffer = io.BytesIO()
+        structure.writeto(buffer)
+        structure = scan(buffer.getvalue())
     text = structure.primary.get("AMPTABLE")
     table: dict[str, dict[str, float]] = json.loads(text) if isinstance(text, str) else {}
     for hdu in structure.hdus:

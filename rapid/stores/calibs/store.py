@@ -23,16 +23,18 @@ from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.plugin import CalibPlane
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.calib_kinds import CALIB_KINDS
-from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import ConfigurationError, NotFoundError, RawError, StoreError
 from rapid.stores.calibs.checksum import mark_verified, verify_checksum
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.file import CalibMetadata, read_table, view_calib, write_calib
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
-from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
+
+__all__ = ["CalibStore", "make_calib_id"]
 
 PER_FILTER = frozenset(name for name, kind in CALIB_KINDS.items() if kind.is_per_filter)
 _VALID_NAME = re.compile(r"^[A-Za-z0-9_~.-]+$")
@@ -141,6 +143,7 @@ class CalibStore:
         note: str = "",
         provenance: Provenance | None = None,
         verified: VerificationOutcome | None = None,
+        conditions: CalibConditions | None = None,
     ) -> CalibRecord:
         """Store a calib, and certify it from ``valid_from`` on if it passed its verification.
 
@@ -164,6 +167,9 @@ class CalibStore:
             How the calib was built, for its header and the registry. It allows finding what a bad input has affected.
         verified
             The outcome of its quality tests; None certifies it without tests.
+        conditions
+            How its exposures were taken. They then give its key, in place of ``physical_filter``, and it also applies to
+            exposures before ``valid_from`` that have no closer calib.
 
         Raises
         ------
@@ -179,6 +185,8 @@ class CalibStore:
             packed = image if isinstance(image, PackedCalib) else pack_calib(kind, image, variance, counts)
         except ValueError as error:
             raise ConfigurationError("image", str(error)) from error
+        if conditions is not None:
+            physical_filter = conditions.key(kind) or None
         # Whole seconds, as in the id: calibs of the same second are versions of one calib.
         begin = valid_from.replace(microsecond=0)
         metadata = CalibMetadata(
@@ -222,6 +230,7 @@ class CalibStore:
                 outcome=verified.outcome if verified else None,
                 failures=list(verified.failures) if verified else [],
                 verification=dict(verified.document) if verified else None,
+                conditions=conditions,
             )
 
         return self._results.add_calib(make_record)
@@ -238,7 +247,8 @@ class CalibStore:
     ) -> CalibRecord | None:
         """Return the calib for an exposure at a time, or None.
 
-        It is the valid one whose validity started last, in its newest version.
+        It is the valid one whose validity started last, in its newest version. `CalibCache.get` also considers the
+        readout mode and the other conditions of an exposure.
         """
         filter_name = (physical_filter or "") if kind in PER_FILTER else ""
         records = self._results.calibs(
@@ -277,6 +287,7 @@ class CalibStore:
             verified.bias_inputs,
             missing_bits=planes.missing_bits,
             calib_ids={kind: calib_id for kind, calib_id in applied.items() if kind != COPY_OF},
+            conditions=record.conditions,
         )
 
     def _verify(self, record: CalibRecord, file_stat: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
@@ -303,15 +314,6 @@ class CalibStore:
             return ()
 
 
-@dataclass(frozen=True)
-class ValidCalibs:
-    """The calibs that a detector uses, by kind and filter, for exposures that start between two times [TAI]."""
-
-    since: datetime
-    records: dict[tuple[str, str], CalibRecord]
-    until: datetime | None
-
-
 class CalibCache:
     """The calibs of one worker; looked up again only after a change of the registry.
 
@@ -323,30 +325,16 @@ class CalibCache:
 
     def __init__(self, store: CalibStore, results: ResultsStore, *, max_loaded: int = 64) -> None:
         self._store = store
-        self._results = results
-        self._registry_generation = -1
-        self._valid_calibs: dict[tuple[str, int], ValidCalibs] = {}
+        self._chooser = CalibChooser(results)
         self._loaded: LruCache[str, CalibPlane] = LruCache(max_loaded)
 
     def refresh(self) -> None:
         """Check once per job whether the registry has changed."""
-        generation = self._results.calib_generation()
-        if generation != self._registry_generation:
-            self._valid_calibs.clear()
-            self._registry_generation = generation
+        self._chooser.refresh()
 
-    def get(self, info: ExposureInfo, kind: str) -> CalibPlane | None:
-        """Return the calib of a kind for an exposure's detector, or None."""
-        at = to_naive_utc(info.begin) or datetime.now(UTC).replace(tzinfo=None)
-        valid_calibs = self._valid_calibs.get((info.camera, info.detector))
-        if (
-            valid_calibs is None
-            or at < valid_calibs.since
-            or (valid_calibs.until is not None and at >= valid_calibs.until)
-        ):
-            valid_calibs = ValidCalibs(at, *self._results.calibs_in_force(info.camera, info.detector, at))
-            self._valid_calibs[info.camera, info.detector] = valid_calibs
-        record = valid_calibs.records.get((kind, calib_key(kind, info)))
+    def get(self, info: ExposureInfo, kind: str, *, refused: Mapping[str, str] | None = None) -> CalibPlane | None:
+        """Return the calib of a kind for an exposure's detector, or None. Those whose ids are ``refused`` are skipped."""
+        record = self._chooser.choose(info.camera, info.detector, info, kind, refused=refused)
         return None if record is None else self._load(record)
 
     def _load(self, record: CalibRecord) -> CalibPlane:
@@ -380,13 +368,18 @@ class CalibCache:
 class FrameCalibs:
     """The calibs for one detector of one exposure; payloads use them as `payloads.plugin.Calibs`."""
 
-    def __init__(self, cache: CalibCache, info: ExposureInfo) -> None:
+    def __init__(self, cache: CalibCache, info: ExposureInfo, *, refused: Mapping[str, str] | None = None) -> None:
         self._cache = cache
         self._info = info
+        self._refused = refused or {}
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the certified calib of a kind for this detector and exposure, or None."""
-        return self._cache.get(self._info, kind)
+        return self._cache.get(self._info, kind, refused=self._refused)
+
+    def without(self, calib_id: str, reason: str) -> "FrameCalibs":
+        """Return the calibs with the next best one, or none, in place of one that makes the image worse."""
+        return FrameCalibs(self._cache, self._info, refused={**self._refused, calib_id: reason})
 
 
 class PinnedCalibs:

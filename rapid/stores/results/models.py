@@ -14,9 +14,25 @@ from pydantic import BaseModel, ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
 from payloads.verdict.verdict import Verdict
+from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import NoExtraFieldsModel
+
+__all__ = [
+    "AfterburnerProvenance",
+    "CalibEvent",
+    "CalibRecord",
+    "CalibState",
+    "DetectorResult",
+    "DetectorState",
+    "DetectorStatus",
+    "ExposureSummary",
+    "GatherReason",
+    "Provenance",
+    "QuarantineRecord",
+    "SummaryProvenance",
+]
 
 Scalar = float | int | str | bool | None
 
@@ -310,6 +326,9 @@ class CalibRecord(BaseModel):
     failures: list[str] = Field(default_factory=list, description='Failed tests, e.g. "C00 NOISE".')
     verification: dict[str, Any] | None = Field(
         default=None, description="A `payloads.verification.models.Verification`; None if it was not verified."
+    )
+    conditions: CalibConditions | None = Field(
+        default=None, description="How its exposures were taken; None if only its filter and validity select it."
     )
 
 

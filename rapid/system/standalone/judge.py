@@ -10,7 +10,7 @@ import contextlib
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from itertools import groupby
+from itertools import groupby, product
 from pathlib import Path
 
 from payloads.verdict.verdict import Verdict
@@ -32,12 +32,15 @@ from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
 from rapid.head.decide import expected_detectors, info_to_json, plan_batches
+from rapid.stores.calibs.chooser import CalibChooser
+from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.products.store import open_products
-from rapid.stores.results.models import CalibState, ExposureSummary
+from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.run import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
 from rapid.system.standalone.batches import JobOutcomes, JobPool, make_gather_job
+from rapid.system.standalone.calib_notes import CalibNotes
 from rapid.system.standalone.exposures import FileExposure, FileProblem
 from rapid.worker.messages import ChildSettings
 
@@ -58,12 +61,15 @@ class JudgedExposure:
         The files that were processed.
     calibs
         Kinds of calib that were applied.
+    calib_choices
+        For a sky exposure: the calibs that its first detector got, and why it did not get the others.
     """
 
     summary: ExposureSummary
     verdict: Verdict
     files: tuple[Path, ...]
     calibs: tuple[str, ...]
+    calib_choices: tuple[CalibUse, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -75,7 +81,7 @@ class ResultCallbacks:
     on_exposure_done
         Called once for each exposure, whether it has a verdict or not.
     on_note
-        Receives a message about a master calib that could not be built.
+        Receives a message about a master calib that could not be built or applied.
     """
 
     on_verdict: Callable[[JudgedExposure], None]
@@ -154,20 +160,20 @@ class _CameraProcessor:
             callbacks,
         )
         self._pipeline_registry = default_pipeline_registry()
+        self._chooser, self._calib_notes = CalibChooser(results), CalibNotes()
         self._first_files: dict[int, Path] = {}
         self._processed_exposures: set[int] = set()
         self._started_builds: dict[tuple[str, int], bool] = {}
 
     async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
-        """Process the calibration exposures night by night, and then the sky exposures."""
+        """Process the biases of all nights, then their darks and flats, and then the sky exposures."""
         self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in exposures}
-        for _, group in groupby(exposures, key=lambda exposure: exposure.info.day_obs):
-            night = list(group)
-            for image_type in CALIBRATION_ORDER:
-                if exposures_of_type := [exposure for exposure in night if exposure.info.image_type is image_type]:
-                    await self._process(exposures_of_type)
-                    if builds_calibs:
-                        await self._build_calibs(night)
+        nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]
+        for image_type, night in product(CALIBRATION_ORDER, nights):
+            if exposures_of_type := [exposure for exposure in night if exposure.info.image_type is image_type]:
+                await self._process(exposures_of_type)
+                if builds_calibs:
+                    await self._build_calibs(night)
         await self._process([exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER])
 
     def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
@@ -228,13 +234,23 @@ class _CameraProcessor:
         failed = problems.keys() - {exposure.paths[batch.raws[detector]] for detector in finished}
         files = tuple(path for path in exposure.files if path not in failed)
         if summary.verdict is not None and summary.n_finished:
-            calibs = {kind for result in self._results.results_of(summary) for kind in result.provenance.calibs}
-            self._callbacks.on_verdict(JudgedExposure(summary, summary.verdict, files, tuple(sorted(calibs))))
+            results = self._results.results_of(summary)
+            calibs = tuple(sorted({kind for result in results for kind in result.provenance.calibs}))
+            choices = self._explain_calibs(summary, results[0], files[0]) if summary.is_sky and results else ()
+            self._callbacks.on_verdict(JudgedExposure(summary, summary.verdict, files, calibs, choices))
         else:
             message = "the exposure has no image that can be judged"
             problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
         for problem in problems.values():
             self._callbacks.on_problem(problem)
+
+    def _explain_calibs(self, summary: ExposureSummary, result: DetectorResult, path: Path) -> tuple[CalibUse, ...]:
+        """Return the choice of a result's calibs, and report those that it could not use."""
+        self._chooser.refresh()
+        uses = tuple(explain_calibs(self._chooser, result, summary.metadata))
+        for note in self._calib_notes.make_notes(path, uses):
+            self._callbacks.on_note(note)
+        return uses
 
     async def _build_calibs(self, night: Sequence[FileExposure]) -> None:
         """Build every calib whose exposures have been processed."""

@@ -1,12 +1,11 @@
-"""What the stored exposures and calibs say about a calib that is missing, or that must stay."""
+"""What the stored exposures and calibs say about a calib that is missing."""
 
 import pytest
 
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.store import load_camera
-from rapid.head.calibs.build_inputs import has_longer_dark
+from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.head.calibs.missing_calibs import explain_missing_calibs
-from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import open_results
 from tests.unit.rapid.head.test_ungrouped_sequences import LATER, START, make_summaries
@@ -24,20 +23,17 @@ def camera():
     return load_camera("LSSTCam").model_copy(update={"headers": HeaderKeys(preset="fits")})
 
 
-@pytest.mark.parametrize(("time_s", "is_too_short"), [(3.0, True), (30.0, False)])
-def test_darks_for_flats_do_not_replace_the_dark_in_force(results, camera, time_s, is_too_short):
-    old, *new = make_summaries("dddd", exposure_s=time_s)
-    old.info["exposure_time_s"] = 60.0
-    for dark_summary in (old, *new):
-        results.put_summary(dark_summary)
-    (group, *_) = find_ungrouped_sequences(new, now=LATER)
-    assert not has_longer_dark(results, camera, group)
+def test_a_dark_that_does_not_fit_the_night_is_named_with_the_reason(results, camera):
+    (light,) = make_summaries("l", exposure_s=60.0)
+    light.info["image_type"] = "science"
+    results.put_summary(light)
     record = CalibRecord(
-        calib_id="long", camera=camera.name, detector=0, kind="dark", valid_from=START, version=1, path="long.fits",
-        sha256="long", created_at=LATER, inputs=[old.exposure],
+        calib_id="short", camera=camera.name, detector=0, kind="dark", valid_from=START, version=1, path="short.fits",
+        sha256="short", created_at=LATER, conditions=CalibConditions(dark_time_s=2.0),
     )  # fmt: skip
     results.add_calib(lambda _: record)
-    assert has_longer_dark(results, camera, group) is is_too_short
+    line = "no dark: short does not fit, because scaling it from 2 s to 60 s would add too much noise"
+    assert line in explain_missing_calibs(results, camera, now=LATER)
 
 
 def test_only_flats_of_the_filter_are_counted(results, camera):

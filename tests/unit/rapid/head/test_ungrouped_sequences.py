@@ -107,11 +107,24 @@ def test_sequences_that_the_camera_announces_are_left_to_their_group():
     assert find_ungrouped_sequences(summaries, now=LATER) == []
 
 
-def test_of_darks_with_several_exposure_times_the_longest_series_counts():
-    darks = make_summaries("ddddddd")
-    for dark, time_s in zip(darks, (2, 2, 2, 60, 60.01, 60, 300), strict=True):
-        dark.info["exposure_time_s"] = time_s
-    assert describe_sequences(darks) == {("dark", None, "456", True)}
+@pytest.mark.parametrize(
+    ("kinds", "field", "values", "groups"),
+    [
+        ("ddddddd", "exposure_time_s", (2, 60, 2, 2, 60.01, 60, 300), {"134", "256"}),
+        ("dddddd", "sensor_temperature_c", (20, 21, 23, 5, 5, 6), {"123", "456"}),
+        ("ddd", "sensor_temperature_c", (20, 15, 10), {"123"}),
+        ("rrrrrr", "rotator_position_deg", (359, 90, 0, 90, 1, 90), {"135", "246"}),
+        ("rrrr", "rotator_position_deg", (0, 90, 180, 270), {"1234"}),
+        ("bbbbbb", "row_order", 3 * ("top-down", "bottom-up"), {"135", "246"}),
+        ("bbbb", "is_master", (False, True, False, False), {"134", "2"}),
+    ],
+    ids=["times", "temperatures", "cooling down", "two angles", "turned on purpose", "row orders", "a master"],
+)
+def test_only_exposures_that_were_taken_alike_are_combined(kinds, field, values, groups):
+    summaries = make_summaries(kinds)
+    for summary, value in zip(summaries, values, strict=True):
+        summary.info[field] = value
+    assert {exposures for _, _, exposures, _ in describe_sequences(summaries)} == groups
 
 
 def test_of_twilight_flats_those_of_similar_levels_count():
@@ -133,16 +146,9 @@ def test_the_first_calib_of_each_kind_is_valid_for_the_whole_night():
     assert [group.kind for group in choose_builds(groups, {})] == ["bias", "bias"]
 
 
-def test_long_darks_of_the_dawn_replace_the_short_ones_of_the_dusk_for_the_whole_night():
+def test_the_first_dark_of_each_exposure_time_is_valid_for_the_whole_night():
     summaries = make_summaries("dddldddlddd")
     for dark in summaries[4:]:
         dark.info["exposure_time_s"] = 50.0
     groups = find_ungrouped_sequences(summaries, now=LATER, day_start_offset=timedelta(hours=12))
-    assert [f"{group.valid_from:%H:%M:%S}" for group in groups] == ["12:00:00", "12:00:01", "17:09:00"]
-
-
-def test_darks_for_flats_do_not_replace_the_long_ones_before_them():
-    summaries = make_summaries("dddlddd")
-    for ungrouped_summary, time_s in zip(summaries, (60, 60, 60, 60, 3, 3, 3), strict=True):
-        ungrouped_summary.info["exposure_time_s"] = time_s
-    assert describe_sequences(summaries) == {("dark", None, "123", True)}
+    assert [f"{group.valid_from:%H:%M:%S}" for group in groups] == ["12:00:00", "12:00:00", "17:09:00"]

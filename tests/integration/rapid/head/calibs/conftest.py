@@ -1,4 +1,4 @@
-"""A fixture that makes simulated laboratories, so that the tests of a file share their exposures and builds."""
+"""Fixtures: simulated laboratories, whose exposures and builds the tests of a file share, and nights of a small camera."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -6,6 +6,8 @@ from pathlib import Path
 import pytest
 
 from tests.integration.rapid.head.calibs.lab import Lab, make_lab
+from tests.integration.rapid.head.calibs.small_night import SmallNight
+from tests.support.judged_folder import JudgedFolder, judge_folder
 
 
 @pytest.fixture(scope="module")
@@ -23,3 +25,16 @@ def make(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Lab
     for lab in labs:
         lab.results.close()
         lab.worker.results.close()
+
+
+@pytest.fixture
+def small_night(tmp_path: Path) -> SmallNight:
+    """Return the writer of the raws that `judge` reads."""
+    return SmallNight(tmp_path / "raws")
+
+
+@pytest.fixture
+def judge(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[], JudgedFolder]:
+    """Return a function that judges the test's raws."""
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")  # so that the inferred camera is forgotten afterwards
+    return lambda: judge_folder(tmp_path / "raws", tmp_path / "data")

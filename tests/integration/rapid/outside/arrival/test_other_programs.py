@@ -92,9 +92,23 @@ def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order
     assert (last.uri, last.replaces) == (str(raw), None)
 
 
-@pytest.mark.parametrize("keys", [{"STACKCNT": 20}, {"IMAGETYP": "Master Dark"}])
+@pytest.mark.parametrize("keys", [{"STACKCNT": 20}, {"IMAGETYP": "Master Light"}])
 def test_a_stack_is_not_an_exposure(tmp_path, camera, keys):
     assert inspect_raw_file(write(tmp_path / "result.fits", **keys), camera).problem.code == "raw_stack"
+
+
+@pytest.mark.parametrize(
+    ("name", "keys", "image_type", "is_master"),
+    [
+        ("result.fits", {"IMAGETYP": "Master Dark"}, "dark", True),
+        ("result.fits", {"IMAGETYP": "FLAT", "STACKCNT": 20}, "flat", True),
+        ("flatdark_stacked.fits", {"IMAGETYP": "", "STACKCNT": 20}, "dark", True),
+        ("for_master.fits", {"IMAGETYP": "FLAT"}, "flat", False),
+    ],
+)
+def test_a_master_of_another_program_is_recognised(tmp_path, camera, name, keys, image_type, is_master):
+    info = inspect_raw_file(write(tmp_path / name, **keys), camera).header.info
+    assert (info.image_type, info.is_master) == (image_type, is_master)
 
 
 async def test_a_preallocated_file_arrives_once_it_is_filled(tmp_path, camera, watch):

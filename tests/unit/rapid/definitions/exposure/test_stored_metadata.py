@@ -46,6 +46,9 @@ INFO = ExposureInfo(
     pixel_scale_arcsec=0.4,
     sensor_temperature_c=-20.0,
     dark_temperature_c=-20.0,
+    dark_time_s=30.5,
+    row_order="top-down",
+    rotator_position_deg=12.0,
 )
 
 

@@ -1,0 +1,72 @@
+"""Measure what does not belong into a master: light in a dark, and stars in a flat."""
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+N_CELLS = 16
+"""Number of cells along each axis of a dark, in which its level is measured."""
+
+MAX_DARK_CURRENT_RATIO = 1.5
+"""Ratio by which the dark current itself may differ between the upper and the lower quartile of a sensor's area."""
+
+MIN_STAR_CONTRAST = 0.03
+"""Minimum height of a star in a flat, as a fraction of the level. It leaves a hole of that depth in every image."""
+MIN_STAR_SIGMA = 8.0
+STAR_RING_RADII_PX = (12, 32)
+"""Distances at which a star must have faded. The second one tells it from the centre of the shadow of a dust grain."""
+MAX_STAR_CANDIDATES = 5000
+MIN_RESPONSE = 0.3
+"""Response below which a part of a flat is too dark to search for stars."""
+
+
+def measure_uneven_light(dark: NDArray[np.float32]) -> float:
+    """Return how much more a dark's level varies across the sensor than dark current does, in the unit of the dark.
+
+    The quartiles ignore the glow of an amplifier, which covers only a corner or an edge. Light reaches much further.
+
+    Examples
+    --------
+    >>> x = np.arange(640, dtype=np.float32) * np.ones((480, 1), np.float32)
+    >>> [round(measure_uneven_light(0.1 + 3 * np.exp(-x / scale_px)), 1) for scale_px in (200, 20)]
+    [0.9, 0.0]
+    """
+    levels = [
+        np.median(cell)
+        for band in np.array_split(dark[:: max(1, len(dark) // 256)], N_CELLS)
+        for cell in np.array_split(band, N_CELLS, axis=1)
+        if cell.size
+    ]
+    low, high = np.percentile(levels, (25, 75))
+    return max(0.0, float(high - low - (MAX_DARK_CURRENT_RATIO - 1.0) * max(low, 0.0)))
+
+
+def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
+    """Return the number of compact bright spots in a flat whose level is 1.
+
+    A spot is a local maximum that is brighter than six of eight points on each of two rings around it. Two may be
+    as bright, because the stars of twilight flats are often trailed. Single pixels and columns are filtered out, and so
+    are the edges of the sensor and the bright rims of specks on it.
+    """
+    if is_colour:
+        height, width = (side // 2 for side in flat.shape)
+        flat = flat[: 2 * height, : 2 * width].reshape(height, 2, width, 2).mean(axis=(1, 3))
+    smooth = cv2.medianBlur(np.ascontiguousarray(flat), 3)
+    noise = 1.4826 * float(np.median(np.abs(smooth[::16, 4:] - smooth[::16, :-4]))) / np.sqrt(2.0)
+    contrast = max(MIN_STAR_CONTRAST, MIN_STAR_SIGMA * noise)
+    window = (2 * STAR_RING_RADII_PX[0] + 1,) * 2
+    excess = smooth - cv2.blur(smooth, window)
+    is_peak = (smooth == cv2.dilate(smooth, np.ones(window, np.uint8))) & (excess > contrast / 2)
+    # The median filter gives a peak a flat top, of which one pixel is kept.
+    centres = cv2.connectedComponentsWithStats(cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8)))[3][1:]
+    x, y = np.rint(centres[:MAX_STAR_CANDIDATES]).astype(np.intp).T
+    angles = np.arange(8)[:, None] * np.pi / 4
+    margin_px, (height, width) = STAR_RING_RADII_PX[0], smooth.shape
+    is_star = (np.minimum(x, width - 1 - x) >= margin_px) & (np.minimum(y, height - 1 - y) >= margin_px)
+    darkest = cv2.erode(smooth, np.ones((margin_px + 1,) * 2, np.uint8))[y, x]
+    for radius_px in STAR_RING_RADII_PX:
+        ring_y = np.rint(y + radius_px * np.sin(angles)).astype(np.intp).clip(0, height - 1)
+        ring_x = np.rint(x + radius_px * np.cos(angles)).astype(np.intp).clip(0, width - 1)
+        level = np.sort(smooth[ring_y, ring_x], axis=0)[-3]
+        is_star &= (smooth[y, x] > level + contrast) & (darkest > level - contrast) & (level > MIN_RESPONSE)
+    return int(np.count_nonzero(is_star))

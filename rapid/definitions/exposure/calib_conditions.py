@@ -1,0 +1,84 @@
+"""The conditions under which the exposures of a master bias, dark or flat were taken.
+
+`rapid.stores.calibs.decide` compares them with those of an exposure. The calibs of Rubin's cameras have none: they are
+chosen only by their key and their validity.
+"""
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from rapid.definitions.exposure.calib_keys import join_key, select_mode
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.readout_keys import TEMPERATURE_STEP_C
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+
+TIME_TOLERANCE = 0.1
+"""Relative difference up to which two exposure times count as equal."""
+
+MAX_TEMPERATURE_DIFFERENCE_C = 4.0
+"""Maximum difference between the sensor temperatures of a dark and an exposure.
+
+Dark current doubles in about 6 °C. A dark that is so much warmer adds as much structure as it removes.
+"""
+
+ROTATOR_TOLERANCE_DEG = 5.0
+"""Difference up to which two rotator angles count as equal."""
+
+
+class CalibConditions(BaseModel):
+    """The conditions of a calib's exposures. A value that the headers do not give is None, and matches any."""
+
+    model_config = ConfigDict(frozen=True)
+
+    physical_filter: str | None = None
+    readout_mode: str = ""
+    row_order: str | None = None
+    dark_time_s: float | None = None
+    temperature_c: float | None = None
+    rotator_deg: float | None = None
+    includes_bias: bool = Field(default=False, description="Whether it is a dark from which no offset was subtracted.")
+    is_imported: bool = Field(default=False, description="Whether another program has combined its exposures.")
+
+    @classmethod
+    def of(cls, exposure: ExposureInfo | StoredMetadata) -> "CalibConditions":
+        """Return the conditions of one exposure."""
+        return cls(
+            physical_filter=exposure.physical_filter,
+            readout_mode=exposure.readout_mode,
+            row_order=exposure.row_order,
+            dark_time_s=exposure.dark_time_s or exposure.exposure_time_s,
+            temperature_c=exposure.sensor_temperature_c,
+            rotator_deg=exposure.rotator_position_deg,
+            is_imported=exposure.is_master,
+        )
+
+    def key(self, kind: str) -> str:
+        """Return the key of the series to which a calib belongs. Each dark of a library has its own series.
+
+        Examples
+        --------
+        >>> conditions = CalibConditions(physical_filter="R", readout_mode="gain200", dark_time_s=120.02, temperature_c=-9.8)
+        >>> [conditions.key(kind) for kind in ("bias", "dark", "flat")]
+        ['[gain200]', '120s -10C [gain200]', 'R']
+        """
+        label = (self.physical_filter or "") if kind == "flat" else ""
+        if kind == "dark":
+            time_s = self.dark_time_s or 0.0
+            label = f"{round(time_s, 0 if time_s >= 10 else 2):g}s"
+            if self.temperature_c is not None:
+                label += f" {TEMPERATURE_STEP_C * round(self.temperature_c / TEMPERATURE_STEP_C):g}C"
+        return join_key(label, select_mode(kind, self.readout_mode))
+
+    def is_upside_down_for(self, row_order: str | None) -> bool:
+        """Return whether the calib's rows are in the opposite order to those of an exposure."""
+        return None not in {self.row_order, row_order} and self.row_order != row_order
+
+
+def angle_between_deg(first_deg: float | None, second_deg: float | None) -> float:
+    """Return the angle between two rotator positions; 0 if one is unknown.
+
+    Examples
+    --------
+    >>> angle_between_deg(359.0, 2.0), angle_between_deg(None, 90.0)
+    (3.0, 0.0)
+    """
+    return 0.0 if first_deg is None or second_deg is None else abs((first_deg - second_deg + 180.0) % 360.0 - 180.0)

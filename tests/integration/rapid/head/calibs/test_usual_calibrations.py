@@ -1,0 +1,144 @@
+"""The calibrations that observers take give the true sky, and those that do not fit are left out with the reason."""
+
+import numpy as np
+import pytest
+
+from tests.integration.rapid.head.calibs.small_night import (
+    DAY,
+    LIGHT_S,
+    RESPONSE,
+    SHAPE,
+    SKY_E,
+    SmallNight,
+    X,
+    Y,
+    assert_calibrated,
+    make_response,
+)
+
+
+def test_darks_and_flat_darks_need_no_biases(small_night, judge):
+    small_night.darks()
+    small_night.darks(-240, 300.0)
+    small_night.flats()
+    small_night.series("Flat Dark", -220, 2.0)
+    small_night.light()
+    judged = judge()
+    assert (judged.exposures["light"].calibs, judged.notes) == (("dark", "flat"), [])
+    assert_calibrated(judged.calibrate("light").image)
+
+
+def test_a_library_of_later_days_gives_each_exposure_its_dark(small_night, judge):
+    small_night.biases(2 * DAY)
+    for minute, time_s, temperature_c, warmth in ((0, 120.0, -10, 1), (20, 30.0, -10, 1), (40, 120.0, 2, 4)):
+        small_night.darks(5 * DAY + minute, time_s, warmth=warmth, **{"CCD-TEMP": temperature_c})
+    small_night.flats(330)
+    small_night.light("long")
+    small_night.light("short", 5, 30.0)
+    small_night.light("warm", 10, warmth=4, **{"CCD-TEMP": 1.0})
+    small_night.light("hot", 15, warmth=8, **{"CCD-TEMP": 9.0})
+    judged = judge()
+    for name, series in (("long", "120s_-10C"), ("short", "30s_-10C"), ("warm", "120s_0C")):
+        frame = judged.calibrate(name)
+        assert f"-dark-{series}-" in frame.calib_ids["dark"]
+        assert_calibrated(frame.image)
+    assert judged.reasons("hot", "dark") == 3 * ["temperature"]
+    (note,) = judged.notes
+    assert "hot.fits and similar exposures: it was taken at a sensor temperature of" in note
+
+
+def test_calibs_with_the_other_row_order_are_flipped(small_night, judge):
+    for take in (small_night.biases, small_night.darks, small_night.flats):
+        take(is_flipped=True, ROWORDER="BOTTOM-UP")
+    small_night.light(ROWORDER="TOP-DOWN")
+    assert_calibrated(judge().calibrate("light").image)
+
+
+def test_each_rotator_angle_has_its_own_flat(small_night, judge):
+    responses = {0.0: RESPONSE, 90.0: make_response((40, 200), 0.2)}
+    small_night.biases()
+    small_night.darks()
+    for index, (angle_deg, response) in enumerate(responses.items()):
+        small_night.flats(-260 + 10 * index, response, ROTATANG=angle_deg)
+        small_night.light(f"light{index}", 5 * index, response=response, ROTATANG=angle_deg + 0.3)
+    judged = judge()
+    for index, response in enumerate(responses.values()):
+        assert judged.reasons(f"light{index}", "flat") == [None, "rotator"]
+        assert_calibrated(judged.calibrate(f"light{index}").image, response)
+
+
+def write_sky_flats(night: SmallNight, *, step_px: int, **keys) -> None:
+    """Write twilight flats with stars, whose exposure times grow as the sky fades."""
+    for n, (time_s, level) in enumerate(((2.0, 24_000), (3.0, 22_000), (4.0, 20_000), (6.0, 21_000), (9.0, 19_000))):
+        positions = np.random.default_rng(3).uniform(20, 230, (12, 2)) + step_px * n
+        stars = sum(1500 * time_s * np.exp(-((X - x) ** 2 + (Y - y) ** 2) / 6) for x, y in positions)
+        night.write(f"sky{step_px}_{n}", -260 + step_px + n, "SKYFLAT", time_s, (level + stars) * RESPONSE, **keys)
+
+
+def test_sky_flats_are_used_unless_their_stars_remain(small_night, judge):
+    small_night.biases()
+    small_night.darks()
+    write_sky_flats(small_night, step_px=15)
+    write_sky_flats(small_night, step_px=0, FILTER="R")
+    small_night.light()
+    small_night.light("red", 5, FILTER="R")
+    judged = judge()
+    assert_calibrated(judged.calibrate("light").image)
+    assert judged.exposures["red"].calibs == ("bias", "dark")
+    (note,) = judged.notes
+    assert "stars in the master flat (test STARS, limit 5). Move the telescope" in note
+
+
+def test_darks_with_light_yield_to_those_of_the_night_before(small_night, judge):
+    small_night.biases()
+    small_night.darks(-280 - DAY)
+    small_night.darks(electrons=3 * LIGHT_S * np.exp(-X / 100))
+    small_night.flats()
+    small_night.light()
+    judged = judge()
+    assert judged.reasons("light", "dark") == [None, "state"]
+    assert "Light has reached the darks" in judged.notes[0]
+    assert_calibrated(judged.calibrate("light").image)
+
+
+@pytest.mark.parametrize(
+    ("darks", "flats", "kind", "effect"),
+    [
+        ({"electrons": 600.0}, {}, "dark", "makes the sky negative"),
+        ({"electrons": 100 * np.exp(-X / 100)}, {}, "dark", "adds structure to the sky"),
+        ({"warmth": 4.0}, {}, "dark", "adds "),
+        ({"is_flipped": True}, {}, "dark", "adds "),
+        ({}, {"response": make_response((300, 250), 0.4)}, "flat", "adds structure to the sky"),
+    ],
+    ids=["even light", "faint leak", "too warm", "upside down", "flat of another telescope"],
+)
+def test_a_calib_that_harms_the_image_is_refused_though_its_header_fits(small_night, judge, darks, flats, kind, effect):
+    small_night.biases()
+    small_night.darks(**darks)
+    small_night.flats(**flats)
+    small_night.light()
+    judged = judge()
+    frame = judged.calibrate("light")
+    assert set(frame.calib_ids) == {"bias", "dark", "flat"} - {kind}
+    assert judged.reasons("light", kind) == ["refused"]
+    assert frame.metrics["calib_problem"].startswith(f"A master {kind} was not applied, because it {effect}")
+    assert np.median(frame.image) == pytest.approx(SKY_E * RESPONSE.mean(), rel=0.06)
+
+
+def test_good_calibs_are_not_blamed_for_the_sky_or_the_camera(small_night, judge):
+    small_night.biases(electrons=8.0)
+    small_night.darks(electrons=8.0)
+    small_night.flats()
+    skies = {
+        "moon": SKY_E * (1 + X / SHAPE[1]),
+        "nebula": SKY_E + 3000 * np.exp(-((X - 250) ** 2 + (Y - 200) ** 2) / 5000),
+        "saturated": 90_000.0,
+        "faint": 12.0,
+        "no light": 0.0,
+    }
+    for minute, (name, sky_e) in enumerate(skies.items()):
+        small_night.light(name, 3 * minute, sky_e=sky_e)
+    judged = judge()
+    assert {judged.exposures[name].calibs for name in skies} == {("bias", "dark", "flat")}
+    problems = {name: judged.calibrate(name).metrics.get("calib_problem") for name in skies}
+    assert problems == dict.fromkeys(skies) | {"no light": "The master dark makes the sky negative (-8 e⁻)"}
