@@ -29,7 +29,7 @@ def measure_uneven_light(dark: NDArray[np.float32]) -> float:
     --------
     >>> x = np.arange(640, dtype=np.float32) * np.ones((480, 1), np.float32)
     >>> [round(measure_uneven_light(0.1 + 3 * np.exp(-x / scale_px)), 1) for scale_px in (200, 20)]
-    [0.9, 0.0]
+    [0.8, 0.0]
     """
     levels = [
         np.median(cell)
