@@ -6,7 +6,7 @@ from pathlib import Path
 from rapid.cli.camera_new import InferredCamera, find_raws, infer_camera
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
-from rapid.system.camera_definitions import CAMERAS_FOLDER
+from rapid.system.running_system import CAMERAS_FOLDER
 
 POLL_INTERVAL_S = 1.0
 """Polling interval while the folder has no raw [s]."""

@@ -17,10 +17,7 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.names import validate_camera_name
 from rapid.definitions.camera.store import portable_definition
 from rapid.errors import ConfigurationError, StoreError
-from rapid.system.running_system import check_data_folder
-
-CAMERAS_FOLDER = "cameras"
-"""Subfolder of the data folder that holds camera definitions."""
+from rapid.system.running_system import CAMERAS_FOLDER, check_data_folder
 
 REDIS_TIMEOUT_S = 3.0
 """Timeout for Redis [s]. It is short, so that a command reports an unknown camera promptly even without Redis."""
@@ -38,16 +35,6 @@ def save_definition(data: Path, camera: str) -> None:
     temporary = path.with_suffix(".part")
     temporary.write_text(definition_yaml, encoding="utf-8")
     temporary.replace(path)
-
-
-def find_only_camera(data: Path) -> str | None:
-    """Return the name of the camera that is defined in a data folder; None if there are none or several."""
-    check_data_folder(data)
-    try:
-        names = [path.stem for path in (data / CAMERAS_FOLDER).glob("*.yaml")]
-    except OSError:
-        return None  # a command that needs the folder reports the error itself
-    return names[0] if len(names) == 1 else None
 
 
 def store_definition(camera: str) -> RedisOperation[None]:

@@ -35,7 +35,7 @@ from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError
-from rapid.system.running_system import read_running_settings
+from rapid.system.running_system import read_running_settings, recall_camera, report_default_camera
 from rapid.system.shadow import withhold_duties
 
 
@@ -521,7 +521,7 @@ def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any)
     ----------
     inherit_from_running_system
         Whether camera, raws and Redis URL default to those of a `rapid up` that is running on the data folder. If none
-        is running, the camera defaults to the only one that is defined in that folder.
+        is running, the camera defaults to the one with which it ran last.
 
     Raises
     ------
@@ -542,11 +542,12 @@ def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any)
         explicit = settings.model_fields_set
         if "camera" not in explicit or Path(settings.camera).stem.lower() == running["camera"].lower():
             settings = settings.model_copy(update={name: running[name] for name in running.keys() - explicit})
-    if inherit_from_running_system and not {"camera", "redis_url"} & settings.model_fields_set:
-        from rapid.system.camera_definitions import find_only_camera
-
-        if camera := find_only_camera(settings.data):
+    if inherit_from_running_system and "camera" not in settings.model_fields_set:
+        redis_url = settings.redis_url if "redis_url" in settings.model_fields_set else None
+        if camera := recall_camera(settings.data, redis_url=redis_url):
             settings = settings.model_copy(update={"camera": camera})
+        else:
+            report_default_camera(settings.camera)
     if not is_packaged(settings.camera) and not is_yaml_name(settings.camera):
         from rapid.system.camera_definitions import find_definition
 

@@ -40,17 +40,20 @@ def test_commands_find_only_a_running_system_of_their_camera(tmp_path):
         assert make_settings(data=tmp_path, redis_url="redis://127.0.0.1:2").camera == "LSSTCam"
         left_by_a_kill = (tmp_path / RUNNING_FILE).read_text().replace(f'"pid": {os.getpid()}', '"pid": 1')
     (tmp_path / RUNNING_FILE).write_text(left_by_a_kill)
-    assert make_settings(data=tmp_path).camera == "LSSTCam"
+    assert make_settings(data=tmp_path).redis_url != RUNNING_SETTINGS["redis_url"]
+    assert make_settings(data=tmp_path).camera == "LATISS"
+    assert make_settings(data=tmp_path, redis_url=RUNNING_SETTINGS["redis_url"]).camera == "LATISS"
 
 
-def test_commands_use_the_only_camera_of_a_data_folder_after_the_system_has_stopped(tmp_path, monkeypatch):
+def test_commands_use_the_last_camera_of_a_data_folder_after_the_system_has_stopped(tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")
     (tmp_path / "cameras").mkdir()
     (tmp_path / "cameras/OnlyCam.yaml").write_text("base: LATISS\nname: OnlyCam\naliases: []\ncode: OC\n")
     assert make_settings(data=tmp_path).camera == "OnlyCam"
     assert make_settings(data=tmp_path, camera="LATISS").camera == "LATISS"
     (tmp_path / "cameras/OtherCam.yaml").touch()
-    assert make_settings(data=tmp_path).camera == "LSSTCam"
+    os.utime(tmp_path / "cameras/OtherCam.yaml", (0, 0))
+    assert make_settings(data=tmp_path).camera == "OnlyCam"
 
 
 @pytest.mark.parametrize("typed", ["data/rwas", "data/raw", "data/Raws", "dtaa/raws"])
