@@ -8,7 +8,7 @@ followed by the readout mode in brackets unless that is the camera's default. It
 from zlib import crc32
 
 from rapid.definitions.calib_kinds import calib_kind
-from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.readout import Readout, remove_optics
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -37,7 +37,11 @@ def calib_key(kind: str, exposure: ExposureInfo | StoredMetadata) -> str:
 
 def select_mode(kind: str, readout_mode: str) -> str:
     """Return the part of a readout mode's name on which the calibs of a kind depend."""
-    return Readout.geometry_from_name(readout_mode).name if readout_mode and kind in _GEOMETRIC_KINDS else readout_mode
+    return (
+        Readout.geometry_from_name(readout_mode).name
+        if readout_mode and kind in _GEOMETRIC_KINDS
+        else remove_optics(readout_mode)
+    )
 
 
 def join_key(label: str, mode: str) -> str:

@@ -5,6 +5,7 @@ import re
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.optics_keys import read_optics
 
 _X_BINNING_KEYS = ("XBINNING", "CCDXBIN", "DETXBIN", "BINX", "XBIN", "CCDBIN1", "COLBIN", "ESO DET WIN1 BINX")
 _Y_BINNING_KEYS = ("YBINNING", "CCDYBIN", "DETYBIN", "BINY", "YBIN", "CCDBIN2", "ROWBIN", "ESO DET WIN1 BINY")
@@ -47,6 +48,7 @@ def read_readout(values: HeaderValues) -> Readout:
         gain=values.number("GAIN", "GAINRAW", "ISOSPEED", "EGAIN", low=0.0, high=1e7),
         offset=values.number("OFFSET", "BLKLEVEL", low=0.0, high=1e5),
         speed=values.text("READOUTM", "READMODE", "READ-SPD", "CONFMODE"),
+        optics=read_optics(values),
     )
 
 

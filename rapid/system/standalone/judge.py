@@ -18,6 +18,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
@@ -166,10 +167,14 @@ class _CameraProcessor:
         self._started_builds: dict[tuple[str, int], bool] = {}
 
     async def run(self, exposures: Sequence[FileExposure], *, builds_calibs: bool) -> None:
-        """Process the biases of all nights, then their darks and flats, and then the sky exposures."""
+        """Process the calibration exposures, and then the sky exposures."""
         self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in exposures}
         nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]
-        for image_type, night in product(CALIBRATION_ORDER, nights):
+        steps = list(product(nights, CALIBRATION_ORDER))
+        if not has_rubin_headers(self._camera):
+            # Flats may need the biases and darks of a later night.
+            steps.sort(key=lambda step: CALIBRATION_ORDER.index(step[1]))
+        for night, image_type in steps:
             if exposures_of_type := [exposure for exposure in night if exposure.info.image_type is image_type]:
                 await self._process(exposures_of_type)
                 if builds_calibs:
