@@ -8,6 +8,7 @@ message suggests the closest valid one.
 """
 
 import os
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,6 +22,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import read_text, read_yaml
+from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import find_line, locate_first_error
 from rapid.errors import ConfigurationError
 from rapid.redaction import remember_environment, remember_password, remember_setting
@@ -71,7 +73,12 @@ class Settings(BaseSettings):
     @field_validator("*", mode="before")
     @classmethod
     def _coerce_input(cls, value: Any, info: ValidationInfo) -> Any:
-        """Accept an integer for a text setting, and expand ``~`` in paths as a shell does."""
+        """Accept an integer for a text setting, and expand ``~`` in paths as a shell does.
+
+        Values that would be misread are refused here too, because the environment is not read through `read_yaml`.
+        """
+        if misreading := find_misreading(cls, {info.field_name: value}):
+            raise ValueError(misreading.reason)
         annotation = cls.model_fields[str(info.field_name)].annotation
         types = set(get_args(annotation) if get_origin(annotation) in {UnionType, Union} else (annotation,))
         if type(value) is int and types & {str, SecretStr, Path} and not types & {int, float}:
@@ -139,7 +146,7 @@ def load_settings(
     variables = os.environ if environment is None else environment
     if file is None and variables.get(CONFIG_VARIABLE):
         file = Path(expand_home(variables[CONFIG_VARIABLE]))
-    file_values_as_written = read_config_file(file) if file is not None else {}
+    file_values_as_written = read_config_file(file, settings_class) if file is not None else {}
     values = _replace_former_names(settings_class, file_values_as_written)
     _refuse_unknown_settings(settings_class, values, file)
     file_values = dict(values)
@@ -184,6 +191,8 @@ def read_table(model: type[ModelT], values: Mapping[str, Any], *, field: str) ->
     ConfigurationError
         Raised, naming the field within the setting, for a value that is not valid. The error contains no secret.
     """
+    if misreading := find_misreading(model, values):
+        raise ConfigurationError(f"{field}.{misreading.field}", misreading.reason)
     try:
         return model.model_validate(values)
     except ValidationError as error:
@@ -247,9 +256,9 @@ def _describe_field(name: str, field: FieldInfo) -> SettingDescription:
     )
 
 
-def read_config_file(file: Path) -> dict[str, Any]:
+def read_config_file(file: Path, settings_class: Any = Any) -> dict[str, Any]:
     """Return the settings in a YAML file. Those in `PROCESS_WIDE_SETTINGS` are put into the environment, unless already set."""
-    document = read_yaml(file, is_secret=True)
+    document = read_yaml(file, model=settings_class, is_secret=True)
     if document is None:
         return {}
     if not isinstance(document, dict):
@@ -260,6 +269,8 @@ def read_config_file(file: Path) -> dict[str, Any]:
         paths = paths if isinstance(paths, list) else [paths]
         if not all(isinstance(path, str) and "\0" not in path for path in paths):
             raise ConfigurationError(name, f"must be a path or a list of paths ({_describe_location(name, file)})")
+        if any(re.search(r"[,;]", path) and not Path(expand_home(path)).exists() for path in paths):
+            raise ConfigurationError(name, f"write several paths as a list, [a, b] ({_describe_location(name, file)})")
         if paths:
             os.environ.setdefault(_variable_name(name), os.pathsep.join(map(expand_home, paths)))
     return values

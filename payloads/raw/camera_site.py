@@ -38,7 +38,10 @@ def format_site_lines(files: Sequence[SampleRaw], values: HeaderValues, preset: 
         lines = _check_site(site, _list_sky_exposures(files))
     else:
         lines = _derive_site(values, _list_sky_exposures(files))
-    return [*lines, format_value_line("elevation_m", preset.elevation_m or elevation_m, 0.0, "above sea level")]
+    elevation_m = preset.elevation_m or elevation_m
+    if elevation_m is not None and abs(elevation_m) < 10:
+        elevation_m = round(elevation_m, 2)  # With three decimals, it would look like thousands of metres.
+    return [*lines, format_value_line("elevation_m", elevation_m, 0.0, "above sea level")]
 
 
 _LATITUDE_COMMENT, _LONGITUDE_COMMENT = "north", "east; the observing day changes at noon there"

@@ -83,7 +83,7 @@ def load_policy(*paths: Path) -> TrendPolicy:
     entries: list[MetricPolicy] = []
     for path in (*paths, DEFAULT_POLICY_PATH):
         try:
-            entries += TrendPolicy.model_validate(read_yaml(path, field=POLICY_ENV_VAR)).metrics
+            entries += TrendPolicy.model_validate(read_yaml(path, model=TrendPolicy, field=POLICY_ENV_VAR)).metrics
         except ValidationError as error:
             field, reason = describe_file_error(error, path, TrendPolicy)
             raise ConfigurationError(POLICY_ENV_VAR, f"{path}: {field or 'document'}: {reason}") from error

@@ -149,8 +149,9 @@ def _parse_exposure_ids(path: str, text: str) -> list[int]:
 
 def _read_file(path: Path) -> dict[str, Any]:
     from rapid.base.text.site_files import read_yaml
+    from rapid.board.control.models import ControlState
 
-    document = read_yaml(path, max_bytes=MAX_FILE_BYTES)
+    document = read_yaml(path, model=ControlState, max_bytes=MAX_FILE_BYTES)
     if not isinstance(document, dict):
         raise ConfigurationError(str(path), "must contain a mapping of fields to values")
     # Also accept the output of `rapid control get --json`, in which the fields are under "state".
@@ -208,11 +209,15 @@ def set_(
 
     The exit status is 1 if the change is invalid, and 3 if it is valid but not possible now. Nothing changes in either case.
     """
+    from rapid.base.text.typed_values import find_misreading
+    from rapid.board.control.models import ControlState
     from rapid.board.control.rules import as_patch, merge
 
     values, added_ids, removed_ids = parse_assignments(assignments or [])
     if file is None and not (values or added_ids or removed_ids):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
+    if misreading := find_misreading(ControlState, as_patch(values)):
+        raise ConfigurationError(misreading.field, misreading.reason)
     patch = _read_file(file) if file is not None else {}
     # A plain merge would drop null values, which must stay in the patch to restore defaults.
     for name, value in as_patch(values).items():

@@ -66,10 +66,10 @@ def judge(
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
     register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
-    check_requirements(settings)
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
         with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
             cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
+        check_requirements(settings)  # only now, because they may name the filters of an inferred camera
         output: GradeOutput
         if keep or null:
             output = KeptFilesOutput(terminator=b"\0" if null else b"\n", sky_only=sky_only)

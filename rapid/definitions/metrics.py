@@ -274,7 +274,7 @@ def _check_units(file: Path, table: MetricTable) -> None:
 
 def _read(file: Path) -> MetricTable:
     try:
-        return MetricTable.model_validate(read_yaml(file, field=PATH_VARIABLE) or {})
+        return MetricTable.model_validate(read_yaml(file, model=MetricTable, field=PATH_VARIABLE) or {})
     except ValidationError as error:
         field, reason = describe_file_error(error, file, MetricTable)
         raise ConfigurationError(PATH_VARIABLE, f"{file}: {field or 'document'}: {reason}") from error

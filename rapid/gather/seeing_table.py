@@ -9,9 +9,10 @@ import re
 import unicodedata
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, timezone
 
 from rapid.base.text.pasted_text import normalize_text
+from rapid.definitions.exposure.times import leap_seconds
 
 MAX_SEEING_ARCSEC = 20.0
 FORMAT_HINT = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
@@ -25,6 +26,28 @@ _DATE_AND_TIME = re.compile(
 )
 _NUMBER = re.compile(r"[+-]?(\d+([.,]\d*)?|[.,]\d+)(e[+-]?\d+)?", re.IGNORECASE)
 _TIME_NAMES = {"time", "timestamp", "date", "datetime", "utc", "ut", "mjd", "jd", "epoch"}
+_ZONE_OFFSET = re.compile(r"(?:UTC?|GMT|[\[(])\s*([-+−])\s*(\d\d?)(?::?([0-5]\d))?(?![\d.])", re.IGNORECASE)
+_LOCAL_WORDS = {
+    "local",
+    "lt",
+    "lst",
+    "sidereal",
+    "civil",
+    "chile",
+    "chilean",
+    "eastern",
+    "central",
+    "mountain",
+    "pacific",
+}
+_LOCAL_ZONE = re.compile(r"(ak|a[ecw]|nz|[aecmph])[sd]t|[cew]es?t|cls?t|mes?z|(b|i|j|k|sa|s)st|(ar|br|hk|sg)t|msk")
+"""Abbreviations of time zones. They are not converted, because some have several meanings."""
+_NAMED_ZONE = re.compile(
+    r"(?i:America|Europe|Asia|Africa|Australia|Atlantic|Indian)/\w|\b(?!GMT|TDT)[A-Z]{2,4}T\s*[])]"
+)
+"""The name of a region, or any other abbreviation in brackets."""
+_OPEN_QUOTED_CELL = re.compile(r'(^|[,;\t|]) *"[^"]*$')
+MAX_LINES_PER_ROW = 20
 _SEEING_NAMES = ("seeing", "fwhm", "dimm", "see")
 """Words in the name of the column with the seeing, in order of preference."""
 _STATISTIC_WORDS = {"err", "error", "rms", "std", "stddev", "sigma", "flag", "quality", "min", "max", "n", "count"}
@@ -40,20 +63,25 @@ class _Columns:
     times: Sequence[int]
     seeing: int
     unit_arcsec: float
+    zone: timezone = UTC
+    is_tai: bool = False
 
     def parse_row(self, cells: Sequence[str]) -> tuple[datetime | None, float | None]:
         if len(cells) <= max(self.seeing, *self.times):
             return None, None
         parts = [cells[index] for index in self.times]
         # Date and time of day may have a column each.
-        timestamp = next(filter(None, map(_parse_time, (*parts, " ".join(parts[:2]), " ".join(parts[1::-1])))), None)
+        texts = (*parts, " ".join(parts[:2]), " ".join(parts[1::-1]))
+        timestamp = next(filter(None, (_parse_time(text, self.zone) for text in texts)), None)
+        if timestamp is not None and self.is_tai:
+            timestamp -= timedelta(seconds=leap_seconds(timestamp.replace(tzinfo=None)))
         return timestamp, _parse_seeing(cells[self.seeing], self.unit_arcsec)
 
 
 def parse_seeing_values(text: str) -> Iterator[tuple[datetime, float]]:
     r"""Yield the time and seeing [arcsec] of each measurement. Rows without a valid value are left out.
 
-    The time is UTC unless it has a zone: ISO 8601, a Julian or modified Julian date, or a Unix timestamp.
+    The time is UTC unless it or its column's name has an offset: ISO 8601, a Julian or modified Julian date, or a Unix timestamp.
 
     Raises
     ------
@@ -83,20 +111,21 @@ def parse_seeing_values(text: str) -> Iterator[tuple[datetime, float]]:
 def _parse_table_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
     """Yield the line number, time and seeing of each row below the header, or of each line if there is no header."""
     columns, separator = None, None
-    for line_number, original_line in enumerate(text.splitlines(), 1):
+    for line_number, original_line in _join_quoted_lines(text.splitlines()):
         line = re.sub(r"^\s*#+ *", "", original_line)
         is_comment = line != original_line
         line_separator = _detect_separator(line)
         cells = _split_cells(line, line_separator)
         if not any(cells):
             continue
+        has_time_of_day = re.search(r"\d:\d", _ZONE_OFFSET.sub("", line)) is not None
         is_header = len(cells) > 1 and not any(_NUMBER.fullmatch(cell) or _parse_time(cell) for cell in cells)
-        if is_header and any(_is_time_name(cell) for cell in cells) and not re.search(r"\d:\d", line):
+        if is_header and any(_is_time_name(cell) for cell in cells) and not has_time_of_day:
             is_table = not is_comment and line_separator is not None
             if is_table or any(word in _SEEING_NAMES for cell in cells for word in _split_words(cell)):
                 columns, separator = _identify_columns(cells, line_number), line_separator
                 continue
-        if is_comment or (is_header and columns is None and not re.search(r"\d:\d", line)):
+        if is_comment or (is_header and columns is None and not has_time_of_day):
             continue  # a title
         if columns is not None:
             has_time_of_day_column = separator is None and len(columns.times) > 1
@@ -116,6 +145,18 @@ def _parse_table_rows(text: str) -> Iterator[tuple[int, datetime | None, float |
                     f"line {line_number}: {seeing_cell[:30]!r} after the time is not a seeing; {FORMAT_HINT}"
                 )
             yield line_number, None if index is None else _parse_time(cells[index]), _parse_seeing(seeing_cell, 1.0)
+
+
+def _join_quoted_lines(lines: Sequence[str]) -> Iterator[tuple[int, str]]:
+    """Yield the number and text of each row. A row continues in the next lines if a cell in quotes has line breaks."""
+    start = 0
+    while start < len(lines):
+        end = start
+        if lines[start].count('"') % 2 and _OPEN_QUOTED_CELL.search(lines[start].replace('""', "")):
+            later = range(start + 1, min(start + MAX_LINES_PER_ROW, len(lines)))
+            end = next((index for index in later if lines[index].count('"') % 2), start)
+        yield start + 1, " ".join(lines[start : end + 1])
+        start = end + 1
 
 
 def _parse_json_rows(text: str) -> Iterator[tuple[int, datetime | None, float | None]]:
@@ -162,11 +203,33 @@ def _is_time_name(name: str) -> bool:
     return bool(words & _TIME_NAMES) and not words & {"exposure", "exp", "integration", "coherence", "start", "stop"}
 
 
+def _is_local_time(name: str) -> bool:
+    """Return whether the name of a column says that its times are local, without giving their offset from UTC."""
+    if _ZONE_OFFSET.search(name):
+        return False
+    words = _split_words(name)
+    return bool(_LOCAL_WORDS & set(words) or any(map(_LOCAL_ZONE.fullmatch, words)) or _NAMED_ZONE.search(name))
+
+
+def _read_zone(name: str) -> timezone:
+    """Return the zone that the name of a column gives, as in ``time (UTC-3)``; UTC if it gives none."""
+    match = _ZONE_OFFSET.search(name)
+    if match is None:
+        return UTC
+    offset = timedelta(hours=int(match[2]), minutes=int(match[3] or 0))
+    return timezone(offset if match[1] == "+" else -offset)
+
+
 def _identify_columns(names: Sequence[str], line_number: int) -> _Columns:
     time_columns = [index for index, name in enumerate(names) if _is_time_name(name)]
-    utc_columns = [index for index in time_columns if not {"local", "lt", "sidereal"} & set(_split_words(names[index]))]
-    if not utc_columns:
-        raise ValueError(f"line {line_number}: the column {names[time_columns[0]][:30]!r} is not in UTC; {FORMAT_HINT}")
+    utc_columns = [index for index in time_columns if not _is_local_time(names[index])]
+    local_columns = [index for index in time_columns if index not in utc_columns]
+    if local_columns and all(_split_words(names[index]) == ["date"] for index in utc_columns):
+        reason = f"the column {names[local_columns[0]][:30]!r} is not in UTC"
+        raise ValueError(f"line {line_number}: {reason}; name its offset, as in `time (UTC-3)`, or {FORMAT_HINT}")
+    zone = next((zone for index in utc_columns if (zone := _read_zone(names[index])) != UTC), UTC)
+    if in_utc := [index for index in utc_columns if _is_named_utc(names[index])] if zone != UTC else []:
+        utc_columns, zone = in_utc, UTC
     value_columns = [
         index
         for index, name in enumerate(names)
@@ -190,9 +253,13 @@ def _identify_columns(names: Sequence[str], line_number: int) -> _Columns:
         raise ValueError(
             f"line {line_number}: the column {names[seeing][:30]!r} is not a seeing in arcsec; {FORMAT_HINT}"
         )
-    return _Columns(
-        utc_columns, seeing, next((_ARCSEC_PER_UNIT[word] for word in words if word in _ARCSEC_PER_UNIT), 1.0)
-    )
+    unit_arcsec = next((_ARCSEC_PER_UNIT[word] for word in words if word in _ARCSEC_PER_UNIT), 1.0)
+    is_tai = "tai" in _split_words(names[utc_columns[0]])
+    return _Columns(utc_columns, seeing, unit_arcsec, zone, is_tai)
+
+
+def _is_named_utc(name: str) -> bool:
+    return _read_zone(name) == UTC and bool({"utc", "ut", "gmt", "mjd", "jd"} & set(_split_words(name)))
 
 
 def _is_single_word_name(name: str) -> bool:
@@ -206,13 +273,14 @@ def _parse_seeing(cell: str, unit_arcsec: float) -> float | None:
     return seeing if 0.0 < seeing < MAX_SEEING_ARCSEC else None
 
 
-def _parse_time(text: str) -> datetime | None:
+def _parse_time(text: str, default_zone: timezone = UTC) -> datetime | None:
     """Return the time in a cell in UTC, or None if the cell is not a time."""
     try:
         if match := _DATE_AND_TIME.fullmatch(text):
-            zone = (match[5] or "Z").strip().replace("UTC", "Z")
+            zone = (match[5] or "").strip().replace("UTC", "Z")
             time_of_day = match[4] if match[4][1] != ":" else f"0{match[4]}"
-            return datetime.fromisoformat(f"{match[1]}-{match[2]}-{match[3]}T{time_of_day}{zone}").astimezone(UTC)
+            moment = datetime.fromisoformat(f"{match[1]}-{match[2]}-{match[3]}T{time_of_day}{zone}")
+            return moment.replace(tzinfo=moment.tzinfo or default_zone).astimezone(UTC)
         if match := re.fullmatch(r"(24)?([5-9]\d{4}[.,]\d+)", text):
             return _MJD_EPOCH + timedelta(days=float(match[2].replace(",", ".")) - (0.5 if match[1] else 0.0))
         if re.fullmatch(r"\d{10,19}(\.\d+)?", text):

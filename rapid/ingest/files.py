@@ -135,7 +135,7 @@ def load_rules(path: Path | None) -> tuple[FileRule, ...]:
     if path is None:
         return ()
     try:
-        document = read_yaml(path, field="ingest_rules")
+        document = read_yaml(path, model=_RulesFile, field="ingest_rules")
         return _RulesFile.model_validate({} if document is None else document).rules
     except ValidationError as error:
         location, reason = describe_file_error(error, path, _RulesFile)

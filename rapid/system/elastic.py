@@ -45,7 +45,9 @@ def read_policies(path: Path) -> list[ScalingPolicy]:
         Raised, naming the field, for a file that is not valid.
     """
     try:
-        policies = TypeAdapter(list[ScalingPolicy]).validate_python(read_yaml(path, field="policy"))
+        policies = TypeAdapter(list[ScalingPolicy]).validate_python(
+            read_yaml(path, model=list[ScalingPolicy], field="policy")
+        )
     except ValidationError as error:
         field, reason = describe_file_error(error, path, ScalingPolicy)
         raise ConfigurationError(field or "policy", f"{path}: {reason}") from error

@@ -12,6 +12,7 @@ from pydantic import ValidationError
 
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
 from rapid.base.text.known_names import find_closest
+from rapid.base.text.typed_values import find_misreading
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import list_cameras
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry, Step
@@ -64,6 +65,8 @@ def resolve_config(step: Step) -> "PayloadConfig":
         Raised, naming the field, for a configuration that the payload does not accept.
     """
     payload = load_payload(step.payload)
+    if misreading := find_misreading(payload.Config, step.config):
+        raise ConfigurationError(f"{step.payload}.{misreading.field}", misreading.reason)
     try:
         return payload.Config.model_validate(step.config)
     except ValidationError as error:

@@ -83,7 +83,7 @@ def load_tolerances(path: Path) -> Tolerances:
         Raised, naming the field, for a file that is not valid.
     """
     try:
-        return Tolerances.model_validate(read_yaml(path, field="tolerances") or {})
+        return Tolerances.model_validate(read_yaml(path, model=Tolerances, field="tolerances") or {})
     except ValidationError as error:
         field, reason = describe_file_error(error, path, Tolerances)
         raise ConfigurationError(field or "tolerances", f"{path}: {reason}") from error

@@ -8,7 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.errors import ConfigurationError
-from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
+from replay.playing.faults import AWAIT_KIND, Await, Fault, fault_event, parse_fault
 from replay.recording.events import FaultEvent
 
 
@@ -28,7 +28,7 @@ def load_faults(path: Path) -> list[FaultEvent]:
     ConfigurationError
         Raised, naming the fault and its field.
     """
-    document = read_yaml(path, field="faults") or []
+    document = read_yaml(path, model=list[Fault | Await], field="faults") or []
     if not isinstance(document, list):
         raise ConfigurationError("faults", f"{path} is not a list of faults")
     return [_parse_entry(entry, f"faults.{index}") for index, entry in enumerate(document)]

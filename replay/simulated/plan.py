@@ -423,7 +423,7 @@ def load_plan(path: Path) -> NightPlan:
     """
     if not path.is_file() and len(path.parts) == 1 and (PACKAGED_PLANS / f"{path}.yaml").is_file():
         path = PACKAGED_PLANS / f"{path}.yaml"
-    document = read_yaml(path, field="plan")
+    document = read_yaml(path, model=NightPlan, field="plan")
     camera = document.get("camera") if isinstance(document, dict) else None
     if isinstance(camera, str) and not os.path.isfile(camera) and os.path.isfile(path.parent / camera):  # noqa: PTH113 - never raises
         document = document | {"camera": str(path.parent / camera)}

@@ -28,11 +28,16 @@ from rapid.base.text.pasted_text import (
     strip_quotes,
 )
 from rapid.base.text.table_numbers import has_decimal_comma, is_ambiguous, normalize_number
-from rapid.base.text.yaml_text import AmbiguousYamlError, parse_yaml
+from rapid.base.text.typed_values import find_misreading
+from rapid.base.text.yaml_slips import describe_missing_space
+from rapid.base.text.yaml_text import AmbiguousYamlError, compose_yaml, find_node_line
 from rapid.errors import ConfigurationError
 
 MAX_BYTES = 16 * 1024 * 1024
 """Maximum size of a file. The largest packaged one, with LSSTCam's amplifier parameters, is a hundredth of this."""
+
+MAX_TITLE_LINES = 200
+"""Number of lines in which a header with other names than the expected ones is looked for."""
 
 _SEPARATORS = ",;\t|"
 
@@ -86,37 +91,54 @@ def read_text(path: Path, *, field: str | None = None, max_bytes: int = MAX_BYTE
         raise _make_file_error(path, field, f"cannot be read: {error}") from None
 
 
-def read_yaml(path: Path, *, field: str | None = None, max_bytes: int = MAX_BYTES, is_secret: bool = False) -> Any:
+def read_yaml(
+    path: Path, *, model: Any = Any, field: str | None = None, max_bytes: int = MAX_BYTES, is_secret: bool = False
+) -> Any:
     """Return the document of a YAML or JSON file; None if it has only comments.
 
     Parameters
     ----------
+    model
+        The type with which the caller will validate the document. Values that it would misread are refused here.
     is_secret
         Whether the file contains secrets. Error messages then quote only its keys.
 
     Raises
     ------
     ConfigurationError
-        Raised if the file is empty, cannot be read or is not YAML; the message names file and line.
+        Raised if the file is empty, cannot be read, is not YAML or is ambiguous; the message names file and line.
     """
     text = read_text(path, field=field, max_bytes=max_bytes)
     if not text.strip():
         raise _make_file_error(path, field, "is empty")
+    lines = text.splitlines()
     try:
-        return parse_yaml(text)
+        document, root = compose_yaml(text)
     except yaml.YAMLError as error:
-        error_position = getattr(error, "problem_mark", None)
-        lines = text.splitlines()
-        # libyaml may report the line after the last.
-        line_index = None if error_position is None else min(error_position.line, max(0, len(lines) - 1))
-        can_quote = isinstance(error, AmbiguousYamlError) or not is_secret
-        reason = (
-            (getattr(error, "problem", None) or str(error).partition("\n")[0]) if can_quote else "cannot be understood"
-        )
-        if line_index is not None and re.match(r" *\t", lines[line_index]):
-            reason = "a tab indents it; use spaces"
-        line = "" if line_index is None else f" in line {line_index + 1}"
-        raise _make_file_error(path, field, f"cannot be read: it is not YAML{line}: {reason}") from None
+        raise _make_file_error(path, field, _describe_yaml_error(error, lines, is_secret=is_secret)) from None
+    if root is not None and isinstance(document, str) and (reason := describe_missing_space(document)):
+        raise _make_file_error(path, field, f"line {root.start_mark.line + 1}: {reason}")
+    if misreading := find_misreading(model, document, root):
+        line = find_node_line(root, misreading.location) or 1
+        raise _make_file_error(path, field, f"line {line}: {misreading.field}: {misreading.reason}")
+    return document
+
+
+def _describe_yaml_error(error: yaml.YAMLError, lines: list[str], *, is_secret: bool) -> str:
+    position, is_ambiguous_yaml = getattr(error, "problem_mark", None), isinstance(error, AmbiguousYamlError)
+    reason = getattr(error, "problem", None) or str(error).partition("\n")[0]
+    reason = reason if is_ambiguous_yaml or not is_secret else "cannot be understood"
+    if position is None:
+        return f"cannot be read: it is not YAML: {reason}"
+    index = min(position.line, max(0, len(lines) - 1))  # libyaml may report the line after the last.
+    if re.match(r" *\t", lines[index]):
+        reason = "a tab indents it; use spaces"
+    elif not is_ambiguous_yaml:
+        # The parser notices a missing space only in the next line that is not empty or a comment.
+        filled = [number for number in range(index + 1) if lines[number].strip()[:1] not in {"", "#"}]
+        slips = ((number, describe_missing_space(lines[number])) for number in filled[-2:])
+        index, reason = next(((number, slip) for number, slip in slips if slip), (index, reason))
+    return f"cannot be read: it is not YAML in line {index + 1}: {reason}"
 
 
 def read_json(path: Path, *, field: str | None = None) -> Any:
@@ -223,7 +245,19 @@ def read_table(
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
-    raise _make_file_error(path, field, f"has no header row with the column names: {', '.join(columns)}")
+    reason = f"has no header row with the column names: {', '.join(columns)}"
+    raise _make_file_error(path, field, reason + _describe_header(lines))
+
+
+def _describe_header(lines: list[str]) -> str:
+    """Return a clause that lists the columns in the line that is probably the header; empty if there is no such line."""
+    rows = (
+        (number, [cell.strip(' "\r\n') for cell in re.split(f"[{_SEPARATORS}]", line) if cell.strip()])
+        for number, line in enumerate(lines[:MAX_TITLE_LINES], 1)
+        if not line.startswith("#")
+    )
+    number, names = max(rows, key=lambda row: len(row[1]), default=(0, []))
+    return f"; line {number} has {', '.join(names)[:1000]}" if len(names) > 1 else ""
 
 
 def _parse_rows(

@@ -12,8 +12,10 @@ import yaml
 from pydantic import BaseModel, ValidationError
 
 from rapid.base.text.known_names import suggest_names
+from rapid.base.text.pattern_words import describe_pattern
 from rapid.base.text.plain_text import strip_credentials
 from rapid.base.text.site_files import read_text
+from rapid.base.text.yaml_text import find_node_line
 from rapid.errors import ConfigurationError
 
 _TYPE_DESCRIPTIONS = {
@@ -103,14 +105,16 @@ def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = Non
         suggestion = next(
             (variant for variant in (text, text.upper(), text.lower()) if re.search(pattern, variant)), None
         )
-        return f"{quoted_value} does not have the required format" + (
-            f"; did you mean {suggestion}?" if suggestion else f": {pattern}"
-        )
+        form = describe_pattern(pattern)
+        advice = f"; did you mean {suggestion}?" if suggestion else f"; write {form}" if form else f": {pattern}"
+        return f"{quoted_value} does not have the required format{advice}".lstrip()
     if error_type == "union_tag_invalid":
         return f"{error['ctx']['tag']!r} is none of {error['ctx']['expected_tags']}".replace("'", "")
     if type_suffix in _TYPE_ERROR_SUFFIXES and type_prefix in _TYPE_DESCRIPTIONS:
+        is_notation = type_prefix in {"int", "float"} and re.search(r"\d", quoted_value) and type_suffix == "parsing"
+        advice = "; write it without a unit or thousands separators, and with a point as in 2.5" if is_notation else ""
         return (
-            f"{quoted_value} is not {_TYPE_DESCRIPTIONS[type_prefix]}"
+            f"{quoted_value} is not {_TYPE_DESCRIPTIONS[type_prefix]}{advice.partition(',')[0] if type_prefix == 'int' else advice}"
             if quoted_value
             else f"must be {_TYPE_DESCRIPTIONS[type_prefix]}"
         )
@@ -127,19 +131,7 @@ def find_line(path: Path, location: Sequence[int | str]) -> int | None:
         node = yaml.compose(read_text(path), Loader=yaml.SafeLoader)
     except (yaml.YAMLError, ConfigurationError, RecursionError):
         return None
-    line = None
-    for part in location:
-        if isinstance(node, yaml.MappingNode):
-            entry = next(((key, value) for key, value in node.value if str(key.value) == str(part)), None)
-            if entry is None:
-                break
-            line, node = entry[0].start_mark.line + 1, entry[1]
-        elif isinstance(node, yaml.SequenceNode) and isinstance(part, int) and part < len(node.value):
-            node = node.value[part]
-            line = node.start_mark.line + 1
-        else:
-            break
-    return line
+    return find_node_line(node, location)
 
 
 def _list_fields_at(model: type[BaseModel] | None, location: Sequence[int | str]) -> list[str]:

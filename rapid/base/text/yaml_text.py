@@ -1,11 +1,13 @@
 """Parse YAML without its surprising implicit types, and refuse ambiguous or unboundedly large documents."""
 
 import re
+from collections.abc import Sequence
 from typing import Any
 
 import yaml
 
 from rapid.base.text.pasted_text import normalize_text, strip_quotes
+from rapid.base.text.yaml_slips import find_slips
 
 try:
     from yaml import CSafeLoader as _SafeLoader
@@ -46,12 +48,6 @@ class _Loader(_SafeLoader):
         scalar = super().construct_scalar(node)
         return strip_quotes(scalar) if not node.style and isinstance(scalar, str) else scalar
 
-    def get_single_node(self) -> Any:
-        node = super().get_single_node()
-        if node is not None:
-            _check_size(node)
-        return node
-
     def construct_object(self, node: Any, deep: bool = False) -> Any:
         try:
             if node.tag == _INT and len(node.value) > 250:
@@ -85,8 +81,8 @@ def _check_depth(text: str) -> None:
             depth -= 1
 
 
-def _check_size(root: yaml.Node) -> None:
-    """Refuse repeated keys and too many levels or values, before building any object."""
+def _check_nodes(root: yaml.Node, lines: list[str]) -> None:
+    """Refuse slips of typing, repeated keys and too many levels or values, before building any object."""
     n_values_by_node_id: dict[int, int] = {}
 
     def count_values(node: yaml.Node, depth: int) -> int:
@@ -97,6 +93,8 @@ def _check_size(root: yaml.Node) -> None:
         n_values_by_node_id[id(node)] = MAX_EXPANDED_VALUES  # in case the node contains an alias of itself
         children: list[yaml.Node] = []
         if isinstance(node, yaml.MappingNode):
+            if slip := next(find_slips(node, lines), None):
+                raise AmbiguousYamlError(problem=slip[1], problem_mark=slip[0].start_mark)
             seen: set[str] = set()
             for key, value in node.value:
                 name = str(key.value)
@@ -131,10 +129,36 @@ def parse_yaml(text: str) -> Any:
     >>> parse_yaml("[023, 23, 0.5, 2026-11-20]")[:3]
     ['023', 23, 0.5]
     """
+    return compose_yaml(text)[0]
+
+
+def compose_yaml(text: str) -> tuple[Any, yaml.Node | None]:
+    """Return the document of a YAML text as `parse_yaml` does, and its nodes, which have the spellings and lines."""
     text = normalize_text(text)
     try:
         if sum(map(text.count, _COLLECTION_OPENERS)) > DEPTH_CHECK_THRESHOLD:
             _check_depth(text)
-        return yaml.load(text, Loader=_Loader)  # noqa: S506 - a safe loader
+        loader = _Loader(text)
+        if (root := loader.get_single_node()) is None:
+            return None, None
+        _check_nodes(root, re.split("\r\n|[\n\r\x85\u2028\u2029]", text))
+        return loader.construct_document(root), root
     except (ValueError, RecursionError) as error:
         raise yaml.YAMLError(str(error)) from error
+
+
+def find_node_line(node: yaml.Node | None, location: Sequence[int | str]) -> int | None:
+    """Return the line of a field, or that of the nearest field above it; None if it is unknown."""
+    line = None
+    for part in location:
+        if isinstance(node, yaml.MappingNode):
+            entry = next(((key, value) for key, value in node.value if str(key.value) == str(part)), None)
+            if entry is None:
+                break
+            line, node = entry[0].start_mark.line + 1, entry[1]
+        elif isinstance(node, yaml.SequenceNode) and isinstance(part, int) and part < len(node.value):
+            node = node.value[part]
+            line = node.start_mark.line + 1
+        else:
+            break
+    return line

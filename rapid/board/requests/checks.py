@@ -11,6 +11,7 @@ from pydantic import ValidationError
 
 from payloads.analyses import analysis_names
 from rapid.base.text.known_names import suggest_names
+from rapid.base.text.typed_values import find_misreading
 from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestRecord, RequestSpec
 from rapid.config import read_table
 from rapid.definitions.camera.models import Camera, DetectorPurpose
@@ -89,7 +90,10 @@ def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) ->
         if step.payload not in config:
             continue
         try:
-            find_payload(step.payload).Config.model_validate(step.config)
+            model = find_payload(step.payload).Config
+            if misreading := find_misreading(model, step.config):
+                raise ConfigurationError(misreading.field, misreading.reason)
+            model.model_validate(step.config)
         except ValidationError as error:
             first_error = error.errors(include_url=False)[0]
             path = ".".join(str(part) for part in ("config", step.payload, *first_error["loc"]))

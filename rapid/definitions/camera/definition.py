@@ -11,7 +11,7 @@ from difflib import get_close_matches
 from functools import lru_cache
 from typing import Any, Literal
 
-from pydantic import Field, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
@@ -20,6 +20,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
 from rapid.documents import FiniteFrozenModel
 
+MAX_ADC_BITS = 32
 FALLBACK_SATURATION_E = 130_000.0
 """Full well if a definition gives none [electron]: typical of CCDs with 10 um pixels."""
 
@@ -239,6 +240,13 @@ class CameraDefinition(FiniteFrozenModel):
     detectors: tuple[DetectorRow, ...] = Field(min_length=1)
     amps: tuple[AmpElectronicsRow, ...] = ()
 
+    @field_validator("adc_max")
+    @classmethod
+    def _refuse_bit_depth(cls, adc_max: int | None) -> int | None:
+        if adc_max is not None and adc_max <= MAX_ADC_BITS:
+            raise ValueError(f"is the highest count, not the number of bits; for {adc_max} bits write {2**adc_max - 1}")
+        return adc_max
+
     @model_validator(mode="before")
     @classmethod
     def _from_pixel_scale(cls, document: Any) -> Any:
@@ -312,7 +320,7 @@ class CameraDefinition(FiniteFrozenModel):
         """
         changes = ({"has_pixel_scale": True} if "plate_scale_arcsec_per_mm" in changes else {}) | changes
         only, factor = changes.pop("only", None), changes.pop("scale_down", 1)
-        if not isinstance(factor, int) or factor < 1:
+        if type(factor) is not int or factor < 1:
             raise ValueError("scale_down must be a positive whole number")
         rows = self.detectors
         if only is not None:

@@ -18,6 +18,7 @@ from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
+from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import describe_error, describe_file_error
 from rapid.definitions.camera.guesses import GuessedValue, find_guesses
 from rapid.definitions.camera.packaged import PACKAGED
@@ -44,8 +45,8 @@ def _search_folders() -> list[Path]:
     ]
 
 
-def _read_yaml(path: Path) -> dict[str, Any]:
-    document = read_yaml(path)
+def _read_yaml(path: Path, model: Any = Any) -> dict[str, Any]:
+    document = read_yaml(path, model=model)
     if not isinstance(document, dict):
         raise ConfigurationError(str(path), "a camera definition must be a mapping")
     return document
@@ -62,6 +63,8 @@ def _read_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:
             raise ConfigurationError(field, f"{table}: there is no column {name}; did you mean {closest}?")
     entries = []
     for row in rows:
+        if misreading := find_misreading(model, row):
+            raise ConfigurationError(field, f"{table} line {row.line}: {misreading.field}: {misreading.reason}")
         try:
             entries.append(model.model_validate({name: value for name, value in row.items() if name in columns}))
         except ValidationError as error:
@@ -94,7 +97,7 @@ def _find_base(name: str, path: Path) -> Path:
 
 
 def _read_definition(path: Path, depth: int = 0) -> "definition.CameraDefinition":
-    document = _read_yaml(path)
+    document = _read_yaml(path, definition.CameraDefinition)
     document.setdefault("name", path.stem)
     base = document.pop("base", None)
     read_rows = _read_packaged_rows if path.parent == PACKAGED else _read_rows

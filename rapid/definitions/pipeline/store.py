@@ -49,7 +49,7 @@ class _PipelineFile(NoExtraFieldsModel):
 
 def _read(path: Path) -> _PipelineFile:
     try:
-        content = _PipelineFile.model_validate(read_yaml(path) or {})
+        content = _PipelineFile.model_validate(read_yaml(path, model=_PipelineFile) or {})
     except ValidationError as error:
         field, reason = describe_file_error(error, path, _PipelineFile)
         raise ConfigurationError(f"{path.name}: {field or 'document'}", reason, file=str(path)) from error

@@ -7,6 +7,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.base.text.site_files import read_yaml
+from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.metrics import metric_catalogue, metric_name_in_summary
 from rapid.errors import ConfigurationError
@@ -45,6 +46,8 @@ def load_catalogue(camera: str, base: str | None = None, file: Path | None = Non
         entry = _rename_camera(cameras["ANY"], camera) if "ANY" in cameras else None
     if entry is None:
         raise ConfigurationError(name, f"has no camera {camera!r} and none named ANY")
+    if misreading := find_misreading(RubinTVConfig, entry):
+        raise ConfigurationError(name, f"camera {camera}, {misreading.field}: {misreading.reason}")
     try:
         return RubinTVConfig.model_validate({**entry, "columns": _expand_measured(document.get("columns") or {})})
     except ValidationError as error:
