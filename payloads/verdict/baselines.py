@@ -1,21 +1,28 @@
 """Step 2 of the verdict: learn the usual value and the scatter of each feature from earlier exposures.
 
-Baselines come from measurements only, never from verdicts, so that one wrong verdict cannot change the next. They use
-medians, so that faulty exposures do not move them. There is one set for each camera, filter and readout mode.
+Baselines come from measurements only, never from verdicts, so that one wrong verdict cannot change the next. There is one
+set for each camera, filter and readout mode.
+
+A fault must not become the usual value. Faults only ever widen stars and dim them, so the usual FWHM and the clear sky are
+the best levels that several exposures agree on, however many worse ones follow. The other baselines have a maximum.
 """
 
 import math
 import statistics
+from bisect import bisect
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
+from functools import cached_property
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from pydantic import Field
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord, Units
+from payloads.verdict.features.units import convert_features, find_factors
+from payloads.verdict.star_shapes import is_out_of_focus
 
 MAD_TO_SIGMA = 1.4826
 PRIOR_DECAY = 2.0
@@ -30,6 +37,11 @@ CLEAR_WIDTH_MAG = 0.06
 """Width of the range of zero points within which exposures count as equally clear [mag]."""
 MIN_EXPOSURES_TO_OVERRULE = 10
 """Number of exposures with similar zero points that outweigh one brighter exposure, whose exposure time may be wrong."""
+MAX_BRIGHT_OUTLIERS = 5
+"""Number of brighter exposures that are outweighed if more exposures before and after them agree on one zero point."""
+MAX_GOOD_FWHM_RATIO, BAD_FWHM_RATIO = 1.35, 1.9
+"""FWHM relative to the usual one above which an exposure is not good, and bad. The first does not contribute to the usual
+FWHM, and the second not to its scatter either."""
 
 
 class Baseline(StoredRecord):
@@ -51,8 +63,8 @@ class QuantitySpec(NamedTuple):
         The scatter under perfectly steady conditions.
     maximum
         The highest value that can be normal. A fault that lasts all night does not raise the baseline above it.
-    inflation
-        How much the scatter of a few exposures is inflated; see `SMALL_SAMPLE_INFLATION`.
+    is_log_fwhm
+        Whether it is the logarithm of an angle that any blur raises.
     filter_scatter
         The uncertainty of a baseline that was learned in other filters; None for ``prior_scatter``.
     """
@@ -62,7 +74,7 @@ class QuantitySpec(NamedTuple):
     prior_scatter: float
     min_scatter: float
     maximum: float = math.inf
-    inflation: float = SMALL_SAMPLE_INFLATION
+    is_log_fwhm: bool = False
     filter_scatter: float | None = None
 
 
@@ -78,10 +90,15 @@ def _make_psf_reader(name: str) -> Callable[[Features], float | None]:
     return read
 
 
-def _log_undiagnosed_fwhm(features: Features, *, at_zenith: bool) -> float | None:
-    budget = features.psf.budget if features.psf else None
-    factor = features.setup.zenith_factor if at_zenith else 1.0
-    return None if budget is None else _log_if_positive(budget.undiagnosed_fwhm * factor)
+def _make_fwhm_spec(*, is_remainder: bool, at_zenith: bool) -> QuantitySpec:
+    def read(features: Features) -> float | None:
+        psf = features.psf
+        if psf is None or (is_remainder and psf.budget is None):
+            return None
+        fwhm = psf.budget.undiagnosed_fwhm if psf.budget and is_remainder else psf.fwhm_arcsec.value
+        return _log_if_positive(fwhm * features.setup.zenith_factor**at_zenith)
+
+    return QuantitySpec(read, None, 0.11, 0.015, is_log_fwhm=True)
 
 
 def _make_blur_fraction_reader(name: str) -> Callable[[Features], float | None]:
@@ -122,19 +139,10 @@ class BaselineQuantity(Enum):
     `RegionKind`, or to faded stars.
     """
 
-    LOG_FWHM = QuantitySpec(
-        lambda features: _log_if_positive(_make_psf_reader("fwhm_arcsec")(features)),
-        None,
-        0.11,
-        0.015,
-        inflation=SEEING_INFLATION,
-    )
-    LOG_REMAINDER = QuantitySpec(
-        lambda features: _log_undiagnosed_fwhm(features, at_zenith=False), None, 0.11, 0.015, inflation=SEEING_INFLATION
-    )
-    LOG_ZENITH_REMAINDER = QuantitySpec(
-        lambda features: _log_undiagnosed_fwhm(features, at_zenith=True), None, 0.11, 0.015, inflation=SEEING_INFLATION
-    )
+    LOG_FWHM = _make_fwhm_spec(is_remainder=False, at_zenith=False)
+    LOG_ZENITH_FWHM = _make_fwhm_spec(is_remainder=False, at_zenith=True)
+    LOG_REMAINDER = _make_fwhm_spec(is_remainder=True, at_zenith=False)
+    LOG_ZENITH_REMAINDER = _make_fwhm_spec(is_remainder=True, at_zenith=True)
     ELLIPTICITY = QuantitySpec(_make_psf_reader("ellipticity"), 0.1, 0.07, 0.01, 0.3)
     KURTOSIS = QuantitySpec(_make_psf_reader("kurtosis"), None, 0.05, 0.008, filter_scatter=0.02)
     HALO = QuantitySpec(_make_psf_reader("halo"), 0.03, 0.03, 0.01)
@@ -156,7 +164,7 @@ class NightBaselines(StoredRecord):
     """The baselines of one night for one filter and readout mode, as stored for later nights.
 
     ``configuration`` is the pair of filter and readout mode. ``clear_dimming`` is the offset of the night's clearest
-    exposures from the predicted zero point [mag].
+    exposures from the predicted zero point [mag]. ``ignored`` are the night's exposures that were left out.
     """
 
     day_obs: int
@@ -164,62 +172,100 @@ class NightBaselines(StoredRecord):
     quantities: dict[str, Baseline] = Field(default_factory=dict)
     clear_dimming: Baseline | None = None
     faulty_amplifiers: tuple[str, ...] = ()
+    units: Units | None = None
+    ignored: tuple[int, ...] = ()
+
+    def in_units(self, units: Units) -> "NightBaselines":
+        """Return the baselines as they would have been learned with another pixel scale and gain."""
+        angle, charge = find_factors(self.units or Units(), units)
+        if angle == charge == 1.0:
+            return self
+
+        def shift(baseline: Baseline, offset: float) -> Baseline:
+            return baseline.model_copy(update={"value": baseline.value + offset})
+
+        offsets = {quantity.name: math.log(angle) for quantity in BaselineQuantity if quantity.value.is_log_fwhm}
+        offsets[BaselineQuantity.LOG_SKY_EXCESS.name] = math.log(charge)
+        quantities = {name: shift(baseline, offsets.get(name, 0.0)) for name, baseline in self.quantities.items()}
+        clear_dimming = self.clear_dimming and shift(self.clear_dimming, -2.5 * math.log10(charge))
+        return self.model_copy(update={"quantities": quantities, "clear_dimming": clear_dimming, "units": units})
 
 
 @dataclass(frozen=True)
 class ExposureHistory:
-    """The earlier measurements of one camera.
+    """The other measurements of one camera: earlier ones, and with hindsight also the later ones of the night.
 
     Attributes
     ----------
     tonight
-        The earlier exposures of this night, oldest first, in all filters. For a long night, this may be a subsample.
+        The other exposures of this night, oldest first, in all filters. For a long night, this may be a subsample.
     nights
         The earlier nights, oldest first, in all filters.
     same_field
-        Earlier exposures of any night whose fluxes are relative to the same first exposure of the field (see
+        Other exposures of any night, oldest first, whose fluxes are relative to the same first exposure of the field (see
         `Photometry.system`). They are not needed if fluxes are measured against a catalogue.
+    accepted
+        Exposures of this night that an observer has graded Good against their verdict.
     """
 
     tonight: Sequence[Features] = ()
     nights: Sequence[NightBaselines] = ()
     same_field: Sequence[Features] = ()
+    accepted: Sequence[Features] = ()
 
     @classmethod
-    def from_records(cls, earlier: Sequence[Features], features: Features) -> "ExposureHistory":
-        """Return the history of an exposure from the records of all exposures before it, oldest first."""
+    def from_records(cls, others: Sequence[Features], features: Features) -> "ExposureHistory":
+        """Return the history of an exposure from the records of other exposures, oldest first."""
         nights = []
-        for day_obs, group in groupby(earlier, key=lambda record: record.day_obs):
+        for day_obs, group in groupby(others, key=lambda record: record.day_obs):
             if day_obs != features.day_obs:
                 records = list(group)
                 configurations = sorted({record.setup.configuration for record in records})
                 nights += [summarise_night(records, configuration) for configuration in configurations]
         system = features.photometry.system if features.photometry else None
         return cls(
-            tonight=[record for record in earlier if record.day_obs == features.day_obs],
+            tonight=[record for record in others if record.day_obs == features.day_obs],
             nights=nights,
-            same_field=[record for record in earlier if record.photometry and record.photometry.system == system],
+            same_field=[record for record in others if record.photometry and record.photometry.system == system],
         )
+
+    @cached_property
+    def comparable(self) -> list[tuple[tuple[str, str], Features]]:
+        """The exposures of this night that baselines are learned from, each with its filter and readout mode."""
+        return [(record.setup.configuration, record) for record in select_comparable(self.tonight, None)]
+
+    @cached_property
+    def configurations(self) -> set[tuple[str, str]]:
+        """All pairs of a filter and a readout mode."""
+        return {configuration for configuration, _ in self.comparable} | {night.configuration for night in self.nights}
+
+    def in_units(self, units: Units) -> "ExposureHistory":
+        """Return the history as it would have been measured with another pixel scale and gain."""
+        tonight, same_field, accepted = (
+            [convert_features(record, units) for record in records]
+            for records in (self.tonight, self.same_field, self.accepted)
+        )
+        return ExposureHistory(tonight, [night.in_units(units) for night in self.nights], same_field, accepted)
 
 
 def select_comparable(records: Iterable[Features], configuration: tuple[str, str] | None) -> list[Features]:
-    """Return the records that are not defocused on purpose and have this filter and readout mode; with None, any."""
+    """Return the records that really have this filter and readout mode (with None, any), except focus exposures."""
     return [
         record
         for record in records
-        if configuration in {None, record.setup.configuration} and not record.setup.is_defocused
+        if configuration in {None, record.setup.configuration}
+        and not (record.setup.is_defocused or record.has_wrong_filter)
     ]
 
 
 def summarise_night(records: Sequence[Features], configuration: tuple[str, str]) -> NightBaselines:
     """Return the baselines of one configuration from the records of a night."""
     comparable = select_comparable(records, configuration)
-    quantities = {}
-    for quantity in BaselineQuantity:
-        if values := _read_values(quantity, comparable):
-            quantities[quantity.name] = Baseline(
-                value=statistics.median(values), scatter=_measure_scatter(values), n=len(values)
-            )
+    units = comparable[-1].setup.units if comparable else Units()
+    comparable = [convert_features(record, units) for record in comparable]
+    quantities = {
+        quantity.name: baseline for quantity in BaselineQuantity if (baseline := _summarise(quantity, comparable))
+    }
     photometry = (record.photometry for record in comparable)
     return NightBaselines(
         day_obs=records[0].day_obs,
@@ -229,6 +275,7 @@ def summarise_night(records: Sequence[Features], configuration: tuple[str, str])
             [item.dimming_mag for item in photometry if item and item.system == CATALOGUE_SYSTEM]
         ),
         faulty_amplifiers=find_usually_faulty(records),
+        units=units,
     )
 
 
@@ -242,70 +289,104 @@ def find_usually_faulty(records: Sequence[Features]) -> tuple[str, ...]:
     return tuple(sorted(name for name, count in counts.items() if 2 * count > len(records)))
 
 
-def find_clear_level(dimming_mag: Sequence[Estimate]) -> Baseline | None:
+def find_clear_level(dimming_mag: Sequence[Estimate], *, latest: Estimate | None = None) -> Baseline | None:
     """Return the clear-sky dimming: the lowest dimming that the exposures agree on [mag]; None without any value.
+
+    Cloud is not steady, and does not return to the same extinction. A steady level therefore outweighs a few brighter
+    exposures, which may have had another filter or exposure time than their headers say.
+
+    Parameters
+    ----------
+    dimming_mag
+        The exposures in time order.
+    latest
+        The exposure that is being judged. It can confirm a steady level, but is not a part of the result.
 
     Examples
     --------
     >>> find_clear_level([Estimate(value=value) for value in (0.5, 0.11, 0.1, 0.9, 0.12)]).value
     0.11
+    >>> find_clear_level([Estimate(value=value) for value in (0.7, 0.71, 0.72, 0.0, 0.01, 0.7, 0.72)]).value
+    0.71
     """
     if not dimming_mag:
         return None
     # Imprecise measurements are left out, because one may be far too bright. The accepted range grows with the noise.
     typical_error = statistics.median_high(estimate.error for estimate in dimming_mag)
     max_error, width = max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2), max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
-    ordered = sorted(estimate.value for estimate in dimming_mag if estimate.error <= max_error)
-    clear = [value for value in ordered if value <= ordered[0] + width]
-    spans = zip(ordered[1:], ordered[MIN_EXPOSURES_TO_OVERRULE:], strict=False)
-    if len(clear) == 1 and any(last <= first + width for first, last in spans):
-        clear = [value for value in ordered[1:] if value <= ordered[1] + width]
+    values = [estimate.value for estimate in dimming_mag if estimate.error <= max_error]
+    ordered, series = sorted(values), [*values, latest.value] if latest else values
+    brightest = next(
+        (
+            level
+            for bright, level in reversed(list(pairwise(ordered[: MAX_BRIGHT_OUTLIERS + 1])))
+            if level > bright + width and _is_outweighed(series, bright, width)
+        ),
+        ordered[0],
+    )
+    clear = [value for value in ordered if brightest <= value <= brightest + width]
     return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
+
+
+def _is_outweighed(series: Sequence[float], bright: float, width: float) -> bool:
+    """Return whether a steady level outweighs the values up to ``bright`` in a time series of dimmings."""
+    outliers = [index for index, value in enumerate(series) if value <= bright]
+    levels = (
+        [index for index, value in enumerate(series) if low <= value <= low + width] for low in series if low > bright
+    )
+    return any(
+        (len(outliers) == 1 and len(steady) > MIN_EXPOSURES_TO_OVERRULE)
+        or (steady[0] < outliers[0] and steady[-1] > outliers[-1] and len(steady) > len(outliers) + 1)
+        for steady in levels
+    )
 
 
 def learn_long_term_baseline(
     quantity: BaselineQuantity, features: Features, history: ExposureHistory
 ) -> Baseline | None:
     """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
-    spec = quantity.value
-    for configuration in (features.setup.configuration, None):
-        values = _read_values(quantity, select_comparable(history.tonight, configuration))
-        nights = [night for night in history.nights if configuration in {None, night.configuration}]
-        night_baselines = [night.quantities[quantity.name] for night in nights if quantity.name in night.quantities]
-        samples = [(value, 0.0, 1) for value in values]
-        samples += [
-            (night_baseline.value, night_baseline.scatter, min(night_baseline.n, MAX_NIGHT_WEIGHT))
-            for night_baseline in night_baselines[-N_RECENT_NIGHTS:]
-        ]
-        weighted_values = [value for value, _, weight in samples for _ in range(weight)]
-        if configuration is not None and len(weighted_values) < MIN_BASELINE_EXPOSURES:
-            continue
-        if weighted_values:
-            scatter_within_nights = math.sqrt(
-                sum(scatter**2 * weight for _, scatter, weight in samples) / len(weighted_values)
-            )
-            scatter = math.hypot(_measure_scatter(weighted_values), scatter_within_nights)
-            # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
-            n_effective = len(weighted_values) if configuration is not None else 1
-            is_from_other_filters = configuration is None and len(weighted_values) >= MIN_BASELINE_EXPOSURES
-            prior_scatter = spec.filter_scatter if is_from_other_filters and spec.filter_scatter else spec.prior_scatter
-            # A fault only ever widens stars, so the sharper of two exposures is the better estimate of the usual FWHM.
-            median = statistics.median_low if quantity is BaselineQuantity.LOG_FWHM else statistics.median
-            return _blend_with_prior(
-                spec, median(weighted_values), scatter, len(weighted_values), n_effective, prior_scatter
-            )
-    return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
+    spec, setup = quantity.value, features.setup
+    own = _combine_nights(quantity, history, lambda configuration: configuration == setup.configuration)
+    if own is not None and own.n >= MIN_BASELINE_EXPOSURES:
+        baseline = _blend_with_prior(spec, own, own.n, spec.prior_scatter)
+        # A filter in which the telescope has never been in focus must not have a usual FWHM of its own.
+        has_others = len(history.configurations) > 1
+        mode = (
+            spec.is_log_fwhm
+            and has_others
+            and _combine_nights(quantity, history, lambda other: other[1] == setup.readout_mode)
+        )
+        maximum = mode.value + math.log(MAX_GOOD_FWHM_RATIO) if mode else math.inf
+        return baseline.model_copy(update={"value": min(baseline.value, maximum)})
+    if (pooled := _combine_nights(quantity, history, lambda _: True)) is None:
+        return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
+    # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
+    prior_scatter = spec.filter_scatter if pooled.n >= MIN_BASELINE_EXPOSURES else None
+    return _blend_with_prior(spec, pooled, 1, prior_scatter or spec.prior_scatter)
+
+
+def _combine_nights(
+    quantity: BaselineQuantity, history: ExposureHistory, is_selected: Callable[[tuple[str, str]], bool]
+) -> Baseline | None:
+    """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
+    tonight = [record for configuration, record in history.comparable if is_selected(configuration)]
+    earlier = [night.quantities.get(quantity.name) for night in history.nights if is_selected(night.configuration)]
+    nights = list(filter(None, [*earlier, _summarise(quantity, tonight)]))[-N_RECENT_NIGHTS - 1 :]
+    samples = [night for night in nights for _ in range(min(night.n, MAX_NIGHT_WEIGHT))]
+    if not samples:
+        return None
+    values = [sample.value for sample in samples]
+    scatter = math.hypot(_measure_scatter(values), math.sqrt(statistics.fmean(item.scatter**2 for item in samples)))
+    return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
 
 
 def learn_tonight_baseline(quantity: BaselineQuantity, features: Features, history: ExposureHistory) -> Baseline | None:
     """Return the baseline from this night alone. For the night's first exposures, recent nights are used too."""
-    values = _read_values(quantity, select_comparable(history.tonight, features.setup.configuration))
-    if len(values) < MIN_BASELINE_EXPOSURES:
+    configuration = features.setup.configuration
+    tonight = _summarise(quantity, [record for other, record in history.comparable if other == configuration])
+    if tonight is None or tonight.n < MIN_BASELINE_EXPOSURES:
         return learn_long_term_baseline(quantity, features, history)
-    spec = quantity.value
-    return _blend_with_prior(
-        spec, statistics.median(values), _measure_scatter(values), len(values), len(values), spec.prior_scatter
-    )
+    return _blend_with_prior(quantity.value, tonight, tonight.n, quantity.value.prior_scatter)
 
 
 def learn_series_baseline(values: Sequence[float]) -> Baseline:
@@ -322,19 +403,51 @@ def learn_series_baseline(values: Sequence[float]) -> Baseline:
     return Baseline(value=median, scatter=scatter * (1.0 + SMALL_SAMPLE_INFLATION / (len(values) + 2)), n=len(values))
 
 
-def _blend_with_prior(
-    spec: QuantitySpec, value: float, scatter: float, n: int, n_effective: int, prior_scatter: float
-) -> Baseline:
+def _blend_with_prior(spec: QuantitySpec, measured: Baseline, n_effective: int, prior_scatter: float) -> Baseline:
     """Return a baseline whose scatter moves from the prior to the measured one as exposures accumulate."""
+    inflation = SEEING_INFLATION if spec.is_log_fwhm else SMALL_SAMPLE_INFLATION
     prior_variance = prior_scatter**2 * math.exp(-(n_effective - 1) / PRIOR_DECAY)
-    variance = (scatter * (1.0 + spec.inflation / (n + 2))) ** 2 + prior_variance
-    return Baseline(value=min(value, spec.maximum), scatter=max(math.sqrt(variance), spec.min_scatter), n=n)
+    scatter = math.sqrt((measured.scatter * (1.0 + inflation / (measured.n + 2))) ** 2 + prior_variance)
+    return Baseline(value=min(measured.value, spec.maximum), scatter=max(scatter, spec.min_scatter), n=measured.n)
 
 
-def _read_values(quantity: BaselineQuantity, records: Iterable[Features]) -> list[float]:
-    """Return the values of a quantity. Exposures with a doubtful PSF count only if a median can outvote a wrong one."""
-    pairs = [(value, record) for record in records if (value := quantity.value.read(record)) is not None]
-    return [value for value, record in pairs if len(pairs) >= MIN_BASELINE_EXPOSURES or not record.has_doubtful_psf]
+def _summarise(quantity: BaselineQuantity, records: Sequence[Features]) -> Baseline | None:
+    """Return the median and the scatter of a quantity in one night; None without any value."""
+    spec = quantity.value
+    pairs = [
+        (value, record)
+        for record in records
+        if (value := spec.read(record)) is not None and not (spec.is_log_fwhm and is_out_of_focus(record))
+    ]
+    # Exposures with a doubtful PSF count only if a median can outvote a wrong one.
+    values = [value for value, record in pairs if len(pairs) >= MIN_BASELINE_EXPOSURES or not record.has_doubtful_psf]
+    if not values:
+        return None
+    if spec.is_log_fwhm:
+        usual = _find_usual_log_fwhm(values)
+        values = [value for value in values if value <= usual + math.log(BAD_FWHM_RATIO)]
+        return Baseline(value=usual, scatter=_measure_scatter(values), n=len(values))
+    normal = [value for value in values if value <= spec.maximum]
+    values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
+    return Baseline(value=statistics.median(values), scatter=_measure_scatter(values), n=len(values))
+
+
+def _find_usual_log_fwhm(values: Sequence[float]) -> float:
+    """Return the median of the exposures that are good by that very median.
+
+    The search starts at the second sharpest exposure, and moves up. It stops below any gap in the distribution, so the
+    result does not depend on how long a blur lasts.
+
+    Examples
+    --------
+    >>> _find_usual_log_fwhm([0.0, 0.1, 0.2, *[0.8] * 100])
+    0.1
+    """
+    ordered = sorted(values)
+    usual = statistics.median_low(ordered[:3])
+    while (median := statistics.median_low(ordered[: bisect(ordered, usual + math.log(MAX_GOOD_FWHM_RATIO))])) > usual:
+        usual = median
+    return usual
 
 
 def _measure_scatter(values: Sequence[float]) -> float:

@@ -1,4 +1,4 @@
-"""The table of causes: everything that a verdict can report, with its sentences and its relations to other causes.
+"""The table of causes: everything that a verdict can report, with its sentences, its group and its role.
 
 To add a cause, add one row to `CauseKind` and one function to `payloads.verdict.signatures`. Pages, alerts, stores and
 reports need no change.
@@ -8,15 +8,15 @@ on anything. An action that starts with "If" leaves the decision to the next exp
 """
 
 from dataclasses import dataclass, field
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from typing import NamedTuple, Self
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
 
-FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE = LimitedQuantity
+FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE, TIME = LimitedQuantity
 BAD = Judgement.BAD
 
-ACTION_CALL_SUPPORT = "Repeat the exposure. If it fails again, call camera support."
+ACTION_CHECK_CAMERA = "Repeat the exposure. If it fails again, have the camera checked."
 ACTION_DONUT_PAIR = "Take a donut pair and let the active optics correct it."
 ACTION_FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
 ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
@@ -24,6 +24,41 @@ ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
 ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
 ACTION_REPORT_AMPS = "Continue, and report {names} to camera support."
 ACTION_FOCUS_SWEEP = "Run a focus sweep."
+
+
+class CauseGroup(StrEnum):
+    """Causes that are one problem to an observer. Thickening cloud is ``clouds``, ``patchy_clouds``, then ``no_stars``."""
+
+    TRANSPARENCY = "transparency"
+    IMAGE_QUALITY = "image_quality"
+    TRACKING = "tracking"
+    SKY_BACKGROUND = "sky_background"
+    CAMERA = "camera"
+
+
+LIGHT, WIDTH, MOVEMENT, BACKGROUND, CAMERA = CauseGroup
+SHAPE_GROUPS = frozenset({WIDTH, MOVEMENT})
+STAR_GROUPS = frozenset({LIGHT, None})
+"""The groups of the causes that are found from the absence or the identity of stars."""
+
+
+class Role(Enum):
+    """How a cause relates to others that show in the same exposure. `payloads.verdict.diagnose` has the rules."""
+
+    NO_IMAGE = auto()
+    """If its message has a grade, the exposure is no image of the sky, and nothing else is reported."""
+
+    DECLARED = auto()
+    """It is intended, and excuses the causes of its group."""
+
+    SPECIFIC = auto()
+    """It has evidence of its own."""
+
+    GENERAL = auto()
+    """It gives way to an earlier cause of its group that accounts for its loss, and to any hard failure."""
+
+    CONSEQUENCE = auto()
+    """Many faults produce it, so it gives way to any cause that accounts for its loss."""
 
 
 class Message(NamedTuple):
@@ -55,31 +90,31 @@ class CauseSpec:
         The ways to report it, by variant. The first is the default.
     explains
         The requirements that an exposure can miss because of it.
-    suppressed_by
-        Causes that would produce the same symptoms. If one of them is significant, this one is not reported. A name may
-        select one message variant of a cause: ``focus.rings``.
+    group
+        The group of its alerts; None for a group of its own.
+    role
+        Whether it gives way to other causes.
     is_actionable
         Whether the observer can correct it, so that the next exposure is better.
     is_always_reported
         Whether it is reported however little effective exposure time it costs.
-    voids_measurements
-        Whether it invalidates all other measurements of the exposure. This applies only to messages with a ``grade``.
     """
 
     title: str
     meaning: str
     messages: dict[str, Message] = field(default_factory=dict)
     explains: tuple[LimitedQuantity, ...] = ()
-    suppressed_by: tuple[str, ...] = ()
+    group: CauseGroup | None = None
+    role: Role = Role.SPECIFIC
     is_actionable: bool = False
     is_always_reported: bool = False
-    voids_measurements: bool = False
 
 
 class CauseKind(StrEnum):
     """The causes that a verdict can report. The value is stored, and is what scripts compare.
 
-    If an exposure has several hard failures, the one that comes first in this table is the main cause.
+    If an exposure has several hard failures, the one that comes first in this table is the main cause. Within a group, the
+    more specific causes come first.
     """
 
     spec: CauseSpec
@@ -98,29 +133,63 @@ class CauseKind(StrEnum):
     OVEREXPOSED = "overexposed", CauseSpec(
         "Overexposed", "Far more light reaches the camera than it can record.",
         {"field": Message("Overexposed: {percent} of the pixels are saturated",
-                          "Keep the shutter closed until you have found the source of the light.", BAD),
+                          "If this is a flat, shorten it. Otherwise keep the shutter closed until you have found the "
+                          "source of the light.", BAD),
          "region": Message("Saturated region: {percent} of the field is saturated{place}",
                            "If the target is not this bright, look for a light in the dome.")},
-        explains=(USABLE,), is_actionable=True, voids_measurements=True)
+        explains=(USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.NO_IMAGE)
     READ_OUT_FAILED = "read_out_failed", CauseSpec(
         "Readout failure", "The raws have no signal, only a part of it, or the pixels of an earlier exposure.",
-        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", ACTION_CALL_SUPPORT, BAD),
-         "repeated": Message("Readout failure: the camera sent an earlier image again", ACTION_CALL_SUPPORT, BAD),
-         "region": Message("Incomplete readout: {percent} of the field is empty{place}", ACTION_CALL_SUPPORT)},
-        explains=(USABLE,), is_actionable=True, voids_measurements=True)
+        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", ACTION_CHECK_CAMERA, BAD),
+         "repeated": Message("Readout failure: the camera sent an earlier image again", ACTION_CHECK_CAMERA, BAD),
+         "swapped": Message("Readout failure: two parts of the image have changed places", ACTION_CHECK_CAMERA, BAD),
+         "region": Message("Incomplete readout: {percent} of the field is empty{place}", ACTION_CHECK_CAMERA)},
+        explains=(USABLE, TIME), is_actionable=True, group=CAMERA, role=Role.NO_IMAGE)
     LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
         {"flat": Message("This looks like a flat: it is evenly lit to {level} and has no stars",
                          "If it is one, correct the image type in the header.", Judgement.CANNOT_TELL)},
-        suppressed_by=("overexposed", "tracking", "double_stars"), is_always_reported=True, voids_measurements=True)
+        is_always_reported=True, role=Role.NO_IMAGE)
     COVER_CLOSED = "cover_closed", CauseSpec(
         "No light from the sky", "Neither stars nor sky background reach the camera.",
         {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",
                          "Find out what is closed, and why, before anything is opened.", BAD)},
-        suppressed_by=("read_out_failed", "dead_amps"), is_actionable=True, voids_measurements=True)
+        is_actionable=True, group=LIGHT, role=Role.NO_IMAGE)
 
     # The shape of stars.
 
+    MOVING_TARGET = "moving_target", CauseSpec(
+        "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
+        {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
+        explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=MOVEMENT, role=Role.DECLARED)
+    TRACKING = "tracking", CauseSpec(
+        "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
+        {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
+         "trails": Message("Tracking failure: stars are trails of {length}",
+                           "Check that the mount is tracking before the next long exposure.", BAD),
+         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
+                            "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
+         "tails": Message("Faint tails: {percent} of the starlight is up to {distance} from the stars",
+                          "If the next exposure has them too, check the mount and the guider.")},
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
+    DOUBLE_STARS = "double_stars", CauseSpec(
+        "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
+        {"jump": Message("Doubled stars: the telescope jumped by {distance}",
+                         "Repeat the exposure. If it happens again, check the mount.", BAD)},
+        is_actionable=True, group=MOVEMENT)
+    WIND_SHAKE = "wind_shake", CauseSpec(
+        "Wind shake", "The encoders or the guide stars show that the telescope shook.",
+        {"shake": Message("Wind shake: it adds {blur} of blur", "Point away from the wind, or close the vents on its side.")},
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
+    MOTION = "motion", CauseSpec(
+        "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind.",
+        {"once": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+                         "If the next exposure is elongated too, check guiding and wind."),
+         "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+                               "Check guiding and wind, or take shorter exposures."),
+         "unconfirmed": Message("Elongated source: axis ratio {ratio}. With so few sources, it may be a galaxy or a cosmic "
+                                "ray rather than a trailed star")},
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     FOCUS = "focus", CauseSpec(
         "Defocus", "The camera is not at best focus. Stars become wider and flatter, then discs or rings.",
         {"move": Message("Out of focus: defocus adds {blur} of blur", "Move the camera hexapod by {move} µm."),
@@ -130,65 +199,33 @@ class CauseKind(StrEnum):
          "sweep": Message("Out of focus: defocus adds {blur} of blur", ACTION_FOCUS_SWEEP),
          "rings": Message("Out of focus: stars are discs or rings {diameter} across",
                           "Run a focus sweep, unless the defocus is deliberate.", BAD),
+         "steady": Message("Steady defocus: stars are {diameter} across in all exposures of this target",
+                           "Is it deliberate? If so, grade this exposure Good. If not, run a focus sweep.", Judgement.USABLE),
          "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved",
                             "Return the focuser to its last position, or run a focus sweep."),
          "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
          "flat": Message("Probably out of focus: stars have flat tops and a FWHM of {fwhm}",
                          "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
-        explains=(FWHM, ELLIPTICITY), suppressed_by=("deliberate_defocus", "double_stars", "tracking.smeared"), is_actionable=True)
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
-        "Steady defocus", "All exposures of this target are equally defocused, as is usual for precise photometry.",
-        {"steady": Message("Steady defocus, taken to be deliberate: stars are {diameter} across, as before")},
-        explains=(FWHM, ELLIPTICITY), is_always_reported=True)
+        "Deliberate defocus", "The header, a limit on the FWHM or an observer says that the defocus is intended.",
+        {"steady": Message("Deliberate defocus: stars are {diameter} across")},
+        explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=WIDTH, role=Role.DECLARED)
     TILT = "tilt", CauseSpec(
         "Camera tilt", "The focus changes from one side of the field to the other.",
         {"fit": Message("Camera tilt: it adds {blur} of blur", ACTION_DONUT_PAIR)},
-        explains=(FWHM, ELLIPTICITY), is_actionable=True)
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     ABERRATIONS = "aberrations", CauseSpec(
         "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
         {"fit": Message("Optical aberrations: they add {blur} of blur", ACTION_DONUT_PAIR)},
-        explains=(FWHM, ELLIPTICITY), is_actionable=True)
-    MOVING_TARGET = "moving_target", CauseSpec(
-        "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
-        {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
-        explains=(FWHM, ELLIPTICITY), is_always_reported=True)
-    TRACKING = "tracking", CauseSpec(
-        "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
-        {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
-         "trails": Message("Tracking failure: stars are trails of {length}",
-                           "Check that the mount is tracking before the next long exposure.", BAD),
-         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
-                            "Repeat the exposure. If it happens again, check the mount and the guider.", BAD)},
-        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target",), is_actionable=True)
-    DOUBLE_STARS = "double_stars", CauseSpec(
-        "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
-        {"jump": Message("Doubled stars: the telescope jumped by {distance}",
-                         "Repeat the exposure. If it happens again, check the mount.", BAD)},
-        suppressed_by=("tracking", "moving_target"), is_actionable=True)
-    WIND_SHAKE = "wind_shake", CauseSpec(
-        "Wind shake", "The encoders or the guide stars show that the telescope shook.",
-        {"shake": Message("Wind shake: it adds {blur} of blur", "Point away from the wind, or close the vents on its side.")},
-        explains=(FWHM, ELLIPTICITY), is_actionable=True)
-    MOTION = "motion", CauseSpec(
-        "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind.",
-        {"once": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
-                         "If the next exposure is elongated too, check guiding and wind."),
-         "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
-                               "Check guiding and wind, or take shorter exposures."),
-         "unconfirmed": Message("Elongated source: axis ratio {ratio}. With so few sources, it may be a galaxy or a cosmic "
-                                "ray rather than a trailed star")},
-        explains=(FWHM, ELLIPTICITY), suppressed_by=("moving_target", "tracking", "double_stars", "focus.rings"),
-        is_actionable=True)
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
         {"night": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing",
-                          "Run a focus sweep at the next break.")},
-        explains=(FWHM,), suppressed_by=("focus", "deliberate_defocus"), is_actionable=True)
-    ATMOSPHERE = "atmosphere", CauseSpec(
-        "Seeing", "The blur of the atmosphere: what remains of the FWHM after focus, optics and motion are subtracted.",
-        {"seeing": Message("Seeing: the atmosphere contributes {blur}")},
-        explains=(FWHM,), suppressed_by=("blur.field",))
+                          "Run a focus sweep at the next break."),
+         "known": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing")},
+        explains=(FWHM, TIME), is_actionable=True, group=WIDTH, role=Role.GENERAL)
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
         {"field": Message("Wide stars: the FWHM is {growth} above {reference}, from seeing or focus", ACTION_IF_WIDE),
@@ -198,9 +235,11 @@ class CauseKind(StrEnum):
          "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",
                            "If the next exposure is the same, check the rotator and the focus.",
                            explains=(ELLIPTICITY, USABLE))},
-        explains=(FWHM,),
-        suppressed_by=("focus", "tilt", "aberrations", "focus_drift", "deliberate_defocus", "double_stars", "moving_target",
-                       "tracking.smeared", "tracking.trails"))
+        explains=(FWHM, TIME), group=WIDTH, role=Role.GENERAL)
+    ATMOSPHERE = "atmosphere", CauseSpec(
+        "Seeing", "The blur of the atmosphere: what remains of the FWHM after focus, optics and motion are subtracted.",
+        {"seeing": Message("Seeing: the atmosphere contributes {blur}")},
+        explains=(FWHM, TIME), group=WIDTH)
 
     # The flux of stars.
 
@@ -213,8 +252,7 @@ class CauseKind(StrEnum):
                           "the tracking.", BAD),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
                               "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
-        suppressed_by=("cover_closed", "focus", "deliberate_defocus", "tracking", "moving_target", "double_stars",
-                       "dark_part", "stray_light", "read_out_failed", "dead_amps", "clouds"))
+        group=LIGHT, role=Role.CONSEQUENCE)
     WRONG_FIELD = "wrong_field", CauseSpec(
         "Pointing error", "The stars are not where the header's coordinates predict them.",
         {"unknown": Message("Wrong field: the stars do not match the header's coordinates",
@@ -225,8 +263,7 @@ class CauseKind(StrEnum):
                         "Check the pointing and acquire the field again.", BAD),
          "offset": Message("Pointing offset: {offset}, {percent} of the field's width",
                            "If the target is too close to the edge, re-centre it.")},
-        suppressed_by=("focus", "tracking", "moving_target", "double_stars", "dark_part", "read_out_failed"),
-        is_actionable=True)
+        is_actionable=True, role=Role.CONSEQUENCE)
     WRONG_FILTER = "wrong_filter", CauseSpec(
         "Wrong filter", "The flux of stars does not match the filter that the header names.",
         {"bright": Message("Wrong filter or exposure time: stars are {mag} brighter than the header allows",
@@ -240,17 +277,17 @@ class CauseKind(StrEnum):
                                 "If the sky is clear, check the dome, the covers and the shutter."),
          "dew": Message("Dew, frost or haze: stars have halos and are {mag} fainter",
                         "Check the humidity, and have the optics inspected for dew.")},
-        explains=(TRANSPARENCY,), is_actionable=True)
+        explains=(TRANSPARENCY, TIME), is_actionable=True, group=LIGHT)
     PATCHY_CLOUDS = "patchy_clouds", CauseSpec(
         "Patchy cloud", "The extinction varies across the field, which makes the exposure hard to calibrate.",
         {"field": Message("Patchy cloud: {low} to {high} extinction", "Continue; move to a clearer field if possible."),
          "region": Message("Patchy cloud: it dims {percent} of the field{place}")},
-        explains=(TRANSPARENCY, USABLE), suppressed_by=("light_missing",))
+        explains=(TRANSPARENCY, USABLE, TIME), group=LIGHT, role=Role.GENERAL)
     CLOUDS = "clouds", CauseSpec(
         "Cloud", "Stars are fainter than under a clear sky at this airmass, by the same amount across the field.",
         {"thin": Message("Thin cloud: {mag} extinction"),
          "thick": Message("Cloud: {mag} extinction", "Continue; move to a clearer field if possible.")},
-        explains=(TRANSPARENCY,), suppressed_by=("light_missing",))
+        explains=(TRANSPARENCY, TIME), group=LIGHT, role=Role.GENERAL)
     THROUGHPUT_DRIFT = "throughput_drift", CauseSpec(
         "Throughput drift", "The clear-sky zero point has declined over weeks or months, as it does when mirrors age.",
         {"months": Message("Throughput drift: the clear-sky zero point has declined by {mag} since {since}",
@@ -264,23 +301,20 @@ class CauseKind(StrEnum):
                                "If the next exposure is the same, check the position of the dome."),
          "centre": Message("Shadow on {percent} of the field{place}: ice, dew or dirt",
                            "If the next exposure is the same, have the window and the filter inspected.")},
-        explains=(TRANSPARENCY, USABLE), is_actionable=True)
+        explains=(TRANSPARENCY, USABLE, TIME), is_actionable=True, group=LIGHT)
     STARS_MISSING = "stars_missing", CauseSpec(
         "Missing stars", "Stars that the catalogue or an earlier exposure shows are absent, though light arrives.",
         {"region": Message("Missing stars: {percent} of the known stars are not found{place}",
                            "If the next exposure is the same, look for frost on the camera window."),
          "field": Message("Missing stars: most stars of this field are not found, from cloud, frost or motion",
                           "Repeat the exposure. If it is the same, look for cloud, then for frost on the window.", BAD)},
-        explains=(USABLE,),
-        suppressed_by=("no_stars", "cover_closed", "focus", "tracking", "moving_target", "double_stars", "wrong_field"))
+        explains=(USABLE, TIME), group=LIGHT, role=Role.CONSEQUENCE)
     FADED_STARS = "faded_stars", CauseSpec(
         "Faded stars", "Some stars are fainter or wider than in an earlier exposure, while the others have not changed.",
         {"some": Message("Faded stars: {n} of {total} are fainter or wider than before, from cloud, frost or motion",
                          ACTION_IF_FADED),
          "on_target": Message("Faded stars: stars in front of the target are fainter, wider or missing", ACTION_IF_FADED)},
-        suppressed_by=("overexposed", "read_out_failed", "focus", "deliberate_defocus", "tilt", "aberrations", "tracking",
-                       "moving_target", "double_stars", "wind_shake", "motion", "blur", "light_missing", "patchy_clouds", "clouds",
-                       "dark_part", "stars_missing", "stray_light", "streaks", "dead_amps", "noisy_amps", "unstable_bias"))
+        group=LIGHT, role=Role.CONSEQUENCE)
 
     # The sky background.
 
@@ -288,30 +322,29 @@ class CauseKind(StrEnum):
         "Twilight", "The sun is not far enough below the horizon for this exposure.",
         {"sun": Message("Twilight: the sky background is {ratio} times that of a dark sky",
                         "Continue with shorter exposures or redder filters.")},
-        explains=(SKY,))
-    MOON = "moon", CauseSpec(
-        "Moonlight", "The sky is as bright as the phase and distance of the moon predict.",
-        {"moon": Message("Moonlight: the sky background is {ratio} times that of a dark sky",
-                         "Move farther from the moon, or use a redder filter.")},
-        explains=(SKY,), suppressed_by=("twilight", "bright_sky", "stray_light"))
+        explains=(SKY, TIME), group=BACKGROUND)
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",
         {"gradient": Message("Stray light: the sky is uneven, and {ratio} times brighter than expected", ACTION_FIND_LIGHT),
          "new": Message("Stray light on {percent} of the field{place}, which earlier exposures did not show", ACTION_IF_LIGHT),
          "or_target": Message("Stray light or a very large target covers {percent} of the field{place}")},
-        explains=(SKY, USABLE), suppressed_by=("twilight",), is_actionable=True)
+        explains=(SKY, USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     BRIGHT_SKY = "bright_sky", CauseSpec(
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
         {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
-         "sudden": Message("Brighter sky: the background has risen by {growth} within minutes", ACTION_IF_LIGHT),
-         "flood": Message("Much brighter sky: the background is {ratio} times what it was minutes ago", ACTION_IF_LIGHT,
-                          Judgement.USABLE)},
-        explains=(SKY,), suppressed_by=("twilight", "stray_light", "wrong_filter"), is_actionable=True)
+         "sudden": Message("Brighter sky: the background is {ratio} times that of this night's other exposures", ACTION_IF_LIGHT),
+         "lit_cloud": Message("Brighter sky: the cloud is lit, and the background is {ratio} times what was expected")},
+        explains=(SKY, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
+    MOON = "moon", CauseSpec(
+        "Moonlight", "The sky is as bright as the phase and distance of the moon predict.",
+        {"moon": Message("Moonlight: the sky background is {ratio} times that of a dark sky",
+                         "Move farther from the moon, or use a redder filter.")},
+        explains=(SKY,), group=BACKGROUND, role=Role.GENERAL)
     STREAKS = "streaks", CauseSpec(
         "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",
         {"streak": Message("Streak: a satellite or aircraft crossed the field",
                            "If the streak crosses your target, repeat the exposure.")},
-        explains=(USABLE,), suppressed_by=("tracking", "moving_target"), is_always_reported=True)
+        explains=(USABLE,), is_always_reported=True)
 
     # The camera and its data.
 
@@ -319,30 +352,34 @@ class CauseKind(StrEnum):
         "Dead amplifier", "An amplifier gives no signal.",
         {"one": Message("Dead amplifier: {names}", ACTION_REPORT_AMPS),
          "several": Message("{n} dead amplifiers: {names}", ACTION_REPORT_AMPS)},
-        explains=(USABLE,), is_always_reported=True)
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     NOISY_AMPS = "noisy_amps", CauseSpec(
         "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
         {"one": Message("Noisy amplifier: {names}", ACTION_REPORT_AMPS),
          "several": Message("{n} noisy amplifiers: {names}", ACTION_REPORT_AMPS)},
-        explains=(USABLE,), is_always_reported=True)
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     UNSTABLE_BIAS = "unstable_bias", CauseSpec(
         "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
         {"one": Message("Unstable bias in amplifier {names}", ACTION_REPORT_AMPS),
          "several": Message("Unstable bias in {n} amplifiers: {names}", ACTION_REPORT_AMPS)},
-        explains=(USABLE,), is_always_reported=True)
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     EXCESS_NOISE = "excess_noise", CauseSpec(
-        "Excess noise", "The pixels scatter more than in earlier exposures of the same length and sky level.",
+        "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",
         {"moderate": Message("Excess noise: {growth} more than the sky background explains",
                              "If it persists, check the sensor temperature."),
          "severe": Message("Excess noise: {ratio} times what the sky background explains",
-                           "Check the sensor temperature, and call camera support.", BAD)},
-        suppressed_by=("noisy_amps", "dead_amps", "dark_part", "stray_light", "bright_sky", "twilight", "read_out_failed",
-                       "overexposed", "streaks", "patchy_clouds", "tracking", "moving_target"))
+                           "Check the sensor temperature, and look for stripes in the image.")},
+        explains=(TIME,), group=CAMERA, role=Role.CONSEQUENCE)
+    UNFIT_CALIB = "unfit_calib", CauseSpec(
+        "Calib does not fit", "A master bias, dark or flat makes the sky negative, or adds structure to it.",
+        {"some": Message("{problem}", "Take new calibration exposures with the present set-up. `rapid calib show` with the "
+                                      "exposure's id gives the details.")},
+        is_always_reported=True)
     MISSING_DARK = "missing_dark", CauseSpec(
         "No dark applied", "Without a master dark, warm pixels raise the scatter of long exposures.",
         {"long": Message("No dark is applied: warm pixels raise the background scatter by {growth}",
                          "Take darks with this exposure time.")},
-        suppressed_by=("excess_noise", "stray_light", "bright_sky", "twilight"), is_actionable=True)
+        is_actionable=True, role=Role.CONSEQUENCE)
     MISSING_DETECTORS = "missing_detectors", CauseSpec(
         "Missing CCDs", "Some CCDs were not read out, their raws did not arrive, or they could not be processed.",
         {"not_read": Message("Missing CCDs: {n} of {total} not read out", "Continue, and tell camera support."),
@@ -350,7 +387,7 @@ class CauseKind(StrEnum):
                                 "Continue, and tell support that files are missing."),
          "not_processed": Message("Missing CCDs: {n} of {total} could not be processed",
                                   "Continue, and tell support that processing failed.")},
-        explains=(USABLE,), is_always_reported=True)
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     HEADER_CONFLICT = "header_conflict", CauseSpec(
         "Inconsistent header", "Header values contradict each other or the sky. The consistent ones are used.",
         {"conflict": Message("Inconsistent header: {details}")},

@@ -2,12 +2,15 @@
 
 import math
 import statistics
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
 from typing import NamedTuple
 
 from payloads.verdict.baselines import (
+    BAD_FWHM_RATIO,
+    MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
     Baseline,
     BaselineQuantity,
@@ -17,15 +20,13 @@ from payloads.verdict.baselines import (
     learn_tonight_baseline,
     select_comparable,
 )
+from payloads.verdict.expected_background import ExpectedBackground, find_best_lasting, predict_background
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, BlurBudget, Estimate, Features, Region, RegionKind
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.requirements import LimitedQuantity, Requirement, RequirementContext, Requirements
 from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
+from payloads.verdict.star_shapes import is_out_of_focus, measure_displaced_fraction, read_star_size
 
-MIN_RING_OR_TRAIL_FRACTION = 0.5
-"""Fraction of the bright sources that must be rings or trails for the whole exposure to count as such."""
-MAX_STEADY_DIAMETER_RATIO = 1.35
-"""Maximum ratio of ring diameters within a series of exposures that counts as equally defocused."""
 THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
 """Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
 N_THROUGHPUT_NIGHTS = 4
@@ -57,6 +58,8 @@ MAX_SHADOWED_SKY_RATIO = 2.0
 """Maximum level of the darker areas, relative to the brighter ones before, for a shadow. Above it, light was added."""
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
 """In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
+STEADY_SKY_TOLERANCE = 0.04
+"""Maximum rise of the unshadowed background, for a shadow that is found from the background alone."""
 MIN_EXPOSURES_FOR_KNOWN_FAULT = 5
 """Number of exposures after which a fault that an amplifier has had in all of them counts as known."""
 
@@ -95,11 +98,18 @@ class BackgroundStructureChange(NamedTuple):
     is_darker: bool
 
 
+class BackgroundShadow(NamedTuple):
+    """The growth of `BackgroundStructure.deficit` and of `BackgroundStructure.dark_fraction` in a field."""
+
+    deficit: float = 0.0
+    dark_fraction: float = 0.0
+
+
 class BaselineComparison:
     """The features of one exposure, together with their baselines and the requirements that apply to it."""
 
     def __init__(self, features: Features, history: ExposureHistory, requirements: Requirements) -> None:
-        self.features, self.history, self.setup = features, history, features.setup
+        self.features, self.history, self.setup = features, history.in_units(features.setup.units), features.setup
         self.thresholds = requirements.thresholds
         setup = features.setup
         purpose = RequirementContext(
@@ -108,16 +118,20 @@ class BaselineComparison:
             band=setup.band,
             physical_filter=setup.physical_filter,
             program=setup.program,
+            target=setup.target,
             pixel_arcsec=setup.pixel_arcsec,
         )
         self.requirements: dict[LimitedQuantity, Requirement] = requirements.select(
             purpose, exposure_limits=setup.limits
         )
         self._baselines: dict[BaselineQuantity, Baseline | None] = {}
+        self._long_term_baselines: dict[BaselineQuantity, Baseline | None] = {}
 
     def long_term_baseline(self, quantity: BaselineQuantity) -> Baseline | None:
         """Return the baseline of a quantity for this telescope and filter, over several nights."""
-        return learn_long_term_baseline(quantity, self.features, self.history)
+        if quantity not in self._long_term_baselines:
+            self._long_term_baselines[quantity] = learn_long_term_baseline(quantity, self.features, self.history)
+        return self._long_term_baselines[quantity]
 
     def deviation(self, quantity: BaselineQuantity, *, error: float = 0.0) -> Deviation | None:
         """Return how a quantity differs from this night's baseline; None if either is unknown.
@@ -145,25 +159,72 @@ class BaselineComparison:
 
     @cached_property
     def comparable_exposures_tonight(self) -> list[Features]:
-        """The earlier exposures of this night in the same filter and readout mode, oldest first."""
+        """The other exposures of this night in the same filter and readout mode, oldest first."""
         return select_comparable(self.history.tonight, self.setup.configuration)
 
-    @cached_property
-    def recent_identical_exposures(self) -> list[Features]:
-        """The `comparable_exposures_tonight` exposures of the last half hour with the same pointing, exposure time and calibs.
+    def select_earlier(self, records: Iterable[Features]) -> list[Features]:
+        """Return the records from before this exposure. With hindsight, the history also has later ones."""
+        return [record for record in records if record.exposure_id < self.features.exposure_id]
 
-        Exposures whose stars were clearly fainter than in this one are left out.
-        """
-        begin = self.setup.begin
+    @cached_property
+    def undimmed_exposures(self) -> list[Features]:
+        """The `comparable_exposures_tonight` with the same calibs whose stars were not clearly fainter than these."""
         return [
             record
             for record in self.comparable_exposures_tonight
-            if (begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= MAX_REPEAT_INTERVAL)
-            and self.setup.has_same_pointing(record.setup)
-            and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
-            and self.setup.corrections == record.setup.corrections
-            and not _has_fainter_stars(record, self.features)
+            if self.setup.corrections == record.setup.corrections and not _has_fainter_stars(record, self.features)
         ]
+
+    @cached_property
+    def identical_exposures(self) -> list[Features]:
+        """The `undimmed_exposures` with the same pointing and exposure time."""
+        return [
+            record
+            for record in self.undimmed_exposures
+            if self.setup.has_same_pointing(record.setup)
+            and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
+        ]
+
+    @cached_property
+    def recent_identical_exposures(self) -> list[Features]:
+        """The `identical_exposures` of the last half hour."""
+        begin = self.setup.begin
+        return [
+            record
+            for record in self.select_earlier(self.identical_exposures)
+            if begin is None or record.setup.begin is None or abs(begin - record.setup.begin) <= MAX_REPEAT_INTERVAL
+        ]
+
+    def find_best_lasting(self, values: Mapping[int, float]) -> float:
+        """Return the usual value of a quantity that faults raise, from its values by exposure id, oldest first."""
+        return find_best_lasting(values, self.features.exposure_id)
+
+    @cached_property
+    def expected_background(self) -> ExpectedBackground | None:
+        """The highest background that is no fault, from the exposures whose stars were intact."""
+        intact = [record for record in self.undimmed_exposures if record.psf and not _is_damaged(record)]
+        return predict_background(self.features, intact)
+
+    @cached_property
+    def background_shadow(self) -> BackgroundShadow:
+        """How much of the background has become darker while the rest has not become brighter. It needs no stars."""
+        sky, change = self.features.background, self.background_structure_change
+        others = {
+            record.exposure_id: record.background.structure
+            for record in self.identical_exposures
+            if record.background and record.background.structure
+        }
+        if not (sky and sky.structure and sky.shows_sky and change and change.is_darker and others):
+            return BackgroundShadow()
+        ceiling_e = statistics.median(other.ceiling_e for other in list(others.values())[-MIN_BASELINE_EXPOSURES:])
+        if len(others) < MIN_BASELINE_EXPOSURES or sky.structure.ceiling_e > (1.0 + STEADY_SKY_TOLERANCE) * ceiling_e:
+            return BackgroundShadow()
+        usual = (
+            self.find_best_lasting({key: getattr(other, name) for key, other in others.items()})
+            for name in BackgroundShadow._fields
+        )
+        present = (sky.structure.deficit, sky.structure.dark_fraction)
+        return BackgroundShadow(*(max(value - before, 0.0) for value, before in zip(present, usual, strict=True)))
 
     @cached_property
     def regions(self) -> dict[RegionKind, Region]:
@@ -197,21 +258,27 @@ class BaselineComparison:
         or to vignetting, which scales with the background. The larger of the two predictions is used.
         """
         structure = self.features.background.structure if self.features.background else None
-        earlier_structures = [
-            (record.background.structure, (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0))
+        others = {
+            record.exposure_id: (
+                record.background.structure,
+                (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0),
+            )
             for record in (*self.history.same_field, *self.comparable_exposures_tonight)
             if record.background and record.background.structure and record.psf
             if self.setup.has_same_pointing(record.setup) and not _has_fainter_stars(record, self.features)
-        ]
-        if structure is None or not earlier_structures:
+        }
+        if structure is None or not others:
             return None
-        expected_e = statistics.median_low(
-            max(earlier_structure.excess_e, MIN_UNEVENNESS * earlier_structure.floor_e)
-            * max(time_ratio, structure.floor_e / earlier_structure.floor_e)
-            for earlier_structure, time_ratio in earlier_structures
+        others = dict(sorted(others.items()))
+        expected_e = self.find_best_lasting(
+            {
+                key: max(other.excess_e, MIN_UNEVENNESS * other.floor_e)
+                * max(time_ratio, structure.floor_e / other.floor_e)
+                for key, (other, time_ratio) in others.items()
+            }
         )
-        deficit = statistics.median_low(earlier_structure.deficit for earlier_structure, _ in earlier_structures)
-        ceiling_e = max(earlier.ceiling_e * max(time_ratio, 1.0) for earlier, time_ratio in earlier_structures)
+        deficit = self.find_best_lasting({key: other.deficit for key, (other, _) in others.items()})
+        ceiling_e = max(other.ceiling_e * max(time_ratio, 1.0) for other, time_ratio in others.values())
         is_less_even = structure.deficit > DEFICIT_MARGIN * deficit + MIN_NEW_DEFICIT
         return BackgroundStructureChange(
             is_brighter=structure.excess_e > MIN_UNEVENNESS_GROWTH * expected_e,
@@ -229,17 +296,47 @@ class BaselineComparison:
 
     @cached_property
     def equally_defocused_series(self) -> list[Features]:
-        """The earlier exposures of this target if all of them were as defocused as this one; otherwise empty."""
-        size = _ring_diameter(self.features)
-        series = [
-            record
-            for record in self.comparable_exposures_tonight
-            if self.setup.has_same_pointing(record.setup) and record.psf
-        ]
-        sizes = [diameter for record in series if (diameter := _ring_diameter(record))]
-        if size is None or len(sizes) < max(MIN_BASELINE_EXPOSURES, 0.7 * len(series)):
+        """The other exposures of this target if it is steadily out of focus and has never been sharp; otherwise empty."""
+        size = read_star_size(self.features)
+        if size is None or not is_out_of_focus(self.features):
             return []
-        return series if abs(math.log(size / statistics.median(sizes))) < math.log(MAX_STEADY_DIAMETER_RATIO) else []
+        series = [record for record in self.comparable_exposures_tonight if self.setup.has_same_pointing(record.setup)]
+        equal = [record for record in series if is_out_of_focus(record) and _has_size(record, size)]
+        was_sharp = any(
+            (read_star_size(record) or size) < size / BAD_FWHM_RATIO for record in series if not record.has_doubtful_psf
+        )
+        return equal if len(equal) >= MIN_BASELINE_EXPOSURES and not was_sharp else []
+
+    @cached_property
+    def is_defocus_declared(self) -> bool:
+        """Whether the header, the site's limit on the FWHM or an observer says that stars of this size are intended."""
+        entry, size = self.requirements.get(LimitedQuantity.IMAGE_QUALITY), read_star_size(self.features) or 0.0
+        return (
+            self.setup.is_deliberately_defocused
+            or (entry is not None and entry.is_declared and (entry.limit or math.inf) >= size / 2)
+            or any(
+                self.setup.has_same_pointing(record.setup) and is_out_of_focus(record) and _has_size(record, size)
+                for record in self.history.accepted
+            )
+        )
+
+    @cached_property
+    def is_motion_declared(self) -> bool:
+        """Whether the header says that the telescope follows a moving target, or the program requires no round stars."""
+        entry = self.requirements.get(LimitedQuantity.ELLIPTICITY)
+        return self.setup.is_moving_target or bool(entry and entry.limit is None and (entry.programs or entry.targets))
+
+    @cached_property
+    def expected_fwhm(self) -> Baseline | None:
+        """The usual FWHM [arcsec], raised for the airmass and the wavelength; for a steady defocus, that of its series."""
+        if widths := [record.psf.fwhm_arcsec.value for record in self.equally_defocused_series if record.psf]:
+            return Baseline(value=statistics.median(widths), scatter=0.0, n=len(widths))
+        delivered = self.long_term_baseline(BaselineQuantity.LOG_FWHM)
+        if delivered is None or (self.is_defocus_declared and is_out_of_focus(self.features)):
+            return None
+        zenith = self.long_term_baseline(BaselineQuantity.LOG_ZENITH_FWHM)
+        value = max(math.exp(delivered.value), math.exp(zenith.value) / self.setup.zenith_factor if zenith else 0.0)
+        return Baseline(value=value, scatter=value * delivered.scatter, n=delivered.n)
 
     @cached_property
     def clear_sky_dimming_mag(self) -> Baseline | None:
@@ -253,11 +350,12 @@ class BaselineComparison:
         values = [
             record.photometry.dimming_mag
             for record in records
-            if record.photometry and record.photometry.system == photometry.system and not _is_damaged(record)
+            if record.photometry and record.photometry.system == photometry.system
+            if not (_is_damaged(record) or record.has_wrong_filter)
         ]
         if photometry.system == CATALOGUE_SYSTEM:
             return self._learn_throughput(values)
-        level = find_clear_level(values)
+        level = find_clear_level(values, latest=photometry.dimming_mag)
         return None if level is None else _with_clear_scatter(level)
 
     def _learn_throughput(self, tonight: list[Estimate]) -> Baseline:
@@ -275,7 +373,10 @@ class BaselineComparison:
 
     @cached_property
     def extinction(self) -> Estimate | None:
-        """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined."""
+        """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined.
+
+        Light that a motion has moved out of the photometric aperture is not counted.
+        """
         photometry, level = self.features.photometry, self.clear_sky_dimming_mag
         if photometry is None or level is None:
             return None
@@ -287,14 +388,23 @@ class BaselineComparison:
             return None
         if error > MAX_DIMMING_ERROR_MAG and not self.is_significant(abs(value), error):
             return None
-        return Estimate(value=value, error=error)
+        moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self.features), 0.01))
+        return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
+
+    @cached_property
+    def uniform_extinction(self) -> Estimate | None:
+        """The `extinction` of the unaffected part of the field. The losses of `regions` are relative to that part."""
+        extinction, photometry = self.extinction, self.features.photometry
+        if extinction is None or photometry is None or self.regions.keys() <= {RegionKind.STREAK}:
+            return extinction
+        return Estimate(value=extinction.value + photometry.best_region_mag, error=extinction.error)
 
     def _select_clear_exposures(self, level: Baseline) -> list[Features]:
         """Return the earlier exposures that define a clear sky."""
         return [
             record
             for record in self.history.same_field or self.comparable_exposures_tonight
-            if record.photometry and record.photometry.dimming_mag.value <= level.value + 2 * level.scatter
+            if record.photometry and abs(record.photometry.dimming_mag.value - level.value) <= 2 * level.scatter
         ]
 
     def _seeing_error(self, level: Baseline) -> float:
@@ -318,8 +428,8 @@ class BaselineComparison:
             return EXTINCTION_ERROR * per_airmass * abs(self.setup.airmass - statistics.median(airmasses or [1.2]))
         # Without an airmass, assume that it has grown by up to a third per hour since the last clear exposure.
         begin, clear_times = self.setup.begin, [setup.begin for setup in clear_setups if setup.begin]
-        hours = (begin - max(clear_times)) / timedelta(hours=1) if begin and clear_times else 1.0
-        return per_airmass * min(abs(hours), 1.5) / 3.0
+        hours = min(abs(begin - time) for time in clear_times) / timedelta(hours=1) if begin and clear_times else 1.0
+        return per_airmass * min(hours, 1.5) / 3.0
 
     @cached_property
     def sky_over_dark_sky(self) -> float | None:
@@ -333,7 +443,7 @@ class BaselineComparison:
         sky = self.features.background
         backgrounds = [
             record.background
-            for record in self.comparable_exposures_tonight
+            for record in self.undimmed_exposures
             if record.background and record.psf and self.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
         ]
         if sky is None or not backgrounds:
@@ -359,6 +469,16 @@ class BaselineComparison:
                 for electronics in first_exposures
             )
         )
+
+    @cached_property
+    def working_fraction(self) -> float:
+        """The fraction of the expected field that is neither a missing CCD nor a faulty amplifier."""
+        electronics = self.features.electronics
+        n_faulty = sum(len(self.faulty_amplifiers(fault)) for fault in ("dead", "noisy", "unstable"))
+        n_lost = (
+            len(electronics.missing) + min(n_faulty / max(electronics.n_amplifiers, 1), 1.0) * electronics.n_results
+        )
+        return 1.0 - n_lost / max(electronics.n_expected, 1)
 
     def faulty_amplifiers(self, fault: str) -> tuple[str, ...]:
         """Return the amplifiers that are ``dead``, ``noisy`` or ``unstable``.
@@ -395,13 +515,9 @@ def _has_fainter_stars(record: Features, other: Features) -> bool:
     return first.dimming_mag.value > second.dimming_mag.value + NEW_CLEAREST_MAG
 
 
-def has_rings(features: Features) -> bool:
-    """Return whether most bright sources of an exposure are rings or discs."""
-    return features.sources is not None and features.sources.ring_fraction >= MIN_RING_OR_TRAIL_FRACTION
-
-
-def _ring_diameter(features: Features) -> float | None:
-    return features.sources.ring_diameter_arcsec if features.sources and has_rings(features) else None
+def _has_size(record: Features, size: float) -> bool:
+    """Return whether the stars of an exposure are about as large as ``size`` [arcsec]."""
+    return size / MAX_GOOD_FWHM_RATIO < (read_star_size(record) or 0.0) < size * MAX_GOOD_FWHM_RATIO
 
 
 def _with_clear_scatter(level: Baseline) -> Baseline:

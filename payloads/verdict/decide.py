@@ -5,13 +5,10 @@ from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
-from payloads.verdict.grades import Judgement, LimitedQuantity
-from payloads.verdict.limits import make_check, measure_miss_factor
+from payloads.verdict.grades import SEVERITY, Judgement, LimitedQuantity
+from payloads.verdict.limits import FEW_EXPOSURES_REASON, make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
-
-SEVERITY = (Judgement.GOOD, Judgement.USABLE, Judgement.CANNOT_TELL, Judgement.BAD)
-"""The grades from best to worst. An exposure that cannot be measured may be worse than usable."""
 
 REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
 """The `Check.source` of a limit that was given in a processing request."""
@@ -27,8 +24,8 @@ def decide_verdict(
 ) -> Verdict:
     """Return the verdict on an exposure of the sky.
 
-    The grade is the worst among those of the checks and those that causes impose (`Cause.grade`). The reason names the
-    cause that costs the most effective exposure time among those that explain the grade.
+    The grade is the worst among those of the checks and those of the hard failures (`Cause.grade`). The reason names the
+    cause that costs the most effective exposure time among those that explain the grade, and the action is that cause's.
 
     Parameters
     ----------
@@ -57,18 +54,28 @@ def decide_verdict(
     if main_cause is None or main_cause.grade is None:
         pairs = zip(failed_checks, explanations, strict=True)
         described_checks = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
-        sentences += [describe_miss(check, fwhm_arcsec) for check in described_checks]
+        # The effective exposure time includes the other losses, so it is mentioned only if they do not give the grade.
+        is_grade_described = any(check.judgement is judgement and not _is_total(check) for check in described_checks)
+        sentences += [
+            describe_miss(check, fwhm_arcsec)
+            for check in described_checks
+            if not (is_grade_described and _is_total(check))
+        ]
         if unmeasured_fwhm is not None and judgement is Judgement.CANNOT_TELL:
             sentences.append(
                 f"{unmeasured_fwhm.why[:1].upper()}{unmeasured_fwhm.why[1:]}. The FWHM could not be measured."
             )
-    advice = next((cause.advice for cause in reported_causes if cause.advice), "")
+    advice = main_cause.advice if main_cause else ""
     return verdict.model_copy(update={"reason": " ".join(sentences), "advice": advice})
 
 
-def _rank_check(check: Check) -> tuple[bool, bool, float]:
+def _is_total(check: Check) -> bool:
+    return check.requirement == LimitedQuantity.EFFECTIVE_TIME
+
+
+def _rank_check(check: Check) -> tuple[bool, bool, bool, float]:
     miss = 0.0 if check.value is None else measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
-    return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, -miss
+    return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, _is_total(check), -miss
 
 
 def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
@@ -99,7 +106,8 @@ def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
     elif check.baseline is None:
         comparison = f"general limit {format_value(check.limit)}"
     else:
-        comparison = f"usually {format_value(check.baseline * zenith_to_delivered)} on this telescope"
+        adverb = "otherwise" if check.source == FEW_EXPOSURES_REASON else "usually"
+        comparison = f"{adverb} {format_value(check.baseline * zenith_to_delivered)} on this telescope"
     return f"{'FWHM' if quantity is LimitedQuantity.IMAGE_QUALITY else quantity.label} {format_value(value * zenith_to_delivered)} ({comparison})."
 
 
@@ -127,6 +135,13 @@ def regrade_with_limits(
         else cause
         for cause in verdict.causes
     ]
+    # If a request sets its own limit on a quantity that missed the site's, that loss is declared as acceptable.
+    total = checks.pop(LimitedQuantity.EFFECTIVE_TIME, None)
+    if total is not None and (
+        LimitedQuantity.EFFECTIVE_TIME in limits
+        or not any(checks[name].judgement.is_miss for name in limits.keys() & checks.keys())
+    ):
+        checks[LimitedQuantity.EFFECTIVE_TIME] = total
     for name, limit in limits.items():
         unchecked = (zenith_arcsec or fwhm_arcsec) if name is LimitedQuantity.IMAGE_QUALITY else None
         value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)

@@ -1,29 +1,85 @@
-"""Step 4 of the verdict: test for the symptoms of each cause, and drop the causes that another one explains."""
+"""Step 4 of the verdict: test for the symptoms of each cause, and report each loss under one name.
 
-from payloads.verdict.causes import CauseKind
+The diagnosis chooses the words and the action. It cannot improve the grade: a cause that gives way to another hands its
+grade on, and the measured losses are graded without it. Only a declared reason, such as a moving target, excuses a cause.
+"""
+
+import math
+
+from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseKind, Role
 from payloads.verdict.comparison import BaselineComparison
-from payloads.verdict.grades import Judgement
+from payloads.verdict.grades import Judgement, find_worst
 from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.signatures import SIGNATURE_TESTS, Finding
 
+MIN_EXPLAINED_FRACTION = 0.5
+"""Fraction of a general cause's loss that more specific causes must have together, in order to replace it."""
+
 
 def diagnose(comparison: BaselineComparison) -> list[Cause]:
-    """Return the causes that the features of an exposure show, in the order of `CauseKind`."""
-    causes = [
+    """Return the causes that the features of an exposure show, with the more specific ones first."""
+    findings = [
         _make_cause(kind, finding, min_loss=comparison.thresholds.min_loss)
         for kind in CauseKind
         if kind in SIGNATURE_TESTS and (finding := SIGNATURE_TESTS[kind](comparison)) is not None
     ]
-    # Two passes: a cause that is itself suppressed by another one must not suppress further causes.
-    causes = _drop_suppressed(causes, suppressors=_drop_suppressed(causes, suppressors=causes))
-    invalidating_causes = [cause for cause in causes if cause.grade is not None and cause.kind.spec.voids_measurements]
-    return invalidating_causes[:1] or causes
+    findings.sort(key=_rank_specificity)
+    causes: list[Cause] = []
+    for finding in findings:
+        index = _find_replacement(finding, causes)
+        if index is None:
+            causes.append(finding)
+        elif causes[index].kind.spec.role is not Role.DECLARED and not voids_measurements(causes[index]):
+            causes[index] = causes[index].model_copy(update={"grade": find_worst((causes[index].grade, finding.grade))})
+    return causes
 
 
-def _drop_suppressed(causes: list[Cause], *, suppressors: list[Cause]) -> list[Cause]:
-    significant = [cause for cause in suppressors if cause.is_significant]
-    names = {name for cause in significant for name in (cause.kind.value, f"{cause.kind}.{cause.variant}")}
-    return [cause for cause in causes if names.isdisjoint(cause.kind.spec.suppressed_by)]
+def voids_measurements(cause: Cause) -> bool:
+    """Return whether a cause says that the exposure is no image of the sky, so that none of its measurements is valid."""
+    return cause.kind.spec.role is Role.NO_IMAGE and cause.grade is not None
+
+
+def _rank_specificity(cause: Cause) -> tuple[bool, bool, bool, bool]:
+    role = cause.kind.spec.role
+    return not voids_measurements(cause), role is not Role.DECLARED, role is Role.CONSEQUENCE, not _is_failure(cause)
+
+
+def _is_failure(cause: Cause) -> bool:
+    return cause.kind.spec.messages[cause.variant].grade is Judgement.BAD
+
+
+def _find_replacement(finding: Cause, causes: list[Cause]) -> int | None:
+    """Return the index of the cause that is reported instead of a less specific finding; None if there is none."""
+    if hiding := [index for index, cause in enumerate(causes) if _hides(cause, finding)]:
+        return hiding[0]
+    losses = {
+        index: cause.cost or float(cause.grade is not None)
+        for index, cause in enumerate(causes)
+        if _can_account_for(cause, finding)
+    }
+    total_loss = 1.0 - math.prod(1.0 - loss for loss in losses.values())
+    return max(losses, key=losses.__getitem__) if total_loss >= MIN_EXPLAINED_FRACTION * (finding.cost or 1.0) else None
+
+
+def _hides(cause: Cause, other: Cause) -> bool:
+    """Return whether a cause replaces a less specific one of any size, because it excuses it or disturbs its test."""
+    spec, other_spec = cause.kind.spec, other.kind.spec
+    is_unspecific = other_spec.role in {Role.GENERAL, Role.CONSEQUENCE}
+    is_shape = {spec.group, other_spec.group} <= SHAPE_GROUPS
+    if spec.role is Role.DECLARED:
+        hides_stars = other_spec.role is Role.CONSEQUENCE and other_spec.group in STAR_GROUPS
+        return other_spec.group is spec.group or hides_stars or (is_shape and is_unspecific)
+    is_disturbing = _is_failure(cause) and spec.role is not Role.CONSEQUENCE
+    return voids_measurements(cause) or (is_disturbing and (is_shape or is_unspecific))
+
+
+def _can_account_for(cause: Cause, other: Cause) -> bool:
+    """Return whether the loss of a cause counts towards explaining a less specific one."""
+    spec, other_spec = cause.kind.spec, other.kind.spec
+    is_related = other_spec.role is Role.CONSEQUENCE or (
+        other_spec.role is Role.GENERAL and other_spec.group is spec.group
+    )
+    return is_related and cause.is_significant
 
 
 def _make_cause(kind: CauseKind, finding: Finding, *, min_loss: float) -> Cause:

@@ -1,5 +1,6 @@
 """The grades of an exposure, and the quantities that can have a requirement."""
 
+from collections.abc import Iterable
 from enum import StrEnum
 
 
@@ -35,6 +36,15 @@ class Judgement(StrEnum):
         return self in {Judgement.USABLE, Judgement.BAD}
 
 
+SEVERITY = (Judgement.GOOD, Judgement.USABLE, Judgement.CANNOT_TELL, Judgement.BAD)
+"""The grades from best to worst. An exposure that cannot be measured may be worse than usable."""
+
+
+def find_worst(grades: Iterable[Judgement | None]) -> Judgement | None:
+    """Return the worst of some grades; None if there is none."""
+    return max(filter(None, grades), key=SEVERITY.index, default=None)
+
+
 class LimitedQuantity(StrEnum):
     """The measured quantities on which a limit (a requirement) can be set.
 
@@ -46,6 +56,7 @@ class LimitedQuantity(StrEnum):
     TRANSPARENCY = "transparency"
     SKY = "sky"
     USABLE = "usable"
+    EFFECTIVE_TIME = "effective_time"
 
     @property
     def label(self) -> str:
@@ -70,7 +81,7 @@ class LimitedQuantity(StrEnum):
     @property
     def is_fraction(self) -> bool:
         """Whether its values are between 0 and 1."""
-        return self in {LimitedQuantity.ELLIPTICITY, LimitedQuantity.TRANSPARENCY, LimitedQuantity.USABLE}
+        return self not in {LimitedQuantity.IMAGE_QUALITY, LimitedQuantity.SKY}
 
     def check_limit(self, limit: float) -> float:
         """Return the limit unchanged if it is valid for this quantity.
@@ -109,4 +120,9 @@ _DESCRIPTIONS = {
     ),
     LimitedQuantity.SKY: ("Sky background", "×", "The sky background relative to a dark sky."),
     LimitedQuantity.USABLE: ("Usable area", "", "The fraction of the field that was read out and has usable data."),
+    LimitedQuantity.EFFECTIVE_TIME: (
+        "Effective exposure time",
+        "",
+        "The fraction of the exposure time that would reach the same depth under the usual conditions.",
+    ),
 }

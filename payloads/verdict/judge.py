@@ -7,7 +7,7 @@ from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.calibrations import judge_unverified, judge_verification
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.decide import decide_verdict
-from payloads.verdict.diagnose import diagnose
+from payloads.verdict.diagnose import diagnose, voids_measurements
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
@@ -20,20 +20,26 @@ from rapid.definitions.exposure.models import is_on_sky
 
 
 def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
-    """Return the verdict on an exposure of the sky from its features and those of the exposures before it."""
+    """Return the verdict on an exposure of the sky from its features and those of other exposures."""
     comparison = BaselineComparison(features, history, requirements or load_requirements())
     causes, checks, unmeasured = diagnose(comparison), check_limits(comparison), list_unmeasured(comparison)
-    if any(cause.grade is not None and cause.kind.spec.voids_measurements for cause in causes):
+    if any(map(voids_measurements, causes)):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     fwhm = None if features.psf is None else features.psf.fwhm_arcsec.value
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured)
     return verdict if features.setup.has_pixel_scale else express_in_pixels(verdict)
 
 
-def judge_records(records: Sequence[Features], requirements: Requirements | None = None) -> Iterator[Verdict]:
-    """Judge stored features again, each against those before it. The records are of one camera, oldest first."""
+def judge_records(
+    records: Sequence[Features], requirements: Requirements | None = None, *, with_hindsight: bool = False
+) -> Iterator[Verdict]:
+    """Judge stored features again. The records are of one camera, oldest first.
+
+    Each is compared with those before it, and ``with_hindsight`` also with the rest of its night.
+    """
     for index, features in enumerate(records):
-        yield judge_features(features, ExposureHistory.from_records(records[:index], features), requirements)
+        later = [record for record in records[index + 1 :] if with_hindsight and record.day_obs == features.day_obs]
+        yield judge_features(features, ExposureHistory.from_records([*records[:index], *later], features), requirements)
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:

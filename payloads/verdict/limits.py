@@ -1,29 +1,34 @@
 """Step 3 of the verdict: compare the graded quantities with their limits.
 
-An exposure that misses a limit set by a site, a program or a header is Usable if it does so by at most 10 %, and Bad
-otherwise. If no limit is set for the FWHM or the ellipticity, one is *learned* from the telescope's baseline. A learned
-limit is generous, because it marks what any observer would reject and not what one program needs.
+An exposure that misses a limit is Usable up to its ``bad_limit``, by default 10 % further, and Bad beyond that. If no limit
+is set for the FWHM or the ellipticity, one is *learned* from the telescope's baseline. It marks what any observer would
+reject, and not what one program needs. The effective exposure time combines all losses, also those without a limit.
 """
 
 import math
 import statistics
 
-from payloads.verdict.baselines import Baseline, BaselineQuantity
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
+from payloads.verdict.baselines import (
+    BAD_FWHM_RATIO,
+    MAX_GOOD_FWHM_RATIO,
+    MIN_BASELINE_EXPOSURES,
+    Baseline,
+    BaselineQuantity,
+)
+from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.effective_time import measure_effective_time
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
+from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 from rapid.base.text.plurals import pluralize
 
 MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
-GOOD_FWHM_RATIO, BAD_FWHM_RATIO = (1.3, 1.6), 1.9
-"""Range of the learned limit as a multiple of the usual FWHM, and the multiple above which an exposure is bad."""
-MAX_GOOD_FWHM_RATIO = 1.8
-"""Maximum learned limit on the FWHM at a high airmass, where worse seeing is expected."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 """Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
-LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} from this telescope."
+LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} others from this telescope."
+FEW_EXPOSURES_REASON = "No limit is set, and this telescope has only one or two other exposures to compare with."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
 
 
@@ -42,11 +47,11 @@ def make_check(
     *,
     baseline: float | None = None,
     bad_limit: float | None = None,
+    is_learned: bool = False,
 ) -> Check:
     """Return the check of one quantity against its limit.
 
-    ``source`` explains where the limit comes from. ``bad_limit`` is given only for a limit that was learned from the
-    baseline, and is the value beyond which the exposure is bad.
+    ``source`` explains where the limit comes from. ``bad_limit`` is the value beyond which the exposure is bad.
 
     Examples
     --------
@@ -56,7 +61,11 @@ def make_check(
     judgement = Judgement.CANNOT_TELL
     if value is not None:
         miss = measure_miss_factor(value, limit, is_upper=name.is_upper)
-        max_usable = MAX_USABLE_MISS_FACTOR if bad_limit is None else bad_limit / limit
+        max_usable = (
+            MAX_USABLE_MISS_FACTOR
+            if bad_limit is None
+            else measure_miss_factor(bad_limit, limit, is_upper=name.is_upper)
+        )
         judgement = Judgement.GOOD if miss <= 1.0 else Judgement.USABLE if miss <= max_usable else Judgement.BAD
     return Check(
         requirement=name.value,
@@ -68,18 +77,22 @@ def make_check(
         judgement=judgement,
         source=source,
         baseline=None if baseline is None else round(baseline, 4),
-        is_learned=bad_limit is not None,
+        is_learned=is_learned,
     )
 
 
 def check_limits(comparison: BaselineComparison) -> list[Check]:
     """Return the checks of all requirements that apply to an exposure."""
+    effective_time = (
+        measure_effective_time(comparison)[0] if comparison.features.background or comparison.features.psf else None
+    )
     checks = (
         _check_fwhm(comparison),
         _check_ellipticity(comparison),
         _check_transparency(comparison),
         _check_sky(comparison),
         _check_configured_limit(comparison, LimitedQuantity.USABLE, _measure_usable_area(comparison)),
+        _check_configured_limit(comparison, LimitedQuantity.EFFECTIVE_TIME, effective_time),
     )
     return [check for check in checks if check is not None]
 
@@ -95,7 +108,9 @@ def _check_configured_limit(
     requirement = comparison.requirements.get(name)
     if requirement is None or requirement.limit is None:
         return None
-    return make_check(name, value, max(requirement.limit, min_limit), describe_source(requirement), baseline=baseline)
+    limit = max(requirement.limit, min_limit)
+    bad_limit = requirement.bad_limit and requirement.bad_limit * limit / requirement.limit
+    return make_check(name, value, limit, describe_source(requirement), baseline=baseline, bad_limit=bad_limit)
 
 
 def describe_source(requirement: Requirement) -> str:
@@ -104,32 +119,23 @@ def describe_source(requirement: Requirement) -> str:
 
 
 def _describe_baseline(usual: Baseline) -> str:
-    return LEARNED_LIMIT_REASON.format(count=pluralize(usual.n, "earlier one")) if usual.n else NO_BASELINE_REASON
+    if usual.n >= MIN_BASELINE_EXPOSURES:
+        return LEARNED_LIMIT_REASON.format(count=usual.n)
+    return FEW_EXPOSURES_REASON if usual.n else NO_BASELINE_REASON
 
 
 def _check_fwhm(comparison: BaselineComparison) -> Check | None:
     """Return the check of the FWHM. A learned limit is derived from the delivered FWHM, then converted to the zenith."""
     psf, zenith_factor, name = comparison.features.psf, comparison.setup.zenith_factor, LimitedQuantity.IMAGE_QUALITY
-    value = None if psf is None else psf.fwhm_arcsec.value * zenith_factor
-    usual = comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
-    if usual is not None and (series := comparison.equally_defocused_series):
-        defocused_fwhm = statistics.median(record.psf.fwhm_arcsec.value for record in series if record.psf)
-        usual = usual.model_copy(update={"value": math.log(defocused_fwhm), "n": len(series)})
-    baseline = None if usual is None else math.exp(usual.value) * zenith_factor
+    value, usual = None if psf is None else psf.fwhm_arcsec.value * zenith_factor, comparison.expected_fwhm
+    baseline = None if usual is None else usual.value * zenith_factor
     if name in comparison.requirements:
         return _check_configured_limit(comparison, name, value, baseline=baseline)
-    if usual is None or baseline is None or comparison.setup.is_moving_target:
+    if usual is None or baseline is None or comparison.is_motion_declared:
         return None
-    error = 0.0 if psf is None else psf.fwhm_arcsec.error / psf.fwhm_arcsec.value
-    ratio = _clip(math.exp(comparison.thresholds.significance * max(usual.scatter, error)), GOOD_FWHM_RATIO)
-    airmasses = [record.setup.airmass for record in comparison.comparable_exposures_tonight if record.setup.airmass]
-    if comparison.setup.airmass and airmasses:
-        seeing_growth = (comparison.setup.airmass / statistics.median(airmasses)) ** 0.6
-        ratio = min(ratio * max(seeing_growth, 1.0), MAX_GOOD_FWHM_RATIO)
-    bad_ratio = max(BAD_FWHM_RATIO, 1.2 * ratio) * math.exp(error) if psf is None or psf.is_certain else math.inf
-    return make_check(
-        name, value, baseline * ratio, _describe_baseline(usual), baseline=baseline, bad_limit=baseline * bad_ratio
-    )
+    bad_limit = math.inf if comparison.features.has_doubtful_psf else baseline * BAD_FWHM_RATIO
+    limit, source = baseline * MAX_GOOD_FWHM_RATIO, _describe_baseline(usual)
+    return make_check(name, value, limit, source, baseline=baseline, bad_limit=bad_limit, is_learned=True)
 
 
 def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
@@ -143,10 +149,9 @@ def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
     if usual is None or comparison.setup.is_moving_target:
         return None
     error = measured.error if measured else 0.0
-    bad_limit = BAD_ELLIPTICITY + error if psf is None or psf.is_certain else math.inf
-    limit = _clip(usual.value + comparison.thresholds.significance * max(usual.scatter, error), GOOD_ELLIPTICITY)
-    if comparison.features.has_doubtful_psf:
-        limit += error
+    bad_limit = math.inf if comparison.features.has_doubtful_psf else BAD_ELLIPTICITY + error
+    limit = usual.value + comparison.thresholds.significance * max(usual.scatter, error)
+    limit = min(max(limit, GOOD_ELLIPTICITY[0]), GOOD_ELLIPTICITY[1]) + error * comparison.features.has_doubtful_psf
     if defocused_ellipticities := [
         record.psf.ellipticity.value
         for record in comparison.equally_defocused_series
@@ -155,7 +160,9 @@ def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
         # Coma makes defocused stars lopsided, so only the elongation beyond that of the defocused series counts.
         shift = max(statistics.median(defocused_ellipticities) - usual.value, 0.0)
         limit, bad_limit = limit + shift, bad_limit + shift
-    return make_check(name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit)
+    return make_check(
+        name, value, limit, _describe_baseline(usual), baseline=baseline, bad_limit=bad_limit, is_learned=True
+    )
 
 
 def _check_transparency(comparison: BaselineComparison) -> Check | None:
@@ -187,13 +194,9 @@ def _measure_usable_area(comparison: BaselineComparison) -> float | None:
     electronics = comparison.features.electronics
     if not electronics.n_expected:
         return None
-    n_faulty = sum(len(comparison.faulty_amplifiers(fault)) for fault in ("dead", "noisy", "unstable"))
-    lost_fraction = n_faulty / max(electronics.n_amplifiers, 1) + sum(
-        region.unusable for region in comparison.regions.values()
-    )
-    return max(
-        1.0 - (len(electronics.missing) + min(lost_fraction, 1.0) * electronics.n_results) / electronics.n_expected, 0.0
-    )
+    unusable = sum(region.unusable for region in comparison.regions.values())
+    unusable = min(max(unusable, comparison.background_shadow.dark_fraction), 1.0)
+    return max(comparison.working_fraction - unusable * electronics.n_results / electronics.n_expected, 0.0)
 
 
 def list_unmeasured(comparison: BaselineComparison) -> list[NotMeasured]:
@@ -209,13 +212,9 @@ def list_unmeasured(comparison: BaselineComparison) -> list[NotMeasured]:
         unmeasured.append(
             NotMeasured(code=LimitedQuantity.IMAGE_QUALITY, what="FWHM", why=_explain_missing_psf(comparison))
         )
-    if (
-        features.psf is not None
-        and fwhm_limit is None
-        and comparison.long_term_baseline(BaselineQuantity.LOG_FWHM) is None
-    ):
+    if features.psf is not None and fwhm_limit is None and comparison.expected_fwhm is None:
         unmeasured.append(
-            NotMeasured(code="baseline", what="Usual FWHM", why="this telescope has no earlier exposures yet")
+            NotMeasured(code="baseline", what="Usual FWHM", why="this telescope has no other exposures in focus yet")
         )
     transparency_limit = comparison.requirements.get(LimitedQuantity.TRANSPARENCY)
     if comparison.extinction is None and transparency_limit is not None and transparency_limit.limit is not None:
@@ -230,15 +229,19 @@ def list_unmeasured(comparison: BaselineComparison) -> list[NotMeasured]:
 
 def _explain_missing_psf(comparison: BaselineComparison) -> str:
     sources = comparison.features.sources
+    if comparison.features.is_spectrum:
+        return "this is a spectrum or an arc, not a star field"
     if sources is None:
         return (
             "no pipeline has measured stars" if comparison.features.electronics.n_results else "no CCD has a result yet"
         )
-    if max(sources.ring_fraction, sources.trail_fraction) >= MIN_RING_OR_TRAIL_FRACTION:
+    if has_rings(comparison.features) or has_trails(comparison.features):
         return "the sources are not point-like"
-    return (
-        "too few sources are bright, unsaturated and isolated stars" if sources.n_sources else "no stars were detected"
-    )
+    if sources.n_star_like:
+        return f"the image has {pluralize(sources.n_star_like, 'star')}, but none is bright, unsaturated and isolated"
+    if sources.n_sources:
+        return f"the image has {pluralize(sources.n_sources, 'source')}, but none has the shape of a star"
+    return "no stars were detected"
 
 
 def _explain_missing_flux(comparison: BaselineComparison) -> str:
@@ -246,7 +249,3 @@ def _explain_missing_flux(comparison: BaselineComparison) -> str:
     if photometry is not None and level is not None and photometry.dimming_mag.value > level.value:
         return "the comparison with the clear exposures is too uncertain"
     return comparison.features.no_photometry_reason
-
-
-def _clip(value: float, bounds: tuple[float, float]) -> float:
-    return min(max(value, bounds[0]), bounds[1])

@@ -32,6 +32,11 @@ class Requirement(FiniteFrozenModel):
 
     require: LimitedQuantity
     limit: float | None = Field(gt=0, description="None for no requirement.")
+    bad_limit: float | None = Field(
+        default=None,
+        gt=0,
+        description="The value beyond which an exposure is bad; by default a tenth beyond the limit.",
+    )
     min_px: float | None = Field(
         default=None,
         gt=0,
@@ -49,6 +54,23 @@ class Requirement(FiniteFrozenModel):
     programs: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
         default=(), description="Names of programs; * and ? are wildcards."
     )
+    targets: Annotated[tuple[str, ...], ONE_OR_MANY] = Field(
+        default=(), description="Names of targets; * and ? are wildcards."
+    )
+    _is_packaged: bool = PrivateAttr(default=False)
+
+    @field_validator("bad_limit")
+    @classmethod
+    def _validate_bad_limit(cls, bad_limit: float | None, info: ValidationInfo) -> float | None:
+        name, limit = info.data.get("require"), info.data.get("limit")
+        if name is not None and bad_limit is not None and (limit is None or (bad_limit > limit) != name.is_upper):
+            raise ValueError(f"must be {'above' if name.is_upper else 'below'} the limit")
+        return bad_limit
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether it says which loss is acceptable: a site or an exposure has set it, or it removes the requirement."""
+        return self.limit is None or not self._is_packaged
 
     @field_validator("limit")
     @classmethod
@@ -64,6 +86,7 @@ class Requirement(FiniteFrozenModel):
             and (not self.bands or not {purpose.band, purpose.physical_filter}.isdisjoint(self.bands))
             and (not self.image_types or purpose.image_type in self.image_types)
             and (not self.programs or any(fnmatchcase(purpose.program or "", name) for name in self.programs))
+            and (not self.targets or any(fnmatchcase(purpose.target or "", name) for name in self.targets))
         )
 
     def for_pixel_size(self, pixel_arcsec: float) -> "Requirement":
@@ -73,13 +96,13 @@ class Requirement(FiniteFrozenModel):
 
     @property
     def specificity(self) -> tuple[bool, bool, bool, bool]:
-        """The precedence of the entry: program before image type before band before camera."""
-        return bool(self.programs), bool(self.image_types), bool(self.bands), bool(self.cameras)
+        """The precedence of the entry: program or target before image type before band before camera."""
+        return bool(self.programs or self.targets), bool(self.image_types), bool(self.bands), bool(self.cameras)
 
-    def rank(self, index: int, *, is_from_site: bool) -> tuple[int, ...]:
+    def rank(self, index: int) -> tuple[int, ...]:
         """Return the entry's overall precedence. A site's entries precede packaged ones, except for image types."""
         program, image_type, band, camera = self.specificity
-        return program, image_type, is_from_site, band, camera, index
+        return program, image_type, not self._is_packaged, band, camera, index
 
 
 class RequirementContext(FiniteFrozenModel):
@@ -90,6 +113,7 @@ class RequirementContext(FiniteFrozenModel):
     band: str | None = None
     physical_filter: str | None = None
     program: str | None = None
+    target: str | None = None
     pixel_arcsec: float = Field(default=0.0, ge=0, description="Side of a pixel on the sky.")
 
 
@@ -111,7 +135,6 @@ class Requirements(FiniteFrozenModel):
     dark_sky_e_s: dict[CameraName, dict[BandName, Annotated[float, Field(gt=0)]]] = Field(default_factory=dict)
     """Level of a dark sky by camera and band [electron/s per pixel]."""
     thresholds: Thresholds = Thresholds()
-    _n_packaged: int = PrivateAttr(default=0)  # the entries after these come from the site's file
 
     def with_site_requirements(self, site_requirements: "Requirements") -> "Requirements":
         """Merge a site's requirements into these. Its dark skies replace those of the same camera and band."""
@@ -120,9 +143,7 @@ class Requirements(FiniteFrozenModel):
             for camera in self.dark_sky_e_s | site_requirements.dark_sky_e_s
         }
         entries = self.requirements + site_requirements.requirements
-        merged = Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=site_requirements.thresholds)
-        merged._n_packaged = len(self.requirements)
-        return merged
+        return Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=site_requirements.thresholds)
 
     def select_with_limits(
         self, purpose: RequirementContext, *, exposure_limits: Mapping[str, Any] | None = None
@@ -146,7 +167,7 @@ class Requirements(FiniteFrozenModel):
         """
         best: dict[LimitedQuantity, tuple[Any, Requirement]] = {}
         for index, entry in enumerate(self.requirements):
-            rank = entry.rank(index, is_from_site=index >= self._n_packaged)
+            rank = entry.rank(index)
             if entry.applies_to(purpose) and (entry.require not in best or rank > best[entry.require][0]):
                 best[entry.require] = (rank, entry)
         chosen = {name: entry.for_pixel_size(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
@@ -193,7 +214,10 @@ def _read(path: Path) -> Requirements:
 def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa: ARG001 - part of the cache key
     document = read_yaml(path, field="requirements", max_bytes=MAX_FILE_BYTES)
     try:
-        return Requirements.model_validate(document, context=FILE_CONTEXT)
+        requirements = Requirements.model_validate(document, context=FILE_CONTEXT)
     except ValidationError as error:
         field, reason = describe_file_error(error, path, Requirements)
         raise ConfigurationError(field or "requirements", f"{path}: {reason}") from error
+    for entry in requirements.requirements:
+        entry._is_packaged = path == PACKAGED_FILE
+    return requirements

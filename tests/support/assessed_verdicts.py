@@ -206,7 +206,7 @@ def assess(case: FaultyExposure, measurements: list[DetectorMeasurements]) -> As
     }
     fatal = FATAL_CAUSES.intersection(case.injected)
     # The limit on the sky follows the moon.
-    limits = {name: entry.limit for name, entry in required.items()}
+    limits = {name: entry.limit for name, entry in required.items() if name in values}
     limits |= {
         LimitedQuantity(check.requirement): check.limit
         for check in verdict.checks

@@ -1,9 +1,10 @@
 # Requirements on a good exposure. The entries of a site's own file (RAPID_REQUIREMENTS) come before these.
 #
-# Among the entries that fit an exposure, the most specific one counts for each requirement (program, then image type,
+# Among the entries that fit an exposure, the most specific one counts for each requirement (program or target, image type,
 # a site's own, band, camera); among equal ones the last. A limit of null means no requirement. A value beyond its limit by at most a
 # tenth makes an exposure usable, a worse one makes it bad. This is ESO's rule for service observations:
 # https://support.eso.org/en-GB/kb/articles/what-is-the-role-of-the-quality-control-grades-in-ob-classification
+# An entry with `bad_limit` says itself where bad begins.
 #
 # If no entry fits, the FWHM and the ellipticity are compared with what is usual for the telescope.
 #
@@ -14,7 +15,14 @@
 #   sky            maximum background relative to a dark sky; with `moon_margin`, the limit is at least this multiple of
 #                  the background that the moon and the airmass predict
 #   usable         minimum usable fraction of the expected focal plane
+#   effective_time minimum effective exposure time, as a fraction of that under the usual conditions
 requirements:
+  - require: effective_time
+    limit: 0.55
+    bad_limit: 0.25
+    reason: An exposure that has lost half of its effective exposure time is not good. The limit allows for errors of a tenth.
+    source: default limit
+
   - require: image_quality
     limit: 1.1
     cameras: [LSSTCam]
@@ -61,6 +69,7 @@ requirements:
   # Out of focus on purpose.
   - {require: image_quality, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: default limit}
   - {require: ellipticity, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its image quality., source: default limit}
+  - {require: effective_time, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its depth., source: default limit}
   - {require: sky, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Bright stars are enough., source: default limit}
 
 # A dark sky at the zenith [electron/s per pixel], by camera and band.

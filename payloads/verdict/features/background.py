@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from payloads.measured import as_finite_float
+from payloads.verdict.features.areas import MIN_USABLE_DEPTH
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup
 from payloads.verdict.sky_model import predict_moon_ratio
@@ -87,4 +88,5 @@ def _measure_structure(rows: Sequence[DetectorLike]) -> BackgroundStructure | No
         excess_e=round(np.maximum(levels - lower_quartile, 0.0).mean(), 2),
         ceiling_e=round(upper_quartile, 2),
         deficit=round(np.maximum(1.0 - levels / upper_quartile, 0.0).mean(), 4),
+        dark_fraction=round(np.mean((levels / upper_quartile) ** 2 < MIN_USABLE_DEPTH), 4),
     )

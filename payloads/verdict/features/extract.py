@@ -11,7 +11,14 @@ from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fw
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
-from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike, finite_median
+from payloads.verdict.features.inputs import (
+    DetectorLike,
+    ReferenceExposure,
+    SummaryLike,
+    finite_median,
+    read_column,
+    read_gain,
+)
 from payloads.verdict.features.models import (
     CATALOGUE_SYSTEM,
     Electronics,
@@ -51,7 +58,7 @@ MIN_BROKEN_FRACTION = 0.5
 def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> ExposureSetup:
     """Return how an exposure was taken."""
     header = StoredMetadata(summary.info)
-    camera = camera_in_mode(camera, header.readout_mode)
+    unbinned_pixel_arcsec, camera = camera.pixel_scale_arcsec, camera_in_mode(camera, header.readout_mode)
     band = find_band(header.band, header.physical_filter)
     zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
     monitor_seeing = header.seeing_arcsec
@@ -71,6 +78,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         program=header.program,
         target=header.object_name,
         is_moving_target=header.is_moving_target,
+        is_deliberately_defocused=header.is_deliberately_defocused,
         ra_deg=header.ra_deg if has_coordinates else None,
         dec_deg=header.dec_deg if has_coordinates else None,
         airmass=header.airmass,
@@ -80,10 +88,13 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         else None,
         focus_position_mm=header.focus_z_mm,
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
+        unbinned_pixel_arcsec=unbinned_pixel_arcsec,
+        gain=read_gain(rows),
         has_pixel_scale=camera.has_pixel_scale,
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,
         corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
+        calib_problem=next((str(text) for row in rows if (text := row.metrics.get("calib_problem"))), None),
         limits={name: limit for name in LimitedQuantity if (limit := as_finite_float(limits.get(name))) is not None},
         header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
     )
@@ -126,6 +137,11 @@ def extract_features(
     camera = camera_in_mode(camera, setup.readout_mode)
     exposure_id = getattr(summary, "exposure", 0)
     electronics = measure_electronics(summary, camera, rows, late_detectors=late_detectors)
+    day_obs = getattr(summary, "day_obs", header.day_obs or 0)
+    if rows and all(row.metrics.get("quality_mode") == "spectrum" for row in rows):
+        return Features(
+            exposure_id=exposure_id, day_obs=day_obs, setup=setup, electronics=electronics, is_spectrum=True
+        )
     psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
         psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
@@ -158,7 +174,7 @@ def extract_features(
         )
     return Features(
         exposure_id=exposure_id,
-        day_obs=getattr(summary, "day_obs", header.day_obs or 0),
+        day_obs=day_obs,
         setup=setup,
         electronics=electronics,
         sources=sources,
@@ -200,7 +216,7 @@ def _measure_regions(
         areas,
         factors,
         camera,
-        faulty=np.where(is_broken, 1.0, faulty_amp_fraction),
+        explained=np.where(is_broken, 1.0, faulty_amp_fraction) + np.nan_to_num(read_column(rows, "margin_fraction")),
         saturated=measure_saturation(rows, camera),
         has_trails_or_doubles=find_trailed_or_doubled_detectors(rows),
     )

@@ -70,6 +70,12 @@ def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     return np.array([math.nan if value is None else value for value in values], dtype=np.float64)
 
 
+def read_gain(rows: Sequence[DetectorLike]) -> float | None:
+    """Return the median gain that was applied to the amplifiers [electron/ADU]; None if it is not recorded."""
+    gains = [amp.get("gain_electron_per_adu") for row in rows for amp in row.amps.values()]
+    return finite_median(np.array(gains, dtype=np.float64)) or None
+
+
 def finite_median(values: Array) -> float | None:
     """Return the median of the finite values; None if there are none."""
     finite = values[np.isfinite(values)]

@@ -7,6 +7,7 @@ measurements only. It never depends on a limit or on the verdict of another expo
 import math
 from datetime import datetime
 from enum import StrEnum
+from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -146,6 +147,7 @@ class BackgroundStructure(StoredRecord):
     excess_e: float = Field(description="Mean excess of the areas' levels above `floor_e`.")
     ceiling_e: float = Field(description="Upper quartile of the areas' levels.")
     deficit: float = Field(description="Mean shortfall of the areas' levels below `ceiling_e`, as a fraction of it.")
+    dark_fraction: float = Field(default=0.0, description="Fraction of the areas that a shadow would make unusable.")
 
 
 class Background(StoredRecord):
@@ -212,10 +214,19 @@ class Electronics(StoredRecord):
     dead: tuple[str, ...] = ()
     noisy: tuple[str, ...] = ()
     unstable: tuple[str, ...] = ()
+    has_swapped_parts: bool = Field(default=False, description="Whether two parts of an image have changed places.")
     silent_fraction: float = Field(default=0.0, description="Fraction of the amplifiers that show no read noise.")
     saturated_fraction: float = Field(
         default=0.0, description="Median over the CCDs of the fraction of saturated pixels."
     )
+
+
+class Units(NamedTuple):
+    """The unbinned pixel scale and the gain of a readout mode, which a user may correct later. None if unknown."""
+
+    pixel_arcsec: float | None = None
+    gain: float | None = None
+    readout_mode: str = ""
 
 
 class ExposureSetup(StoredRecord):
@@ -232,6 +243,7 @@ class ExposureSetup(StoredRecord):
     program: str | None = None
     target: str | None = None
     is_moving_target: bool = False
+    is_deliberately_defocused: bool = False
     ra_deg: float | None = None
     dec_deg: float | None = None
     airmass: float | None = None
@@ -241,10 +253,13 @@ class ExposureSetup(StoredRecord):
     )
     focus_position_mm: float | None = None
     pixel_arcsec: float
+    unbinned_pixel_arcsec: float | None = Field(default=None, description="The scale in the camera definition.")
+    gain: float | None = Field(default=None, description="Median gain that was applied [electron/ADU].")
     has_pixel_scale: bool = Field(default=True, description="If false, all sizes in arcsec are really in pixels.")
     field_arcsec: float = Field(description="The shorter side of the field.")
     has_hexapod: bool = False
     corrections: tuple[str, ...] | None = Field(default=None, description="Kinds of calibs applied; None if unknown.")
+    calib_problem: str | None = Field(default=None, description="A sentence on a calib that made the image worse.")
     limits: dict[str, float] = Field(default={}, description="Limits from the header or the request.")
     header_conflicts: dict[str, str] = Field(default={}, description="Message of each contradiction, by its code.")
 
@@ -257,6 +272,12 @@ class ExposureSetup(StoredRecord):
     def configuration(self) -> tuple[str, str]:
         """The filter and the readout mode, which select the baselines."""
         return self.physical_filter, self.readout_mode
+
+    @property
+    def units(self) -> "Units":
+        """The pixel scale and the gain with which the exposure was measured."""
+        pixel_arcsec = self.unbinned_pixel_arcsec or (None if self.readout_mode else self.pixel_arcsec)
+        return Units(pixel_arcsec, self.gain, self.readout_mode)
 
     def has_similar_exposure_time(self, other: "ExposureSetup", *, max_ratio: float = 2.0) -> bool:
         """Return whether another exposure was about equally long."""
@@ -283,12 +304,18 @@ class Features(StoredRecord):
     day_obs: int = 0
     setup: ExposureSetup
     electronics: Electronics
+    is_spectrum: bool = Field(default=False, description="Whether it is a spectrum or an arc, and not a star field.")
     sources: Sources | None = None
     psf: Psf | None = None
     photometry: Photometry | None = None
     no_photometry_reason: str = ""
     background: Background | None = None
     regions: dict[RegionKind, Region] = {}
+
+    @property
+    def has_wrong_filter(self) -> bool:
+        """Whether the fluxes are those of another filter than the header names."""
+        return self.photometry is not None and self.photometry.same_as_filter is not None
 
     @property
     def has_doubtful_psf(self) -> bool:

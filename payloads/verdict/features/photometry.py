@@ -16,6 +16,7 @@ from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf
 from payloads.verdict.features.reference import MIN_STARS_TO_RECOGNISE, StarComparison
+from payloads.verdict.features.units import convert_features
 from payloads.verdict.sky_model import predict_extinction_mag
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -167,7 +168,7 @@ def _tie_to_reference(
     dimming: Estimate, reference: ReferenceExposure, setup: ExposureSetup, psf: Psf | None
 ) -> Photometry:
     """Return the photometry in the reference's system, without the extinction of a clear sky."""
-    earlier = reference.features
+    earlier = convert_features(reference.features, setup.units)
     reference_photometry = earlier.photometry or Photometry(
         system=earlier.exposure_id or -1, dimming_mag=Estimate(value=0.0)
     )

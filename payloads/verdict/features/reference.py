@@ -17,9 +17,10 @@ from payloads.measured import as_finite_float
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, Array
 from payloads.quantiles import median
-from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure
+from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure, read_gain
 from payloads.verdict.features.models import Estimate
 from payloads.verdict.features.rotated_field import align_rotated
+from payloads.verdict.features.units import find_ratio
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -79,7 +80,10 @@ class _Stars:
     field_deg: Array
 
     @classmethod
-    def from_rows(cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera) -> "_Stars":
+    def from_rows(
+        cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera, *, gain: float | None = None
+    ) -> "_Stars":
+        """Read the stars. With ``gain``, their magnitudes are those that this gain would have given."""
         pointing, tables = _read_pointing(info, camera), [np.zeros((0, 8))]
         for row in rows:
             if row.areas.get("star_x") and row.detector in camera.by_id:
@@ -91,6 +95,7 @@ class _Stars:
                     np.column_stack((np.full(len(x), row.detector), plane, mag, core_mag, error_mag, *field_deg))
                 )
         table = np.concatenate(tables)
+        table[:, 3:5] -= 2.5 * math.log10(find_ratio(gain, read_gain(rows)))
         table = table[np.argsort(table[:, 4], kind="stable")]
         return cls(table[:, 0].astype(np.int64), table[:, 1:3], table[:, 3], table[:, 4], table[:, 5], table[:, 6:])
 
@@ -117,14 +122,15 @@ class StarComparison:
         self.rows, self.reference, self.camera = rows, reference, camera
         self.pointing, self.earlier_pointing = _read_pointing(info, camera), _read_pointing(reference.info, camera)
         self.current_stars = _Stars.from_rows(rows, info, camera)
-        self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera)
+        gain = read_gain(rows)
+        self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera, gain=gain)
         self._exposure_time_s = StoredMetadata(info).exposure_time_s
         self._match_unit_arcsec = max(1.0, camera.pixel_scale_arcsec)
         match = self._match_by_voting() or self._match_without_headers() or self._match_brightest()
         if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
             # The camera may not have rotated: plate-solved and unsolved headers give different angles. Try the same angle.
             self.reference_stars = _Stars.from_rows(
-                reference.rows, reference.info | {"rotator_angle_deg": angle}, camera
+                reference.rows, reference.info | {"rotator_angle_deg": angle}, camera, gain=gain
             )
             match = self._match_by_shift()
         self.expected_positions, reference_indices, current_indices = match or (

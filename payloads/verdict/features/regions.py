@@ -24,7 +24,7 @@ def find_regions(
     factors: AreaFactors,
     camera: Camera,
     *,
-    faulty: Array,
+    explained: Array,
     saturated: Array,
     has_trails_or_doubles: Mask,
 ) -> dict[RegionKind, Region]:
@@ -32,9 +32,9 @@ def find_regions(
 
     Parameters
     ----------
-    faulty, saturated, has_trails_or_doubles : ndarray of shape (n_detectors,)
-        The fraction of a CCD's amplifiers that are faulty, the fraction of its pixels that are saturated, and whether many
-        of its sources are trails or doubles.
+    explained, saturated, has_trails_or_doubles : ndarray of shape (n_detectors,)
+        The fraction of a CCD that is faulty amplifiers or the empty margin of an aligned frame, the fraction that is
+        saturated, and whether many of its sources are trails or doubles.
     """
     is_masked, masked_fraction = factors.good_pixel_fraction < 1.0, 1.0 - factors.good_pixel_fraction.mean(axis=1)
     n_missing = (areas.n_expected - areas.n_found).sum(axis=1)
@@ -47,7 +47,7 @@ def find_regions(
     # Stars at the edge of missing data, a shadow or a glow are measured badly, so these kinds include the adjacent areas.
     pixel_and_sky_kinds: list[tuple[RegionKind | None, Mask]] = [
         (RegionKind.SATURATED, is_masked & (saturated > 0.3 * masked_fraction)[:, None]),
-        (None, is_masked & (faulty > 0.9 * masked_fraction)[:, None]),
+        (None, is_masked & (explained > 0.9 * masked_fraction)[:, None]),
         (RegionKind.EMPTY, is_masked),
         (RegionKind.SHADOW, factors.is_shadow),
         (RegionKind.STREAK, 1.0 - factors.unstreaked_fraction > 1.0 - factors.sky_darkness + is_disturbed),

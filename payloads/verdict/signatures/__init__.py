@@ -1,6 +1,6 @@
 """Tests for the signature (the symptoms) of each cause: one function for each row of `payloads.verdict.causes`.
 
-A function tests only the evidence for its cause. If two causes look alike, ``suppressed_by`` in the table decides.
+A function tests only the evidence for its cause. If two causes look alike, `payloads.verdict.diagnose` decides.
 """
 
 from payloads.verdict.signatures import background, camera, flux, focus, motion, shape, trends

@@ -31,8 +31,10 @@ def find_readout_failure(comparison: BaselineComparison) -> Finding | None:
         return Finding(
             evidence=(make_evidence("Amplifiers without read noise", 100 * noiseless_fraction, unit="%", digits=0),)
         )
+    if features.electronics.has_swapped_parts:
+        return Finding(variant="swapped", evidence=(Evidence(what="Background", value="a seam across the image"),))
     if (fingerprint := _fingerprint(features)) is not None:
-        for record in comparison.comparable_exposures_tonight[-3:]:
+        for record in comparison.select_earlier(comparison.comparable_exposures_tonight)[-3:]:
             if _fingerprint(record) == fingerprint:
                 evidence = Evidence(what="Exposure with identical measurements", value=str(record.exposure_id))
                 return Finding(variant="repeated", evidence=(evidence,))
@@ -105,10 +107,22 @@ def find_header_conflict(comparison: BaselineComparison) -> Finding | None:
     conflicts = comparison.setup.header_conflicts
     if not conflicts:
         return None
-    reported_codes = {code for record in comparison.history.tonight for code in record.setup.header_conflicts}
+    reported_codes = {
+        code
+        for record in comparison.select_earlier(comparison.history.tonight)
+        for code in record.setup.header_conflicts
+    }
     new_messages = [message for code, message in conflicts.items() if code not in reported_codes]
     return Finding(
         values={"details": " ".join(new_messages or conflicts.values()).rstrip(".")},
         evidence=[Evidence(what="Contradiction", value=message) for message in conflicts.values()],
         is_significant=bool(new_messages),
     )
+
+
+@register_signature_test(CauseKind.UNFIT_CALIB)
+def find_unfit_calib(comparison: BaselineComparison) -> Finding | None:
+    """Find a calib that the instrument signature removal has refused, or that leaves the sky negative."""
+    if (problem := comparison.setup.calib_problem) is None:
+        return None
+    return Finding(values={"problem": problem}, evidence=(Evidence(what="Calib", value=problem),))

@@ -6,11 +6,14 @@ from dataclasses import replace
 
 from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import BaselineComparison, has_rings
+from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.effective_time import measure_effective_time
+from payloads.verdict.expected_background import predict_from_exposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_arcsec, format_mag, format_percent
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
+from payloads.verdict.star_shapes import has_rings
 
 THICK_CLOUD_MAG = 0.4
 """Extinction above which the observer is advised to slew to a clearer field."""
@@ -30,12 +33,8 @@ MIN_LOST_STAR_SIGMA = 2.4
 UNMATCHED_STAR_FRACTION = 0.5
 """Stars count as missing from a field that does not match the catalogue if fewer than this fraction of the usual number
 are found."""
-CONDITIONS_TOLERANCE = 0.9
-"""An earlier exposure counts as no deeper if its FWHM and background are at least this fraction of the present ones."""
 MIN_RESULT_FRACTION = 1 / 3
 """Minimum fraction of the CCDs that must have a result before missing stars count."""
-STEADY_SKY_TOLERANCE = 0.04
-"""Maximum relative change of the unshadowed background, for a shadow that is found from the background alone."""
 CLOSED_SKY_RATIO = 0.2
 """Background, relative to a dark sky, below which no sky light arrives."""
 FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
@@ -46,14 +45,6 @@ MAX_FLAT_DETECTIONS = 30
 """Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
 """Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
-
-
-def _measure_uniform_extinction(comparison: BaselineComparison) -> Estimate | None:
-    """Return the extinction of the unaffected part of the field. Regions with a loss are reported as separate causes."""
-    extinction, photometry = comparison.extinction, comparison.features.photometry
-    if extinction is None or photometry is None or comparison.regions.keys() <= {RegionKind.STREAK}:
-        return extinction
-    return Estimate(value=extinction.value + photometry.best_region_mag, error=extinction.error)
 
 
 def _find_dimming(comparison: BaselineComparison, extinction: Estimate | None, *evidence: Evidence) -> Finding | None:
@@ -90,7 +81,7 @@ def _is_patchy(comparison: BaselineComparison) -> bool:
 @register_signature_test(CauseKind.CLOUDS)
 def find_cloud(comparison: BaselineComparison) -> Finding | None:
     """Find that stars are fainter than under a clear sky, evenly across the field."""
-    finding = _find_dimming(comparison, _measure_uniform_extinction(comparison))
+    finding = _find_dimming(comparison, comparison.uniform_extinction)
     if finding is None or finding.size is None or _is_patchy(comparison):
         return None
     return replace(finding, variant="thick" if finding.size.value > THICK_CLOUD_MAG else "thin")
@@ -109,7 +100,7 @@ def find_patchy_cloud(comparison: BaselineComparison) -> Finding | None:
 @register_signature_test(CauseKind.LIGHT_MISSING)
 def find_loss_of_light(comparison: BaselineComparison) -> Finding | None:
     """Find fainter stars with new halos, or with a background that is fainter too. Cloud rarely does either."""
-    extinction, psf = _measure_uniform_extinction(comparison), comparison.features.psf
+    extinction, psf = comparison.uniform_extinction, comparison.features.psf
     if extinction is None or not comparison.is_significant(extinction.value, extinction.error):
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
@@ -136,7 +127,7 @@ def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
     sky, level = comparison.features.background, comparison.clear_sky_dimming_mag
     backgrounds = [
         record.background
-        for record in (*comparison.recent_identical_exposures, *comparison.history.same_field)
+        for record in (*comparison.identical_exposures, *comparison.history.same_field)
         if record.background
         and record.photometry
         and level is not None
@@ -151,49 +142,31 @@ def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
 @register_signature_test(CauseKind.DARK_PART)
 def find_shadow(comparison: BaselineComparison) -> Finding | None:
     """Find a part of the field in which both stars and background are fainter."""
-    region = comparison.regions.get(RegionKind.SHADOW)
-    if region is None:
-        return _find_shadow_between_stars(comparison)
-    return find_region(comparison, RegionKind.SHADOW, "centre" if region.is_central else "edge")
-
-
-def _find_shadow_between_stars(comparison: BaselineComparison) -> Finding | None:
-    """Find that a part of the background has become darker while the rest has stayed as it was minutes ago."""
-    sky = comparison.features.background
-    current_structure = sky.structure if sky and sky.shows_sky else None
-    earlier = [record.background.structure for record in comparison.recent_identical_exposures if record.background]
-    structures = [structure for structure in earlier if structure is not None]
-    change = comparison.background_structure_change
-    if (
-        current_structure is None
-        or len(structures) < MIN_BASELINE_EXPOSURES
-        or change is None
-        or not change.is_darker
-        or comparison.regions
-    ):
-        return None
-    if (
-        abs(current_structure.ceiling_e / statistics.median(item.ceiling_e for item in structures) - 1.0)
-        > STEADY_SKY_TOLERANCE
-    ):
-        return None
-    deficit = current_structure.deficit - statistics.median(item.deficit for item in structures)
-    evidence = make_evidence("Background that is missing", 100 * deficit, unit="%", digits=1)
-    return Finding(variant="background", evidence=(evidence,), loss=1.0 - (1.0 - deficit) ** 2)
+    region, shadow = comparison.regions.get(RegionKind.SHADOW), comparison.background_shadow
+    loss = 1.0 - (1.0 - shadow.deficit) ** 2
+    if region is not None:
+        finding = find_region(comparison, RegionKind.SHADOW, "centre" if region.is_central else "edge")
+        return finding and replace(finding, loss=max(loss, region.loss.value))
+    evidence = (make_evidence("Background that is missing", 100 * shadow.deficit, unit="%", digits=1),)
+    if shadow.dark_fraction:
+        return Finding(
+            variant="edge", values={"percent": format_percent(shadow.dark_fraction)}, evidence=evidence, loss=loss
+        )
+    return Finding(variant="background", evidence=evidence, loss=loss) if loss else None
 
 
 @register_signature_test(CauseKind.STARS_MISSING)
 def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
     sources = comparison.features.sources
+    if _has_lost_most_stars(comparison):
+        return Finding(variant="field", evidence=_make_star_count_evidence(comparison))
     if (
         sources is None
         or sources.is_recognised
         or comparison.extinction is not None
         or _has_too_few_results(comparison)
     ):
-        if _has_lost_most_stars(comparison):
-            return Finding(variant="field", evidence=_make_star_count_evidence(comparison))
         return find_region(comparison, RegionKind.STARLESS, "region", shows_loss=True)
     n_expected = min(sources.n_known, _count_usual_stars(comparison) or 0)
     has_too_few_stars = n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
@@ -207,23 +180,26 @@ def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
 
 
 def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
-    """Return whether most stars of the last exposures are gone, although the others are as bright and as sharp as before."""
-    sources, psf, sky = comparison.features.sources, comparison.features.psf, comparison.features.background
-    extinction = comparison.extinction
-    if sources is None or psf is None or sky is None or extinction is None or comparison.regions:
+    """Return whether most stars of the field are gone, beyond those that the expected and the excused losses hide."""
+    features, sources = comparison.features, comparison.features.sources
+    counts = {
+        record.exposure_id: -record.sources.n_star_like
+        / record.electronics.n_results
+        * min(record.background.noise_e / math.sqrt(expected.variance), 1.0)
+        for record in comparison.identical_exposures
+        if record.sources
+        and record.psf
+        and record.background
+        and record.background.noise_e
+        and record.electronics.n_results
+        if (expected := predict_from_exposure(features, record))
+    }
+    is_same_field = bool(sources and sources.is_recognised) or features.setup.ra_deg is not None
+    if sources is None or features.psf is None or not is_same_field or len(counts) < MIN_BASELINE_EXPOSURES:
         return False
-    if comparison.is_significant(extinction.value, extinction.error):
-        return False
-    counts = [
-        record.sources.n_star_like / record.electronics.n_results
-        for record in comparison.recent_identical_exposures
-        if record.sources and record.psf and record.background and record.electronics.n_results
-        if record.psf.fwhm_arcsec.value >= CONDITIONS_TOLERANCE * psf.fwhm_arcsec.value
-        if record.background.level_e >= CONDITIONS_TOLERANCE * sky.level_e
-    ]
-    if len(counts) < MIN_BASELINE_EXPOSURES:
-        return False
-    n_expected = statistics.median(counts) * comparison.features.electronics.n_results
+    # The number of stars grows roughly with the square root of the effective exposure time.
+    n_per_ccd = -comparison.find_best_lasting(counts) * math.sqrt(measure_effective_time(comparison)[1])
+    n_expected = n_per_ccd * features.electronics.n_results
     return sources.n_star_like < min(
         LOST_STAR_FRACTION * n_expected, n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
     )
@@ -279,7 +255,11 @@ def _count_usual_stars(comparison: BaselineComparison) -> float | None:
 
 def _is_starless(features: Features) -> bool:
     sources = features.sources
-    return sources is not None and sources.n_stars < max(1.0, features.electronics.n_results / 10)
+    return (
+        sources is not None
+        and sources.n_stars < max(1.0, features.electronics.n_results / 10)
+        and not has_rings(features)
+    )
 
 
 def _has_too_few_results(comparison: BaselineComparison) -> bool:
@@ -318,7 +298,7 @@ def _make_star_count_evidence(comparison: BaselineComparison) -> list[Evidence]:
 
 def _is_level_of_night_sky(comparison: BaselineComparison, level_e: float) -> bool:
     """Return whether the last exposure with stars, of a similar length, had about this background."""
-    for record in reversed(comparison.comparable_exposures_tonight):
+    for record in reversed(comparison.select_earlier(comparison.comparable_exposures_tonight)):
         if record.psf and record.background and comparison.setup.has_similar_exposure_time(record.setup):
             return level_e < MAX_NIGHT_SKY_RATIO * record.background.level_e
     return False
@@ -330,7 +310,7 @@ def find_flat(comparison: BaselineComparison) -> Finding | None:
     sky, sources = comparison.features.background, comparison.features.sources
     if sky is None or sources is None or sources.n_stars or _count_usual_stars(comparison) or sources.n_known:
         return None
-    if max(sources.ring_fraction, sources.trail_fraction) > 0 or sky.level_e < FLAT_LEVEL_E:
+    if max(sources.ring_fraction, sources.trail_fraction, sources.displaced_fraction) > 0 or sky.level_e < FLAT_LEVEL_E:
         return None
     if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _has_too_few_results(comparison):
         return None
@@ -350,7 +330,7 @@ def find_closed_cover(comparison: BaselineComparison) -> Finding | None:
     )
     if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
         return None
-    if has_rings(comparison.features):
+    if comparison.working_fraction < 0.5:
         return None
     is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
     return Finding(evidence=_make_star_count_evidence(comparison)) if is_dark else None

@@ -5,17 +5,12 @@ import statistics
 from dataclasses import replace
 from operator import attrgetter
 
-from payloads.verdict.baselines import (
-    MIN_BASELINE_EXPOSURES,
-    BaselineQuantity,
-    learn_long_term_baseline,
-    learn_series_baseline,
-    select_comparable,
-)
+from payloads.verdict.baselines import MAX_GOOD_FWHM_RATIO, BaselineQuantity, learn_series_baseline
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import BaselineComparison, Deviation, has_rings
+from payloads.verdict.comparison import BaselineComparison, Deviation
+from payloads.verdict.effective_time import measure_time_factors
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
-from payloads.verdict.features.models import Estimate, Psf, RegionKind
+from payloads.verdict.features.models import Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Evidence
@@ -26,6 +21,7 @@ from payloads.verdict.signatures.blur_measures import (
     measure_fwhm_growth,
 )
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
+from payloads.verdict.star_shapes import has_flat_tops, has_rings, is_out_of_focus, read_round_kurtosis, read_star_size
 
 MAX_HEXAPOD_MOVE_UM = 300.0
 """Maximum move of the hexapod that is advised. Beyond it, a sweep finds the focus in steps."""
@@ -34,10 +30,6 @@ MIN_EXPLAINED_GROWTH = 0.3
 
 The fit attributes a part of any round blur to defocus.
 """
-MAX_USUAL_FWHM_RATIO = 1.3
-"""Maximum FWHM, relative to the usual one, up to which disc-shaped or ring-shaped stars count as normal."""
-MAX_ROUND_MOTION = 0.17
-"""Stars count as round if image motion contributes at most this fraction of FWHM². That is an axis ratio of 1.2."""
 MIN_SWEEP_LOSS = 0.3
 """Loss of effective exposure time above which a focus sweep is worth its time."""
 MAX_TILT_FRACTION = 0.5
@@ -48,8 +40,6 @@ SERIES_ERROR_FRACTION = 0.3
 """Fraction of the kurtosis error that remains between exposures of one field, because they measure the same stars."""
 KURTOSIS_SEEING_ERROR = 0.12
 """Change of the kurtosis that the seeing can cause, per unit change of the log FWHM. Its sign depends on the telescope."""
-MAX_FLAT_KURTOSIS, MIN_FLAT_FWHM_PX = 1.93, 6.0
-"""Kurtosis below which stars of at least this FWHM are out of focus, whatever the telescope. Seeing gives more than 2."""
 FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKind.EMPTY, RegionKind.SATURATED})
 
 
@@ -58,8 +48,12 @@ def find_defocus(comparison: BaselineComparison) -> Finding | None:
     """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
-    tests = (_find_fitted_defocus, _find_rings, _find_new_defocus, _find_flat_tops)
-    return next(filter(None, (test(comparison) for test in tests)), None)
+    rings, flat_tops, fitted = _find_rings(comparison), _find_flat_tops(comparison), _find_fitted_defocus(comparison)
+    if fitted is not None:
+        return fitted
+    if (rings or flat_tops) and comparison.equally_defocused_series:
+        return _describe_size(comparison, variant="steady")
+    return rings or flat_tops or _find_new_defocus(comparison)
 
 
 def _find_fitted_defocus(comparison: BaselineComparison) -> Finding | None:
@@ -87,40 +81,29 @@ def _find_fitted_defocus(comparison: BaselineComparison) -> Finding | None:
 
 
 def _find_rings(comparison: BaselineComparison) -> Finding | None:
-    sources = comparison.features.sources
-    if sources is None or not has_rings(comparison.features) or sources.ring_diameter_arcsec is None:
-        return None
     budget = comparison.budget
     is_tilted = budget is not None and budget.fraction(budget.tilt) > MAX_TILT_FRACTION
-    if is_tilted or _has_usual_size(comparison):
+    if not has_rings(comparison.features) or is_tilted or _has_usual_size(comparison):
         return None
-    return _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="rings")
+    return _describe_size(comparison, variant="rings")
 
 
 def _has_usual_size(comparison: BaselineComparison) -> bool:
-    """Return whether the FWHM is close to the smaller of tonight's lower quartile and the long-term baseline.
-
-    Some telescopes always have flat-topped stars, which must not be reported as rings. Tonight's exposures with rings are
-    left out of both, so that a defocus does not become usual by lasting.
-    """
-    features, history = comparison.features, comparison.history
-    without_rings = [record for record in history.tonight if not has_rings(record)]
-    usual = learn_long_term_baseline(BaselineQuantity.LOG_FWHM, features, replace(history, tonight=without_rings))
-    if features.psf is None or usual is None:
-        return False
-    comparable = select_comparable(without_rings, comparison.setup.configuration)
-    widths = sorted(record.psf.fwhm_arcsec.value for record in comparable if record.psf)
-    lower_quartile = widths[len(widths) // 4] if len(widths) >= MIN_BASELINE_EXPOSURES else math.inf
-    return features.psf.fwhm_arcsec.value < MAX_USUAL_FWHM_RATIO * min(lower_quartile, math.exp(usual.value))
+    """Return whether the FWHM is close to that of exposures in focus. Some telescopes often have flat-topped stars."""
+    psf, usual = comparison.features.psf, comparison.long_term_baseline(BaselineQuantity.LOG_FWHM)
+    return bool(psf and usual and psf.fwhm_arcsec.value < MAX_GOOD_FWHM_RATIO * math.exp(usual.value))
 
 
-def _describe_rings(fraction: float, diameter_arcsec: float, *, variant: str) -> Finding:
+def _describe_size(comparison: BaselineComparison, *, variant: str) -> Finding | None:
+    size, sources = read_star_size(comparison.features), comparison.features.sources
+    if size is None or sources is None:
+        return None
     return Finding(
         variant=variant,
-        values={"diameter": format_arcsec(diameter_arcsec)},
+        values={"diameter": format_arcsec(size)},
         evidence=(
-            make_evidence("Bright sources that are discs or rings", 100 * fraction, unit="%", digits=0),
-            make_evidence("Their diameter", diameter_arcsec, unit="″", digits=1),
+            make_evidence("Bright sources that are discs or rings", 100 * sources.ring_fraction, unit="%", digits=0),
+            make_evidence("Their diameter", size, unit="″", digits=1),
         ),
     )
 
@@ -167,14 +150,15 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
 def _find_flat_tops(comparison: BaselineComparison) -> Finding | None:
     """Find round stars that are flatter than seeing can make them, unless their FWHM is usual or a limit decides on it."""
     psf = comparison.features.psf
-    if psf is None or (kurtosis := _read_round_kurtosis(psf)) is None or psf.fwhm_px < MIN_FLAT_FWHM_PX:
+    if psf is None or (kurtosis := psf.kurtosis) is None or not has_flat_tops(comparison.features):
         return None
-    if kurtosis.value + kurtosis.error > MAX_FLAT_KURTOSIS or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
-        return None
-    if _has_usual_size(comparison):
+    if LimitedQuantity.IMAGE_QUALITY in comparison.requirements or _has_usual_size(comparison):
         return None
     evidence = make_evidence("Kurtosis of the PSF", kurtosis.value, kurtosis.error)
-    return Finding(variant="flat", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(evidence,))
+    loss = 1.0 - measure_time_factors(comparison).blur or None
+    return Finding(
+        variant="flat", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(evidence,), loss=loss
+    )
 
 
 def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation | None:
@@ -182,14 +166,14 @@ def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation |
 
     Exposures of one field have the same stars and the same background, so their kurtosis scatters less.
     """
-    kurtosis = _read_round_kurtosis(psf)
+    kurtosis = read_round_kurtosis(psf)
     if kurtosis is None:
         return None
     deviations = [comparison.deviation(BaselineQuantity.KURTOSIS, error=kurtosis.error)]
     series = [
         (record.psf.fwhm_arcsec.value, earlier.value)
         for record in comparison.recent_identical_exposures
-        if record.psf and (earlier := _read_round_kurtosis(record.psf))
+        if record.psf and (earlier := read_round_kurtosis(record.psf))
     ]
     if len(series) >= MIN_SERIES_LENGTH:
         fwhms, values = zip(*series, strict=True)
@@ -199,13 +183,6 @@ def _measure_flattening(comparison: BaselineComparison, psf: Psf) -> Deviation |
         error = math.hypot(scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
         deviations.append(comparison.compare(kurtosis.value, baseline, error=error, is_from_series=True))
     return min(filter(None, deviations), key=attrgetter("sigma"), default=None)
-
-
-def _read_round_kurtosis(psf: Psf) -> Estimate | None:
-    """Return the kurtosis of round stars, unless a fit of the optics has already used it. Trails have flat tops too."""
-    budget = psf.budget
-    is_usable = budget and not budget.is_fitted and budget.fraction(budget.motion) <= MAX_ROUND_MOTION
-    return psf.kurtosis if is_usable and psf.is_certain else None
 
 
 def _estimate_loss_from_kurtosis(kurtosis: float, usual: float) -> float:
@@ -219,7 +196,10 @@ def _estimate_loss_from_kurtosis(kurtosis: float, usual: float) -> float:
 
 def _has_focuser_moved(comparison: BaselineComparison) -> bool:
     """Return whether a manual focuser has left its recent position. An automatic one always moves, and is ignored."""
-    positions = [record.setup.focus_position_mm for record in comparison.comparable_exposures_tonight[-10:]]
+    positions = [
+        record.setup.focus_position_mm
+        for record in comparison.select_earlier(comparison.comparable_exposures_tonight)[-10:]
+    ]
     usual_position, setup = statistics.mode(positions) if positions else None, comparison.setup
     is_manual = (
         not setup.has_hexapod and usual_position is not None and 2 * positions.count(usual_position) > len(positions)
@@ -229,11 +209,6 @@ def _has_focuser_moved(comparison: BaselineComparison) -> bool:
 
 @register_signature_test(CauseKind.DELIBERATE_DEFOCUS)
 def find_deliberate_defocus(comparison: BaselineComparison) -> Finding | None:
-    """Find a series of exposures of one target that have all been equally defocused."""
-    sources = comparison.features.sources
-    if sources is None or sources.ring_diameter_arcsec is None or not comparison.equally_defocused_series:
-        return None
-    limit = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
-    if limit is not None and limit.limit is not None and limit.limit < sources.ring_diameter_arcsec / 2:
-        return None  # The site wants sharper stars than these.
-    return _describe_rings(sources.ring_fraction, sources.ring_diameter_arcsec, variant="steady")
+    """Find a defocus that the header, the site's limit on the FWHM or an observer has declared."""
+    is_declared = is_out_of_focus(comparison.features) and comparison.is_defocus_declared
+    return _describe_size(comparison, variant="steady") if is_declared and not comparison.setup.is_defocused else None

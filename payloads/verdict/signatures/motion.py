@@ -5,27 +5,22 @@ from dataclasses import replace
 
 from payloads.verdict.baselines import BaselineQuantity, select_comparable
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.comparison import MIN_RING_OR_TRAIL_FRACTION, BaselineComparison
+from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import MotionSource
-from payloads.verdict.features.psf import N_SOURCES_FOR_DOUBLES
 from payloads.verdict.formatting import axis_ratio, format_arcsec, format_percent
-from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
 )
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
+from payloads.verdict.star_shapes import has_doubles, has_trails, measure_displaced_fraction
 
-MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
-"""Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
 MIN_DISPLACED_FRACTION, MIN_DISPLACED_FRACTION_WITHOUT_PSF = 0.2, 0.1
-"""Minimum fraction of the starlight in tails or secondary images, and the minimum if that leaves no star to measure."""
-MIN_DISPLACED_FWHM = 2.5
-"""Distance of displaced light, in units of a measured FWHM, below which the ellipticity describes it."""
+"""Fraction of the starlight in tails or secondary images that is a failure, and the fraction if no star is left to measure."""
 
 
 def _find_trails(comparison: BaselineComparison) -> Finding | None:
     sources = comparison.features.sources
-    if sources is None or sources.trail_fraction < MIN_RING_OR_TRAIL_FRACTION or sources.trail_length_arcsec is None:
+    if sources is None or not has_trails(comparison.features) or sources.trail_length_arcsec is None:
         return None
     return Finding(
         variant="trails",
@@ -40,14 +35,17 @@ def _find_trails(comparison: BaselineComparison) -> Finding | None:
 def _find_smear(comparison: BaselineComparison) -> Finding | None:
     """Find tails or secondary images that all stars have in common, and that no other measurement describes."""
     sources, psf = comparison.features.sources, comparison.features.psf
-    if sources is None or (distance := sources.displaced_distance_arcsec) is None or find_double_stars(comparison):
+    fraction = measure_displaced_fraction(comparison.features)
+    if sources is None or (distance := sources.displaced_distance_arcsec) is None or has_doubles(comparison.features):
         return None
-    fraction, fwhm = sources.displaced_fraction, psf.fwhm_arcsec.value if psf and psf.is_certain else 0.0
-    min_fraction = MIN_DISPLACED_FRACTION if fwhm else MIN_DISPLACED_FRACTION_WITHOUT_PSF
-    if fraction < min_fraction or distance < MIN_DISPLACED_FWHM * fwhm:
+    is_failure = fraction >= (MIN_DISPLACED_FRACTION if psf and psf.is_certain else MIN_DISPLACED_FRACTION_WITHOUT_PSF)
+    loss = 1.0 - (1.0 - fraction) ** 2
+    if fraction < MIN_DISPLACED_FRACTION_WITHOUT_PSF:
         return None
     return Finding(
-        variant="smeared",
+        variant="smeared" if is_failure else "tails",
+        loss=None if is_failure else loss,
+        is_significant=is_failure,
         values={"percent": format_percent(fraction), "distance": format_arcsec(distance)},
         evidence=(
             make_evidence("Starlight in tails or secondary images", 100 * fraction, unit="%", digits=0),
@@ -73,16 +71,11 @@ def _find_motion(comparison: BaselineComparison, source: MotionSource) -> Findin
 @register_signature_test(CauseKind.MOVING_TARGET)
 def find_moving_target(comparison: BaselineComparison) -> Finding | None:
     """Find trailed stars where the header says that the telescope follows a moving target, or no shape is required."""
-    ellipticity_requirement = comparison.requirements.get(LimitedQuantity.ELLIPTICITY)
-    if not comparison.setup.is_moving_target and (
-        ellipticity_requirement is None
-        or ellipticity_requirement.limit is not None
-        or not ellipticity_requirement.programs
-    ):
+    if not comparison.is_motion_declared:
         return None
     if (trails := _find_trails(comparison)) is not None:
         return trails
-    if (smear := _find_smear(comparison)) is not None:
+    if (smear := _find_smear(comparison)) is not None and smear.is_significant:
         return Finding(values={"length": smear.values["distance"]}, evidence=smear.evidence)
     motion = _find_motion(comparison, comparison.budget.motion_source) if comparison.budget else None
     if motion is None or not motion.is_significant or motion.size is None:
@@ -95,7 +88,8 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
 @register_signature_test(CauseKind.TRACKING)
 def find_tracking_error(comparison: BaselineComparison) -> Finding | None:
     """Find long trails, smeared stars, or an elongation that telemetry shows to be a drift."""
-    return _find_trails(comparison) or _find_smear(comparison) or _find_motion(comparison, MotionSource.DRIFT)
+    findings = (_find_trails(comparison), _find_smear(comparison), _find_motion(comparison, MotionSource.DRIFT))
+    return max(filter(None, findings), key=lambda finding: finding.is_significant, default=None)
 
 
 @register_signature_test(CauseKind.WIND_SHAKE)
@@ -111,7 +105,8 @@ def find_elongation(comparison: BaselineComparison) -> Finding | None:
     deviation = comparison.deviation(BaselineQuantity.MOTION)
     if finding is None or deviation is None:
         return finding
-    previous_exposures = select_comparable(comparison.history.tonight, None)[-2:]  # The filter does not move the mount.
+    # The filter does not move the mount.
+    previous_exposures = select_comparable(comparison.select_earlier(comparison.history.tonight), None)[-2:]
     previous_motions = [BaselineQuantity.MOTION.value.read(record) or 0.0 for record in previous_exposures]
     is_persistent = (
         len(previous_motions) == 2 and min(previous_motions) > deviation.baseline.value + deviation.excess / 2
@@ -126,10 +121,7 @@ def find_elongation(comparison: BaselineComparison) -> Finding | None:
 def find_double_stars(comparison: BaselineComparison) -> Finding | None:
     """Find that most stars have a companion at the same distance and direction."""
     sources = comparison.features.sources
-    if sources is None or sources.double_distance_arcsec is None:
-        return None
-    n_per_ccd = min(sources.n_sources / max(comparison.features.electronics.n_results, 1), N_SOURCES_FOR_DOUBLES)
-    if sources.double_fraction <= min(MIN_DOUBLE_FRACTION + CHANCE_DOUBLES / max(n_per_ccd, 1.0), 0.5):
+    if sources is None or sources.double_distance_arcsec is None or not has_doubles(comparison.features):
         return None
     evidence = make_evidence("Sources with the same companion", 100 * sources.double_fraction, unit="%", digits=0)
     return Finding(values={"distance": format_arcsec(sources.double_distance_arcsec)}, evidence=(evidence,))

@@ -22,8 +22,6 @@ MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
 EXTREME_FWHMS = ((6.0, 12.0), (12.0, 6.0))
 """Pairs of a FWHM in arcsec and in pixels. One above both values of a pair is unusual for any telescope."""
-MAX_USUAL_EXTREME_RATIO = 1.25
-"""If even the night's sharpest exposures have such a FWHM, the growth over them above which it is reported again."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
@@ -48,7 +46,10 @@ def find_seeing(comparison: BaselineComparison) -> Finding | None:
     Seeing is not a fault, so it is reported only if it explains a missed limit, or would miss one by itself.
     """
     budget, setup = comparison.budget, comparison.setup
-    if budget is None or not (budget.is_fitted or is_seeing_confirmed(comparison)):
+    growth = measure_fwhm_growth(comparison)
+    # A fit takes any round blur for seeing. A sudden one is doubtful, unless the fit has also found a defocus.
+    is_sudden = bool(growth and growth.is_significant and growth.excess > 0 and budget and budget.focus is None)
+    if budget is None or not ((budget.is_fitted and not is_sudden) or is_seeing_confirmed(comparison)):
         return None
     usual, fwhm_requirement = (
         comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER),
@@ -72,21 +73,14 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
-def _is_very_wide(psf: Psf) -> bool:
-    return any(psf.fwhm_arcsec.value > arcsec and psf.fwhm_px > px for arcsec, px in EXTREME_FWHMS)
-
-
 def _is_extreme(comparison: BaselineComparison, psf: Psf) -> bool:
-    """Return whether the FWHM is unusual for any telescope, and there is no ordinary baseline to judge it by."""
-    if not _is_very_wide(psf) or LimitedQuantity.IMAGE_QUALITY in comparison.requirements:
-        return False
-    if comparison.long_term_baseline(BaselineQuantity.LOG_FWHM) is None:
-        return True
-    earlier = [record.psf for record in comparison.comparable_exposures_tonight if record.psf and record.psf.is_certain]
-    if not earlier:
-        return False
-    sharpest = sorted(earlier, key=lambda item: item.fwhm_arcsec.value)[len(earlier) // 10]
-    return _is_very_wide(sharpest) and psf.fwhm_arcsec.value > MAX_USUAL_EXTREME_RATIO * sharpest.fwhm_arcsec.value
+    """Return whether the FWHM is unusual for any telescope, and neither a limit nor an earlier night says that it is not."""
+    usual = comparison.expected_fwhm
+    ratio = min(usual.value / psf.fwhm_arcsec.value, 1.0) if usual else 1.0
+    is_very_wide = any(
+        ratio * psf.fwhm_arcsec.value > arcsec and ratio * psf.fwhm_px > px for arcsec, px in EXTREME_FWHMS
+    )
+    return is_very_wide and not (LimitedQuantity.IMAGE_QUALITY in comparison.requirements or comparison.history.nights)
 
 
 def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding | None:
@@ -95,16 +89,21 @@ def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding |
     if psf is None or budget is None or is_seeing_confirmed(comparison):
         return None
     fwhm = make_evidence("FWHM", psf.fwhm_arcsec.value, psf.fwhm_arcsec.error, "″")
-    has_grown = growth is not None and growth.excess > 0 and growth.is_significant
-    if not has_grown and not budget.is_fitted and _is_extreme(comparison, psf):
+    if not budget.is_fitted and _is_extreme(comparison, psf):
         return Finding(variant="extreme", values={"fwhm": format_arcsec(psf.fwhm_arcsec.value)}, evidence=(fwhm,))
-    if growth is not None and growth.excess > 0 and (growth.is_significant or not budget.is_fitted):
-        return make_growth_finding(comparison, growth, fwhm)
+    grown = make_growth_finding(comparison, growth, fwhm) if growth is not None and growth.excess > 0 else None
+    if grown is not None and grown.is_significant:
+        return grown
     if budget.is_fitted:
         unexplained = (budget.undiagnosed_fwhm**2 - budget.remainder.value**2) / budget.total**2
         is_large = unexplained > MAX_UNEXPLAINED_FRACTION
         return Finding(variant="limit", evidence=(fwhm,), loss=unexplained) if is_large else None
+    # A whole night of wide stars shows no growth, and only the earlier nights or a limit reveal its loss.
     fwhm_requirement = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
     fwhm_limit = (fwhm_requirement.limit or math.inf) / comparison.setup.zenith_factor if fwhm_requirement else math.inf
-    loss = max(1.0 - (TYPICAL_FRACTION_OF_LIMIT * fwhm_limit / budget.remainder.value) ** 2, 0.0)
+    usual = comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER)
+    expected = min(TYPICAL_FRACTION_OF_LIMIT * fwhm_limit, math.exp(usual.value) if usual else math.inf)
+    loss = max(budget.remainder.value**2 - expected**2, 0.0) / budget.total**2
+    if grown is not None:
+        return replace(grown, loss=max(loss, grown.loss or 0.0))
     return Finding(variant="limit", evidence=(fwhm,), loss=loss, is_significant=False) if loss else None

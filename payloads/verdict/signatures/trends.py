@@ -2,11 +2,12 @@
 
 import math
 import statistics
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 import numpy as np
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, BaselineQuantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, MAX_GOOD_FWHM_RATIO, BaselineQuantity
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import CATALOGUE_SYSTEM
@@ -14,8 +15,6 @@ from payloads.verdict.formatting import format_mag, format_percent
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 
 MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME = 12, timedelta(hours=1)
-MIN_DRIFT_RATIO = 1.35
-"""Minimum growth of the FWHM that is reported as a drift."""
 MIN_DRIFT_TO_SCATTER = 5.0
 """Minimum growth in units of the scatter about the trend. It is above 3, because seeing is correlated over time."""
 N_NIGHTS, MIN_THROUGHPUT_DRIFT_MAG = 5, 0.1
@@ -28,28 +27,39 @@ def find_focus_drift(comparison: BaselineComparison) -> Finding | None:
     budget, now = comparison.budget, comparison.setup.begin
     if budget is None or budget.is_fitted or now is None:
         return None  # The fit of the optics measures the focus directly.
-    sweeps = [record.exposure_id for record in comparison.history.tonight if record.setup.is_defocused]
+    sweeps = [
+        record.exposure_id
+        for record in comparison.select_earlier(comparison.history.tonight)
+        if record.setup.is_defocused
+    ]
     points = [
         (record.setup.begin, delivered, zenith)
-        for record in (*comparison.comparable_exposures_tonight, comparison.features)
+        for record in (*comparison.select_earlier(comparison.comparable_exposures_tonight), comparison.features)
         if record.setup.begin is not None
         and record.exposure_id > max(sweeps, default=-1)
         and (delivered := BaselineQuantity.LOG_REMAINDER.value.read(record)) is not None
         and (zenith := BaselineQuantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
     ]
-    if len(points) < MIN_DRIFT_EXPOSURES or now - points[0][0] < MIN_DRIFT_TIME:
+    if (drift := _measure_drift(points)) is None or points[-1][0] != now:
         return None
-    hours = np.array([(point[0] - now) / timedelta(hours=1) for point in points])
-    # The FWHM of a setting target grows with the airmass, so the growth must show both as delivered and at the zenith.
-    growth, scatter = min(_fit_trend(hours, np.array([point[index] for point in points])) for index in (1, 2))
-    if growth < max(math.log(MIN_DRIFT_RATIO), MIN_DRIFT_TO_SCATTER * scatter):
-        return None
-    ratio = math.exp(growth)
+    ratio, scatter = drift
     return Finding(
+        variant="night" if _measure_drift(points[:-1]) is None else "known",  # The action is given once.
         values={"growth": format_percent(ratio - 1.0), "since": f"{points[0][0]:%H:%M} UTC"},
         evidence=(make_evidence("FWHM relative to the start of the series", ratio, ratio * scatter),),
         loss=1.0 - 1.0 / ratio**2,
     )
+
+
+def _measure_drift(points: Sequence[tuple[datetime, float, float]]) -> tuple[float, float] | None:
+    """Return the growth factor and the scatter of the log FWHM, as delivered and at the zenith; None without a drift."""
+    if len(points) < MIN_DRIFT_EXPOSURES or points[-1][0] - points[0][0] < MIN_DRIFT_TIME:
+        return None
+    hours = np.array([(point[0] - points[-1][0]) / timedelta(hours=1) for point in points])
+    # The FWHM of a setting target grows with the airmass, so the growth must show both as delivered and at the zenith.
+    growth, scatter = min(_fit_trend(hours, np.array([point[index] for point in points])) for index in (1, 2))
+    is_drift = growth >= max(math.log(MAX_GOOD_FWHM_RATIO), MIN_DRIFT_TO_SCATTER * scatter)
+    return (math.exp(growth), scatter) if is_drift else None
 
 
 def _fit_trend(hours: np.ndarray, values: np.ndarray) -> tuple[float, float]:
@@ -73,7 +83,7 @@ def find_throughput_drift(comparison: BaselineComparison) -> Finding | None:
     if (
         photometry is None
         or photometry.system != CATALOGUE_SYSTEM
-        or any(record.photometry for record in comparison.comparable_exposures_tonight)
+        or any(record.photometry for record in comparison.select_earlier(comparison.comparable_exposures_tonight))
     ):
         return None
     levels = [

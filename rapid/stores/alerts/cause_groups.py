@@ -7,16 +7,7 @@ The diagnosis of successive exposures moves between related causes: thickening c
 from payloads.verdict.models import Cause, CauseKind
 from payloads.verdict.verdict import Verdict
 
-CAUSE_KINDS_BY_GROUP = {
-    "transparency": "clouds patchy_clouds no_stars light_missing dark_part stars_missing cover_closed",
-    "image_quality": "atmosphere blur focus focus_drift deliberate_defocus tilt aberrations",
-    "tracking": "tracking wind_shake motion moving_target double_stars",
-    "sky_background": "moon twilight stray_light bright_sky overexposed",
-    "camera": "dead_amps noisy_amps unstable_bias excess_noise read_out_failed missing_detectors",
-}
-"""The kinds of causes in each group. A kind that is not listed is a group of its own."""
-
-_GROUP_BY_KIND = {kind: group for group, kinds in CAUSE_KINDS_BY_GROUP.items() for kind in kinds.split()}
+_GROUP_BY_KIND = {kind.value: kind.spec.group.value for kind in CauseKind if kind.spec.group}
 
 MIN_SECOND_CAUSE_LOSS = 0.3
 """Minimum fraction of the effective exposure time that a second cause must lose to be major next to dead amplifiers.

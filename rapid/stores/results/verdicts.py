@@ -6,8 +6,11 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from operator import attrgetter
 from pathlib import Path
+
+import structlog
 
 from payloads.verdict.baselines import select_comparable
 from payloads.verdict.decide import add_cause_start_time
@@ -23,6 +26,8 @@ from rapid.definitions.exposure.times import tai_to_utc
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.store import ResultsStore
+
+log = structlog.get_logger()
 
 N_NEARBY_SUMMARIES = 12
 """Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
@@ -87,7 +92,7 @@ def judge_summary(
                 for name, value in other.metrics.items()
                 if name.startswith(AUXILIARY_PREFIXES)
             },
-            references=_find_references(summary, setup, tonight, results),
+            references=_find_references(summary, setup, tonight, results, store),
             other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
             late_detectors=_find_late_detectors(summary, earlier),
         )
@@ -135,17 +140,37 @@ def judge_with_new_history(
 def judge_stored_night(
     results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None
 ) -> Iterator[tuple[ExposureSummary, Verdict]]:
-    """Judge a night again from its stored features, oldest first; yield each summary with its new verdict.
+    """Judge a night with hindsight, oldest first; yield each summary with its new verdict.
 
     No pixels are read and nothing is stored. Exposures without features, such as calibrations, are left out.
     """
+    summaries = reversed(results.summaries(camera, day_obs=day_obs, limit=None))
+    for summary, verdict in judge_with_hindsight(summaries, results, requirements=requirements):
+        if verdict is not None:
+            yield summary, verdict
+
+
+def judge_with_hindsight(
+    summaries: Iterable[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
+) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
+    """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None."""
     store, loaded_requirements = FeatureStore(results.engine), load_requirements(requirements)
-    for summary in reversed(results.summaries(camera, day_obs=day_obs, limit=None)):
+    previous: Verdict | None = None
+    previous_begin: datetime | None = None
+    for summary in summaries:
+        verdict = None
         if (features := store.get(summary)) is not None:
-            yield (
-                summary,
-                judge_features(features, store.history(summary, features, store.tonight(summary)), loaded_requirements),
-            )
+            tonight = store.tonight(summary, with_hindsight=True)
+            history = store.history(summary, features, tonight, with_hindsight=True)
+            try:
+                verdict = judge_features(features, history, loaded_requirements)
+            except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.
+                log.exception("An exposure could not be judged with hindsight", exposure_id=summary.exposure)
+                yield summary, None
+                continue
+            verdict = add_cause_start_time(verdict, features.setup.begin, previous, previous_begin)
+            previous, previous_begin = verdict, features.setup.begin
+        yield summary, verdict
 
 
 def _read_star_focus(features: Features) -> dict[str, float]:
@@ -176,7 +201,11 @@ def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary
 
 
 def _find_references(
-    summary: ExposureSummary, setup: ExposureSetup, tonight: Sequence[Features], results: ResultsStore
+    summary: ExposureSummary,
+    setup: ExposureSetup,
+    tonight: Sequence[Features],
+    results: ResultsStore,
+    store: FeatureStore,
 ) -> Iterator[ReferenceExposure]:
     """Yield up to four earlier exposures of the field, as photometric references.
 
@@ -192,10 +221,11 @@ def _find_references(
     ]
     candidates = [
         (earlier_features, earlier_features.photometry.system)
-        for earlier_features in (*FeatureStore(results.engine).deepest_of_field(summary, setup), *same_target)
+        for earlier_features in (*store.deepest_of_field(summary, setup), *same_target)
         if earlier_features.photometry is not None
         and earlier_features.photometry.system != CATALOGUE_SYSTEM
         and earlier_features.sources is not None
+        and not earlier_features.has_wrong_filter
     ]
 
     def rank(earlier_features: Features) -> tuple[bool, bool, bool, float]:
@@ -230,7 +260,7 @@ def _find_same_sky_in_other_filter(
     Such a pair suggests that the filter did not move.
     """
     sky_level_e = summary.metrics.get("sky_level_e_median")
-    for earlier_features in reversed(tonight[-3:]):
+    for earlier_features in reversed(select_comparable(tonight, None)[-3:]):
         other_setup, sky = earlier_features.setup, earlier_features.background
         if not (setup.wavelength_nm and other_setup.wavelength_nm and sky and isinstance(sky_level_e, float)):
             continue

@@ -29,7 +29,7 @@ FAULTS = {
     "dome": (Change("dim", left, 0.17), "bad", "on the left", "dark_part.edge"),
     "ice": (Change("dim", lambda u, v: np.hypot(u, v) < 0.6, 0.3), "bad", "in the centre", "dark_part.centre"),
     "sticking shutter": (Change("dim", lambda u, v: (u + 1) / 2 + 0 * v, 0.3), "bad", "on the right", "dark_part.edge"),
-    "frost": (Change("veil", everywhere, 0.65), "bad", "are not found", "stars_missing.region"),
+    "frost": (Change("veil", everywhere, 0.65), "bad", "are not found", "stars_missing.field"),
     "satellite": (Change("glow", line, 3.0), "good", "satellite", "streaks.streak"),
     "ghost": (Change("glow", disc, 0.8), "good", "at the top right", "stray_light.new"),
     "cloud": (Change("cloud", everywhere, 0.3), "bad", "1.3 mag", "clouds.thick"),
@@ -82,4 +82,4 @@ def test_defocus_is_reported_beside_another_fault(telescope, conditions, causes,
     rows = telescope.sky.measure(what.exposure.model_copy(update=conditions | {"causes": causes}))
     verdict = judge_changed_exposure(what, replace(telescope.take(what), rows=rows)).verdict
     assert {cause.kind for cause in verdict.causes_to_correct} == {"focus", *also}, verdict.text
-    assert verdict.advice
+    assert next(cause.advice for cause in verdict.causes if cause.kind == "focus") in verdict.text

@@ -1,11 +1,13 @@
 """Without limits, an exposure is judged against what is usual for its telescope."""
 
 import math
+from dataclasses import replace
 
 import numpy as np
 import pytest
 
-from payloads.verdict.judge import judge_records
+from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.judge import judge_features, judge_records
 from payloads.verdict.requirements import load_requirements
 from tests.support.features import judge_last, make_features, reported
 
@@ -55,9 +57,11 @@ def test_an_obvious_fault_is_reported_in_the_first_exposure(fields, judgement, k
 
 @pytest.mark.slow("judges long series of exposures")
 @pytest.mark.parametrize("step", [0.05, 0.1])
-def test_wandering_seeing_is_hardly_ever_reported(step):
+def test_wandering_seeing_is_hardly_ever_reported_unless_it_costs_half_of_the_exposure_time(step):
     verdicts = [verdict for seed in range(3) for verdict in judge_records(make_random_walk_series(70, step, seed))]
-    assert sum(bool(verdict.reason) for verdict in verdicts) < 0.02 * len(verdicts)
+    assert sum(verdict.judgement == "good" and bool(verdict.reason) for verdict in verdicts) < 0.02 * len(verdicts)
+    assert sum(verdict.judgement == "usable" for verdict in verdicts) <= (0.08 if step > 0.05 else 0.0) * len(verdicts)
+    assert not any(verdict.judgement == "bad" for verdict in verdicts)
 
 
 @pytest.mark.parametrize(
@@ -76,7 +80,10 @@ def test_wandering_seeing_is_hardly_ever_reported(step):
         pytest.param({"sky": 1300.0, "setup": {"ra_deg": 90.0}}, "good", [], id="a brighter field"),
         pytest.param({"noise": 42.0}, "good", ["excess_noise"], id="stripes"),
         pytest.param({"noise": 500.0}, "bad", ["excess_noise"], id="a warm sensor"),
-        pytest.param({"noise": 45.0, "sources": {"n_sources": 900}}, "good", [], id="crowding"),
+        pytest.param({"noise": 55.0}, "usable", ["excess_noise"], id="two thirds lost to noise"),
+        pytest.param({"sky": 8100.0}, "bad", ["bright_sky"], id="a sky nine times as bright"),
+        pytest.param({"noise": 55.0, "setup": {"ra_deg": 90.0}}, "good", [], id="a crowded field"),
+        pytest.param({"fwhm": 3.1, "dimming": 0.2}, "usable", ["blur", "clouds"], id="two losses that add up"),
         pytest.param(
             {"fwhm": None, "dimming": None, "sources": {"n_stars": 0, "n_sources": 0}},
             "bad",
@@ -100,10 +107,15 @@ def test_baselines_are_kept_across_nights_and_apart_by_filter():
     blue = {"physical_filter": "U"}
     earlier = [
         *make_steady_series(),
-        *(make_features(20 + index, fwhm=5.0, system=2, setup=blue) for index in range(6)),
+        *(make_features(20 + index, fwhm=3.3, system=2, setup=blue) for index in range(6)),
     ]
-    assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0)]).judgement == "bad"
-    assert judge_last([*earlier, make_features(0, night=1, fwhm=5.0, system=2, setup=blue)]).is_plain
+    assert judge_last([*earlier, make_features(0, night=1, fwhm=3.5)]).judgement == "usable"
+    assert judge_last([*earlier, make_features(0, night=1, fwhm=3.5, system=2, setup=blue)]).is_plain
+
+
+def test_a_filter_that_has_never_been_in_focus_has_no_usual_fwhm_of_its_own():
+    blurred = [make_features(12 + index, fwhm=5.0, system=2, setup={"physical_filter": "U"}) for index in range(30)]
+    assert judge_last([*make_steady_series(), *blurred]).main_cause == "blur"
 
 
 def test_bad_exposures_still_give_the_clear_level():
@@ -143,15 +155,33 @@ def test_elongation_gets_an_unconditional_action_only_if_it_persists(filters):
     assert [verdict.causes[0].variant for verdict in verdicts[-3:]] == ["once", "once", "persistent"]
 
 
-def test_a_steadily_defocused_series_becomes_deliberate_but_a_lost_focus_does_not():
-    defocused = [
-        make_features(12 + index, fwhm=9.0, sources=RING_FEATURES, setup={"ra_deg": 90.0}, system=2)
-        for index in range(5)
+def make_defocused_series(**setup):
+    return [
+        make_features(
+            12 + index, fwhm=9.0, sources=RING_FEATURES, setup={"ra_deg": 90.0, "target": "WASP-12"} | setup, system=2
+        )
+        for index in range(30)
     ]
-    verdict = judge_last([*make_steady_series(), *defocused])
-    assert (verdict.judgement, reported(verdict), verdict.advice) == ("good", ["deliberate_defocus"], "")
-    lost = [make_features(12 + index, fwhm=9.0, sources=RING_FEATURES) for index in range(5)]
-    assert judge_last([*make_steady_series(), *lost]).main_cause == "focus"
+
+
+def test_a_steady_defocus_is_usable_and_asks_but_a_lost_focus_stays_bad():
+    verdict = judge_last([*make_steady_series(), *make_defocused_series()])
+    assert (verdict.judgement, reported(verdict)) == ("usable", ["focus"])
+    assert verdict.advice.startswith("Is it deliberate?")
+    lost = judge_last([*make_steady_series(), *make_defocused_series(ra_deg=60.0)])
+    assert (lost.judgement, lost.main_cause) == ("bad", "focus")
+
+
+def test_a_defocus_is_deliberate_if_the_header_the_settings_or_an_observer_says_so(tmp_path):
+    sharp, (accepted, *others, last) = make_steady_series(), make_defocused_series()
+    limits = "requirements: [{require: image_quality, limit: null, targets: [WASP-*], reason: r, source: s}]"
+    history = ExposureHistory.from_records([*sharp, *others], last)
+    for verdict in (
+        judge_last([*sharp, make_defocused_series(is_deliberately_defocused=True)[0]]),
+        judge_last([*sharp, accepted], load_site_requirements(tmp_path, limits)),
+        judge_features(last, replace(history, accepted=[accepted])),
+    ):
+        assert (verdict.judgement, reported(verdict), verdict.advice) == ("good", ["deliberate_defocus"], "")
 
 
 def test_trails_are_expected_for_a_moving_target(tmp_path):
@@ -178,6 +208,7 @@ def test_a_slow_widening_is_reported_as_a_drift():
     verdicts = list(judge_records(records))
     assert reported(verdicts[-1]) == ["focus_drift"]
     assert not any(verdict.reason for verdict in verdicts[:30])
+    assert 0 < sum("next break" in verdict.advice for verdict in verdicts) <= 2
 
 
 def test_a_slight_widening_after_a_refocusing_is_not_extrapolated_to_the_start_of_the_night():
@@ -308,7 +339,7 @@ def test_a_flatter_profile_in_the_worst_seeing_of_a_series_is_no_defocus():
 
 
 @pytest.mark.parametrize(
-    ("fwhms", "kinds"), [((2.0, 2.05, 3.4), ["blur"]), ((2.5, 2.9, 3.4), [])], ids=["jump", "drift"]
+    ("fwhms", "kinds"), [((2.0, 2.0, 2.95), ["blur"]), ((2.5, 2.7, 2.95), [])], ids=["jump", "drift"]
 )
 def test_a_jump_of_the_fwhm_is_reported_in_a_night_whose_seeing_varies_as_much(fwhms, kinds):
     night = [
@@ -358,7 +389,7 @@ def test_rings_that_a_tilted_camera_explains_are_not_called_defocus(tilt, kind):
 
 
 def test_a_defocus_after_a_spell_of_good_seeing_is_reported_although_the_fwhm_is_usual_for_the_night():
-    night = [make_features(index, fwhm=3.0 + 0.1 * (index % 3), setup={"ra_deg": 90.0}) for index in range(20)]
+    night = [make_features(index, fwhm=2.6 + 0.25 * (index % 3), setup={"ra_deg": 90.0}) for index in range(20)]
     series = [make_features(20 + index, fwhm=2.0 + 0.02 * index) for index in range(6)]
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9)])) == []
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9, kurtosis=2.0)])) == ["focus"]
@@ -437,7 +468,7 @@ def test_the_less_lit_part_of_a_flooded_field_is_no_shadow(floor_e, ceiling_e, k
     last = make_features(12, sky=(floor_e + ceiling_e) / 2, background=uneven, regions=shadow)
     verdict = judge_last([*make_steady_series(background=even), last])
     assert reported(verdict) == kinds
-    assert verdict.judgement.value == ("usable" if kinds == ["bright_sky"] else "good")
+    assert verdict.judgement.value == ("bad" if kinds == ["bright_sky"] else "good")
 
 
 def test_ordinary_seeing_of_a_finely_sampled_telescope_is_no_extreme_width():
@@ -449,7 +480,7 @@ def test_ordinary_seeing_of_a_finely_sampled_telescope_is_no_extreme_width():
 def test_a_sites_limit_on_the_sky_decides_whether_a_sudden_light_matters(tmp_path, limit):
     text = f"requirements: [{{require: sky, limit: {limit}, reason: Bright targets., source: the site}}]"
     records = [*make_steady_series(), make_features(12, sky=4500.0)]
-    assert judge_last(records).judgement.value == "usable"
+    assert judge_last(records).judgement.value == "bad"
     assert judge_last(records, load_site_requirements(tmp_path, text)).judgement.value == "good"
 
 

@@ -5,7 +5,7 @@ from string import Formatter
 
 import pytest
 
-from payloads.verdict.causes import CauseKind
+from payloads.verdict.causes import CauseKind, Role
 from payloads.verdict.signatures import SIGNATURE_TESTS
 
 DANGEROUS_ADVICE_PATTERN = re.compile(
@@ -20,10 +20,8 @@ def test_every_cause_of_a_sky_exposure_has_a_function():
 
 
 @pytest.mark.parametrize("kind", CauseKind)
-def test_a_cause_is_suppressed_only_by_other_causes_that_it_does_not_suppress(kind):
-    for name in kind.spec.suppressed_by:
-        assert name in MESSAGES or name in set(CauseKind)
-        assert kind.value not in CauseKind(name.partition(".")[0]).spec.suppressed_by
+def test_a_cause_that_gives_way_within_its_group_has_a_group(kind):
+    assert kind.spec.group is not None or kind.spec.role not in {Role.GENERAL, Role.DECLARED}
 
 
 @pytest.mark.parametrize("name", MESSAGES)

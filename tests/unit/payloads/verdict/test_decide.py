@@ -46,7 +46,8 @@ def test_the_worst_requirement_decides(values, judgement):
 def test_the_largest_loss_is_the_main_cause_even_if_only_a_smaller_one_is_actionable():
     motion = make_cause("motion", 0.2, text="Elongated stars", advice="Check guiding.")
     verdict = decide(motion, make_cause("clouds", 0.96, text="Cloud"), ellipticity=0.3, transparency=0.2)
-    assert verdict.text == "Bad. Cloud. Transparency 20 % (limit 75 %). Action: Check guiding. Also: Elongated stars."
+    assert verdict.text == "Bad. Cloud. Transparency 20 % (limit 75 %). Also: Elongated stars. Check guiding."
+    assert not verdict.advice
 
 
 def test_a_cause_that_explains_the_grade_ranks_above_a_larger_one_that_does_not():

@@ -2,18 +2,21 @@
 
 import asyncio
 import json
+from datetime import UTC, datetime
 
+import numpy as np
 import pytest
 from typer.testing import CliRunner
 
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.judge import judge_features
 from rapid.cli import app
-from rapid.gather.late_exposures import LaterVerdictUpdater
+from rapid.gather.late_exposures import LaterVerdictUpdater, recompute_following_verdicts
+from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.products.store import open_products
 from rapid.stores.results import features as stored
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
+from rapid.stores.results.verdicts import judge_stored_night, judge_summary
 from tests.support.features import make_features
 from tests.support.records import make_summary
 from tests.support.waiting import TIMEOUT_S
@@ -108,3 +111,51 @@ def test_a_night_is_judged_again_with_other_limits_and_nothing_is_stored(results
         ("good", "good"),
         ("good", "bad"),
     ]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_with_hindsight_the_order_of_processing_does_not_matter(tmp_path, seed):
+    rng = np.random.default_rng(seed)
+    losses_mag = [0.7, *rng.choice([0.0, 0.0, 0.2, 1.0], 5), 0.0]
+    texts = []
+    for order in (range(len(losses_mag)), rng.permutation(len(losses_mag))):
+        results = open_results(str(tmp_path / f"results{len(texts)}.sqlite"))
+        for index in order:
+            summary, result = make_summary_and_result(int(index) + 1, loss_mag=losses_mag[index])
+            add_result_and_judge(results, summary, result)
+            list(recompute_following_verdicts(summary, results, open_products(str(tmp_path / "products"))))
+        night = list(judge_stored_night(results, "LATISS", summary.day_obs))
+        results.close()
+        texts.append([verdict.text for _, verdict in night])
+        first_summary, first_verdict = night[0]
+        assert (first_summary.verdict.word, first_verdict.main_cause) == ("Good (cloud not checked)", "clouds")
+    assert texts[0] == texts[1]
+
+
+def test_excluded_exposures_leave_the_baselines_of_this_night_and_of_earlier_ones(results):
+    sharp = [make_features(index, fwhm=1.0, dimming=-0.8) for index in range(4)]
+    ordinary = [make_features(4 + index) for index in range(4)]
+    tonight, next_night = make_features(8), make_features(0, night=1)
+    summary = store_features(stored.FeatureStore(results.engine), [*sharp, *ordinary])
+
+    def judge(features):
+        store = stored.FeatureStore(results.engine)
+        summary = make_summary(features.exposure_id % 100_000, day_obs=features.day_obs)
+        return judge_features(features, store.history(summary, features, store.tonight(summary)))
+
+    assert [judge(features).judgement for features in (tonight, next_night)] == ["bad", "bad"]
+    ids = [features.exposure_id for features in sharp]
+    BadExposureStore(results.engine).exclude(
+        summary.camera, ids, reason="wrong filter", author="a", now=datetime.now(UTC)
+    )
+    assert [judge(features).text for features in (tonight, next_night)] == ["Good.", "Good."]
+
+
+def test_a_corrected_gain_is_no_cloud(results):
+    for seq_num, gain in ((1, 1.0), (2, 1.0), (3, 0.5), (4, 0.5)):
+        summary, result = make_summary_and_result(seq_num, loss_mag=-2.5 * np.log10(gain))
+        add_result_and_judge(
+            results, summary, result.model_copy(update={"amps": {"C00": {"gain_electron_per_adu": gain}}})
+        )
+        assert not summary.verdict.reason
+    assert not summary.verdict.unchecked

@@ -66,8 +66,12 @@ def test_flat_tops_suggest_defocus(shape, expected):
     assert summarise(make_features(0, **shape)) == expected
 
 
-def test_flat_tops_that_are_usual_for_the_telescope_are_not_reported():
-    assert summarise(*(make_features(index, fwhm=5.0, kurtosis=1.85) for index in range(6))) == ("good", [])
+def test_flat_tops_are_usual_only_if_the_stars_are_no_wider_than_without_them():
+    flat = [make_features(6 + index, fwhm=5.0, kurtosis=1.85) for index in range(6)]
+    assert summarise(*flat) == ("usable", ["focus.steady"])
+    assert summarise(
+        *(make_features(index, fwhm=4.8, kurtosis=1.95 - 0.1 * (index % 2)) for index in range(6)), *flat
+    ) == ("good", [])
 
 
 def test_a_very_wide_second_exposure_does_not_excuse_a_wider_third():

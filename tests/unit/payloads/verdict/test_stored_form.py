@@ -44,11 +44,3 @@ def verdict():
 def test_a_new_verdict_is_read_back_from_both_forms(verdict):
     assert Verdict.model_validate(verdict.to_stored()) == verdict
     assert Verdict.model_validate_json(verdict.model_dump_json()) == verdict
-
-
-def test_the_previous_release_sees_that_a_verdict_is_provisional_and_may_reorder_it(verdict):
-    stored = verdict.to_stored()
-    assert stored["not_measured"][0]["what"] == "CCDs still to come"
-    assert "excess_noise" not in {cause["kind"] for cause in stored["causes"]}
-    reordered = Verdict.model_validate(stored | {name: stored[name][::-1] for name in ("causes", "checks")})
-    assert (reordered.causes, reordered.checks) == (verdict.causes[::-1], verdict.checks[::-1])

@@ -1,0 +1,129 @@
+"""Predict the background that an exposure may have without a fault, from the other exposures of the night.
+
+Every other exposure gives a prediction, with allowances for all that may raise the background legitimately: the moon, the
+airmass, a longer exposure, another field, and slow changes of the sky.
+"""
+
+import math
+import statistics
+from bisect import bisect
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from typing import NamedTuple
+
+from payloads.verdict.features.models import Background, Features, RegionKind
+
+MOON_EXPONENT = 1.5
+"""Power of the predicted growth of moonlight that is allowed, because haze scatters more of it than the model has."""
+HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON = 1.15, 3.0
+"""Factor by which airglow and light pollution may grow in an hour, and the factor if the moon's position is unknown."""
+OTHER_FIELD_RATIO = 3.0
+"""Factor by which another field may raise the background and its variance, through faint nebulae or a town's light."""
+MIN_NOISE_E = 3.0
+"""Minimum true noise of a pixel [electron]. It limits how much variance a rise of the level adds, whatever the gain is."""
+N_END_EXPOSURES = 5
+"""Number of exposures at an end of a series that show its state before a lasting fault, or after it."""
+
+
+class ExpectedBackground(NamedTuple):
+    """The highest background that is no fault.
+
+    Attributes
+    ----------
+    level_e, variance
+        The level and the variance of a pixel.
+    variance_at_level
+        The variance that the exposure's own level explains.
+    """
+
+    level_e: float
+    variance: float
+    variance_at_level: float
+
+
+def find_best_lasting(values: Mapping[int, float], exposure_id: int) -> float:
+    """Return the usual value of a quantity that faults raise, however long they last.
+
+    It is the lowest of four medians: of the whole series, of its start, of its end, and of the values before the exposure.
+
+    Parameters
+    ----------
+    values
+        The values by exposure id, oldest first.
+
+    Examples
+    --------
+    >>> find_best_lasting(dict(enumerate([1.0, 1.1, 1.2, *[9.0] * 50])), 60)
+    1.2
+    """
+    series = list(values.values())
+    starts = (0, bisect(list(values), exposure_id) - N_END_EXPOSURES, len(series) - N_END_EXPOSURES)
+    return min(map(statistics.median_high, (series, *(series[max(start, 0) :][:N_END_EXPOSURES] for start in starts))))
+
+
+def predict_variance_at_level(sky: Background, other: Background) -> float:
+    """Return the largest variance that the level of a background explains, given another one of the same camera."""
+    variance, rise = (other.noise_e or 0.0) ** 2, max(sky.level_e - other.level_e, 0.0)
+    # Errors of the flat grow with the square of the level.
+    scaled = variance * (1.0 + rise / other.level_e) ** 2 if other.shows_sky else 0.0
+    # A variance below the level shows that the gain is wrong, or that the level includes the bias.
+    slope = math.sqrt(variance) / MIN_NOISE_E if variance < 0.8 * other.level_e else 1.0
+    return max(scaled, variance + rise * slope)
+
+
+def predict_background(features: Features, others: Sequence[Features]) -> ExpectedBackground | None:
+    """Return the background that an exposure may have; None if no other exposure has a measured one.
+
+    Parameters
+    ----------
+    others
+        Exposures of the same night, filter, readout mode and calibs, oldest first.
+    """
+    same_field, other_fields = {}, {}
+    for record in others:
+        if (prediction := predict_from_exposure(features, record)) is None:
+            continue
+        if features.setup.has_same_pointing(record.setup):
+            same_field[record.exposure_id] = prediction
+        elif RegionKind.GLOW not in features.regions:  # An extended target can raise the background by any factor.
+            crowding = _find_growth(*(item.sources and item.sources.n_star_like for item in (features, record)))
+            other_fields[record.exposure_id] = ExpectedBackground(
+                *(OTHER_FIELD_RATIO * crowding * value for value in prediction)
+            )
+    predictions = [
+        [
+            find_best_lasting(dict(zip(series, column, strict=True)), features.exposure_id)
+            for column in zip(*series.values(), strict=True)
+        ]
+        for series in (same_field, other_fields)
+        if series
+    ]
+    return ExpectedBackground(*map(min, zip(*predictions, strict=True))) if predictions else None
+
+
+def predict_from_exposure(features: Features, other: Features) -> ExpectedBackground | None:
+    """Return the background that another exposure of the same field predicts; None if either has no measured noise."""
+    sky, other_sky, setup, other_setup = features.background, other.background, features.setup, other.setup
+    if not (sky and other_sky and sky.noise_e and other_sky.noise_e):
+        return None
+    longer = _find_growth(setup.exposure_time_s, other_setup.exposure_time_s)
+    hours = abs(setup.begin - other_setup.begin) / timedelta(hours=1) if setup.begin and other_setup.begin else 1.0
+    hourly = HOURLY_SKY_GROWTH if sky.moon_ratio and other_sky.moon_ratio else HOURLY_GROWTH_WITHOUT_MOON
+    brighter = (
+        _find_growth(sky.moon_ratio, other_sky.moon_ratio) ** MOON_EXPONENT
+        * _find_growth(setup.airmass, other_setup.airmass)
+        * hourly ** min(hours, 24.0)
+    )
+    # Warm pixels add a variance that grows with the square of the time. Faint stars add more if they are sharper.
+    widths = (record.psf.fwhm_arcsec.value if record.psf else None for record in (other, features))
+    noisier = (longer * _find_growth(*widths)) ** 2
+    at_level = noisier * predict_variance_at_level(sky, other_sky)
+    return ExpectedBackground(
+        level_e=longer * brighter * max(other_sky.level_e, other_sky.noise_e),
+        variance=min(noisier * brighter * other_sky.noise_e**2, at_level),
+        variance_at_level=at_level,
+    )
+
+
+def _find_growth(value: float | None, other: float | None) -> float:
+    return max(value / other, 1.0) if value and other else 1.0
