@@ -2,13 +2,13 @@
 
 The calibration exposures are processed first, so that every sky exposure gets the calibs that `rapid up` would
 eventually apply to it. Jobs run in parallel. Summaries are made one at a time and in time order, because a verdict
-depends on the exposures before it.
+depends on the exposures before it. When a night is complete, its exposures are judged again with hindsight.
 """
 
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from itertools import groupby, product
 from pathlib import Path
@@ -43,6 +43,7 @@ from rapid.system.settings import RoleSettings
 from rapid.system.standalone.batches import JobOutcomes, JobPool, make_gather_job
 from rapid.system.standalone.calib_notes import CalibNotes
 from rapid.system.standalone.exposures import FileExposure, FileProblem
+from rapid.system.standalone.hindsight import HindsightReporter
 from rapid.worker.messages import ChildSettings
 
 CALIBRATION_ORDER = (ImageType.BIAS, ImageType.DARK, ImageType.FLAT, ImageType.SPOT)
@@ -134,12 +135,15 @@ async def judge_exposures(
             results, products, steps=steps, requirements=check_requirements(settings), draws_mosaics=False
         )
         pool = JobPool(child_settings, results, n_processes=n_processes)
+        hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
+        callbacks = replace(callbacks, on_verdict=hindsight.add)
         try:
             await _CameraProcessor(camera, results, pool, summary_maker, callbacks).run(
                 exposures, builds_calibs=settings.build_calibs
             )
         finally:
             await pool.close()
+            hindsight.finish_night()
 
 
 class _CameraProcessor:
