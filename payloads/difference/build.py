@@ -18,8 +18,9 @@ from payloads.difference.planes import BinnedPlanes, choose_bin_factor, prepare_
 from payloads.difference.store import TemplateStore
 from payloads.difference.template_file import Template, block_mean, encode_template
 from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import MASK_PLANES
-from payloads.quality.measure import SIGMA_TO_FWHM, measure_quality
+from payloads.quality.measure import measure_quality
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError

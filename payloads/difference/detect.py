@@ -7,6 +7,8 @@ import numpy as np
 import sep
 from numpy.typing import NDArray
 
+from payloads.gaussian import SIGMA_TO_FWHM
+
 SEP_PIXEL_STACK_SIZE = 2_000_000
 """Size of sep's buffer for pixels above threshold, used only if the default of 300000 overflows. Every call allocates
 the buffer, which takes 40 ms at this size.
@@ -162,7 +164,7 @@ def detect_difference_sources(
         shapes[:, 0],
         shapes[:, 1],
         shapes[:, 2],
-        _flag_dipoles(x, y, height, 2.355 * sigma_px),
+        _flag_dipoles(x, y, height, SIGMA_TO_FWHM * sigma_px),
     ), is_complete
 
 

@@ -35,11 +35,11 @@ from payloads.difference.store import TemplateStore
 from payloads.difference.subtract import DifferenceImage, StarList, subtract_template
 from payloads.difference.template_file import Template
 from payloads.difference.tiles import Tile, tiles_around
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.keep.payload import make_header_cards
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
 from payloads.quality.calibrate import FIELD_RADIUS_DEG
-from payloads.quality.measure import SIGMA_TO_FWHM
 from payloads.quality.photometry import MAG_PER_LN
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError, PayloadError, StoreError

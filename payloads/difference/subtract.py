@@ -21,7 +21,8 @@ from payloads.difference.match import (
     truncation_radius,
 )
 from payloads.difference.planes import FILL_RADIUS_PX, BinnedPlanes
-from payloads.quality.measure import SIGMA_TO_FWHM, robust_scatter
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.quality.measure import robust_scatter
 from payloads.quality.stars import measure_moments
 
 MAX_BAD_WEIGHT = 0.1

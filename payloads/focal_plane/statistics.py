@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import Metric, as_finite_float
 
 
@@ -35,7 +36,7 @@ def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str
     for name, samples in sorted(values.items()):
         median = _median(sorted(samples))
         summary[f"{name}_median"] = median
-        summary[f"{name}_scatter"] = 1.4826 * _median(sorted([abs(value - median) for value in samples]))
+        summary[f"{name}_scatter"] = MAD_TO_SIGMA * _median(sorted([abs(value - median) for value in samples]))
         if len(samples) < len(results):
             summary[f"n_detectors_{name}"] = len(samples)
     for name in ("n_stars", "n_saturated_px"):

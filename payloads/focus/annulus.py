@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.kernel import kernel
 
 N_SECTORS = 36
@@ -124,7 +125,7 @@ def _fit_edge(
             return None
         coefficients, *_ = np.linalg.lstsq(terms[keep], radius[keep], rcond=None)
         residual = radius - terms @ coefficients
-        rms = max(1.4826 * float(np.median(np.abs(residual[keep]))), 0.02)
+        rms = max(MAD_TO_SIGMA * float(np.median(np.abs(residual[keep]))), 0.02)
         inliers = np.isfinite(residual) & (np.abs(np.nan_to_num(residual, nan=np.inf)) < 4.0 * rms)
         if (inliers == keep).all():
             break

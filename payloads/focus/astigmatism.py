@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from payloads.focus.sweep import MIN_POINTS_WITH_SCATTER
+from payloads.gaussian import SIGMA_TO_FWHM
 from rapid.errors import PayloadError
 
 
@@ -56,7 +57,7 @@ def fit_astigmatism(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, e1: ArrayLike, e2: 
     for e in ellipticities:
         # sigma^2 = det(I)^(1/2) = (trace / 2) sqrt(1 - e^2)
         ellipticity_squared = np.minimum(ellipticities[0][good] ** 2 + ellipticities[1][good] ** 2, 0.99)
-        trace = 2.0 * fwhm[good] ** 2 / (8.0 * math.log(2.0)) / np.sqrt(1.0 - ellipticity_squared)
+        trace = 2.0 * fwhm[good] ** 2 / SIGMA_TO_FWHM**2 / np.sqrt(1.0 - ellipticity_squared)
         moment = e[good] * trace
         slope, at_origin = inverse_normal_matrix @ terms.T @ moment
         residual_variance = float(((moment - terms @ (slope, at_origin)) ** 2).sum()) / (n - 2)

@@ -19,6 +19,7 @@ from payloads.focus.defocus import beam_slope, defocus_from_diameter_um
 from payloads.focus.defocus import (
     focus_offset_um as focus_offset_um,  # re-exported for code that imports it from this module
 )
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
 from payloads.quality.mode import commanded_defocus_um
@@ -246,7 +247,7 @@ def donut_metrics(measured: Donuts) -> dict[str, Metric]:
     defocus_um = sign * float(np.median([donut.defocus_um for donut in donuts]))
     metrics |= {
         "donut_diameter_px": float(np.median(diameters)),
-        "donut_diameter_scatter_px": 1.4826 * float(np.median(np.abs(diameters - np.median(diameters)))),
+        "donut_diameter_scatter_px": MAD_TO_SIGMA * float(np.median(np.abs(diameters - np.median(diameters)))),
         "donut_inner_diameter_px": float(np.median(inner)) if inner else None,
         "donut_e1": float(np.median([donut.annulus.e1 for donut in donuts])),
         "donut_e2": float(np.median([donut.annulus.e2 for donut in donuts])),

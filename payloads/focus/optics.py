@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from payloads.focus import zernike
 from payloads.focus.pupil_mesh import join_triangles
+from payloads.gaussian import SIGMA_TO_FWHM
 from rapid.errors import PayloadError
 
 R_OUTER_M = 4.18
@@ -181,7 +182,7 @@ def fwhm_per_um(j: int) -> float:
     inside = (np.hypot(u, v) <= R_OUTER_M) & (np.hypot(u, v) >= R_INNER_M)
     slope_x, slope_y = zernike.gradient(coefficients, u[inside], v[inside], r_outer=R_OUTER_M, r_inner=R_INNER_M)
     rms = math.sqrt((float(slope_x.var()) + float(slope_y.var())) / 2.0)
-    return math.sqrt(8.0 * math.log(2.0)) * math.degrees(rms) * 3600.0
+    return SIGMA_TO_FWHM * math.degrees(rms) * 3600.0
 
 
 def zernikes_to_fwhm(indices: tuple[int, ...], zernikes_um: NDArray[np.float64]) -> float:

@@ -12,6 +12,7 @@ from payloads.focus.joint_documents import NOLL_INDICES, STAMPS_PRODUCT
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
@@ -60,7 +61,7 @@ def cut_donut(
     grid_y, grid_x = np.mgrid[:size, :size]
     background = cutout[np.hypot(grid_x - (donut.x - x0), grid_y - (donut.y - y0)) > 0.65 * donut.diameter_px]
     level = float(np.median(background))
-    scatter = 1.4826 * float(np.median(np.abs(background - level)))
+    scatter = MAD_TO_SIGMA * float(np.median(np.abs(background - level)))
     rotated = rotate_to_focal_plane(cutout - level, detector).T
     x_mm, y_mm = detector_to_focal_plane(detector, donut.x, donut.y)
     x_deg, y_deg = focal_plane_to_field_angle(camera, x_mm, y_mm)

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
+
 Metric = float | int | str | bool | None
 
-MAD_TO_SIGMA = 1.4826
-"""Ratio of a Gaussian's standard deviation to its median absolute deviation."""
 
 CLIP_SIGMA = 4.0
 N_ITERATIONS = 4

@@ -5,9 +5,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.guider.exposure import MAD_TO_SIGMA
+from payloads.gaussian import MAD_TO_SIGMA
 
-SIGMA_TO_FWHM = 2.354820045
 MAX_ITERATIONS = 60
 TOLERANCE_PX = 1e-4
 """The iteration stops when centroid and width change by less than this [px]."""

@@ -7,7 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.guider.kernels import SIGMA_TO_FWHM, StarPosition, find_star, fit_line, measure_star
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.guider.kernels import StarPosition, find_star, fit_line, measure_star
 from payloads.guider.movie import cut_out_star, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile

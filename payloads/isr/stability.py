@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.smoothing import running_mean, running_median
 from payloads.quantiles import medians
 
@@ -93,7 +94,7 @@ def _find_shifts(levels: NDArray[np.float32], window: int) -> list[list[BiasShif
     # Differences between neighbouring rows give the noise, independent of slow changes. Their median is quantised to
     # half a count like the levels, so it only serves to exclude outliers. The noise is the rms of the other differences.
     row_differences = np.diff(values, axis=1)
-    robust_scatter = 1.4826 * medians(np.abs(row_differences))[:, None]
+    robust_scatter = MAD_TO_SIGMA * medians(np.abs(row_differences))[:, None]
     is_noise = np.abs(row_differences) <= 4.0 * np.maximum(robust_scatter, LEVEL_RESOLUTION_ADU)
     n_noise = np.maximum(is_noise.sum(axis=1, keepdims=True), 1)
     noise = np.sqrt((row_differences**2 * is_noise).sum(axis=1, keepdims=True) / n_noise / 2.0)

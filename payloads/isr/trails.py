@@ -9,9 +9,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quantiles import median, medians
 
-MAD_TO_SIGMA = 1.4826
 MIN_TRAIL_SIGMA = 4.0
 """Minimum height of a row's trail excess above the typical one, in standard deviations."""
 MIN_LEVEL_EXCESS_SIGMA = 5.0

@@ -3,9 +3,9 @@
 import math
 from typing import Any
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric
 from payloads.quality.bands import find_band, standardise_fwhm
-from payloads.quality.measure import SIGMA_TO_FWHM
 from payloads.quality.zero_point import compute_transparency, load_reference_values
 
 FIELDS_BY_METRIC = {

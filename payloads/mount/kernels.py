@@ -5,8 +5,9 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import SIGMA_TO_FWHM
+
 ARCSEC_PER_DEG = 3600.0
-SIGMA_TO_FWHM = 2.354820045
 POLYNOMIAL_DEGREE = 4
 """Degree of the polynomial that replaces an unknown commanded path, as in the Rubin package ``summit_utils``."""
 

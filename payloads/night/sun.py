@@ -1,13 +1,12 @@
 """Compute the start and end of the night at a site from the sun's altitude, to a few seconds."""
 
-import math
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 
+from rapid.definitions.exposure.sky_position import Site
+
 NAUTICAL_TWILIGHT_DEG = -12.0
 """Sun's altitude at nautical twilight: dark enough for most observations; deep exposures need -18."""
-
-_J2000 = datetime(2000, 1, 1, 12, tzinfo=UTC)
 
 
 def sun_altitude_deg(moment: datetime, *, latitude_deg: float, longitude_deg: float) -> float:
@@ -31,20 +30,7 @@ def sun_altitude_deg(moment: datetime, *, latitude_deg: float, longitude_deg: fl
     >>> round(sun_altitude_deg(datetime(2026, 3, 20, 12, 7, 30, tzinfo=UTC), latitude_deg=51.5, longitude_deg=0.0), 1)
     38.5
     """
-    days = (moment - _J2000).total_seconds() / 86400.0
-    mean_longitude = math.radians((280.460 + 0.9856474 * days) % 360.0)
-    anomaly = math.radians((357.528 + 0.9856003 * days) % 360.0)
-    longitude = mean_longitude + math.radians(1.915) * math.sin(anomaly) + math.radians(0.020) * math.sin(2 * anomaly)
-    obliquity = math.radians(23.439 - 4e-7 * days)
-    right_ascension = math.atan2(math.cos(obliquity) * math.sin(longitude), math.cos(longitude))
-    declination = math.asin(math.sin(obliquity) * math.sin(longitude))
-    sidereal_time = math.radians((280.46061837 + 360.98564736629 * days + longitude_deg) % 360.0)
-    hour_angle = sidereal_time - right_ascension
-    latitude = math.radians(latitude_deg)
-    sin_altitude = math.sin(latitude) * math.sin(declination) + math.cos(latitude) * math.cos(declination) * math.cos(
-        hour_angle
-    )
-    return math.degrees(math.asin(max(-1.0, min(1.0, sin_altitude))))
+    return Site(latitude_deg, longitude_deg).sun_altitude_deg(moment.astimezone(UTC))
 
 
 def find_night_limits(

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame
 from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import decode_image, image_shape
@@ -35,7 +36,7 @@ def measure_centroid(stamp: NDArray[np.float32], *, threshold_sigma: float = 5.0
         Origin at the centre of the first pixel. None without a pixel above the threshold.
     """
     background_adu = float(np.median(stamp))
-    scatter = 1.4826 * float(np.median(np.abs(stamp - background_adu)))
+    scatter = MAD_TO_SIGMA * float(np.median(np.abs(stamp - background_adu)))
     signal = np.where(stamp > background_adu + threshold_sigma * max(scatter, 1e-6), stamp - background_adu, 0.0)
     total = float(signal.sum())
     if total <= 0 or int((signal > 0).sum()) < 3:

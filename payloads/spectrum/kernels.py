@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-MAD_TO_SIGMA = 1.4826
+from payloads.gaussian import MAD_TO_SIGMA
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.trend.channels import Channels
 from payloads.trend.models import AmpDrift, DriftMap, SeriesArrays, day_obs_to_date
 from rapid.base.runtime.lazy_modules import lazy_module
@@ -44,7 +45,7 @@ def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tup
     with np.errstate(invalid="ignore", divide="ignore"):
         percent = np.where(first != 0.0, 100.0 * change / np.abs(first), np.nan)
         if n >= 2 * N_SEGMENTS:
-            noise = 1.4826 * kernels.column_medians(np.abs(np.diff(values, axis=0))) / np.sqrt(2.0)
+            noise = MAD_TO_SIGMA * kernels.column_medians(np.abs(np.diff(values, axis=0))) / np.sqrt(2.0)
             # The variance of a median is pi/2 times that of a mean. The variances of the two medians add.
             error = noise * np.sqrt(0.5 * np.pi * (1.0 / len(segments[0]) + 1.0 / len(segments[-1])))
             sigma = np.where(error > 0.0, change / error, np.nan)

@@ -6,6 +6,7 @@ Series are columns of a matrix ``[day, channel]``; NaN marks missing values.
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.kernel import kernel
 from payloads.ranks import median
 
@@ -104,7 +105,7 @@ def _robust_scatter(buffer: NDArray[np.float64], n: int, scratch: NDArray[np.flo
     centre = median(scratch[:n])
     for i in range(n):
         scratch[i] = abs(buffer[i] - centre)
-    spread = 1.4826 * median(scratch[:n])
+    spread = MAD_TO_SIGMA * median(scratch[:n])
     if spread > 0.0:
         return float(spread)
     # More than half are equal, e.g. integers that rarely change.
@@ -169,7 +170,7 @@ def clean_columns(
             for k in range(low, high):
                 scratch[k - low] = abs(finite_values[k] - centre)
             # Next to a step, the window spans both levels. Its larger spread keeps these values from being rejected.
-            local_scatter = 1.4826 * median(scratch[: high - low])
+            local_scatter = MAD_TO_SIGMA * median(scratch[: high - low])
             # Keep the first and last values, because they may be the end of an old level or the start of a new one.
             is_inside = HAMPEL_HALF_WIDTH <= i < n - HAMPEL_HALF_WIDTH
             if abs(finite_values[i] - centre) > HAMPEL_SIGMA * max(noise, local_scatter) and is_inside:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.trend.change_points import (
     MIN_BASELINE_VALUES,
     MIN_VALUES_FOR_LARGE_STEP,
@@ -324,7 +325,7 @@ def _spread_within_days(deviations: NDArray[np.float64], n_in_day: int) -> NDArr
     mean square is used, and a different value is significant only if it is as rare as one in a hundred.
     """
     size = np.abs(deviations)
-    spread = 1.4826 * (1.0 + 1.0 / n_in_day) * kernels.column_medians(size)
+    spread = MAD_TO_SIGMA * (1.0 + 1.0 / n_in_day) * kernels.column_medians(size)
     is_finite = np.isfinite(size)
     rms = np.sqrt(np.where(is_finite, size**2, 0.0).sum(axis=0) / np.maximum(is_finite.sum(axis=0), 1))
     return np.where(spread > 1e-6 * rms, spread, rms)

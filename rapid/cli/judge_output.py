@@ -1,7 +1,6 @@
 """The output formats of `rapid judge`. Results go to standard output, notes and totals to standard error."""
 
 import csv
-import math
 import os
 import sys
 from abc import ABC, abstractmethod
@@ -11,6 +10,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
 from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
@@ -19,8 +19,6 @@ from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
-
-FWHM_PER_SIGMA = 2.0 * math.sqrt(2.0 * math.log(2.0))
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
@@ -61,7 +59,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "file": as_operand(judged_exposure.files[0]),
         "grade": verdict.judgement.value,
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
-        "fwhm_px": sigma_px and round(FWHM_PER_SIGMA * sigma_px, 3),
+        "fwhm_px": sigma_px and round(SIGMA_TO_FWHM * sigma_px, 3),
         "cause": " ".join(filter(None, [verdict.reason, *other_causes, *unchecked_notes])),
         "action": " ".join(filter(None, actions)),
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),

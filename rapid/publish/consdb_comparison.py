@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import Field
 
+from payloads.gaussian import MAD_TO_SIGMA
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
@@ -28,7 +29,6 @@ TABLES = ("visit1_quicklook", "exposure_quicklook")
 COUNT_COLUMN = "n_inputs"
 """The column that is filled once the detectors of a visit are summarised. Other writers create the row earlier."""
 
-MAD_TO_SIGMA = 1.4826
 
 _NOT_COMPARED = re.compile(r".*_(id|min|max|mean)")
 

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.raw.segments import SegmentReader, Segments
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
@@ -18,7 +19,6 @@ from replay.simulated.fits_writer import CardValue, raw_bytes
 
 N_STAMPS = 48
 STAMP_PX = 32
-MAD_TO_SIGMA = 1.4826
 ADC_MAX = (1 << 18) - 1
 """Maximum count of an 18-bit converter."""
 

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads.gaussian import MAD_TO_SIGMA
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
@@ -409,7 +410,7 @@ def fit_costs(
     if cpu.size == 0:
         return costs
     median = float(np.median(cpu))
-    spread = min(float(1.4826 * np.median(np.abs(np.log(cpu / median)))), 2.0)
+    spread = min(float(MAD_TO_SIGMA * np.median(np.abs(np.log(cpu / median)))), 2.0)
     measured = costs.model_copy(update={"core_s": median, "spread": spread, "source": source})
     measured = measured.model_copy(update={"common": _measure_exposure_scatter(jobs, exposures)})
     service = [job["worker_s"] for job in jobs if job.get("worker_s", 0.0) > 0]

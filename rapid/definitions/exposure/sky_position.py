@@ -38,14 +38,14 @@ class Site:
         days = _days_since_j2000(utc)
         anomaly = math.radians(357.528 + 0.9856003 * days)
         longitude = math.radians(280.460 + 0.9856474 * days + 1.915 * math.sin(anomaly) + 0.020 * math.sin(2 * anomaly))
-        obliquity = math.radians(23.439)
+        obliquity = math.radians(23.439 - 4e-7 * days)
         ra_deg = math.degrees(math.atan2(math.cos(obliquity) * math.sin(longitude), math.cos(longitude)))
         dec_deg = math.degrees(math.asin(math.sin(obliquity) * math.sin(longitude)))
         return altitude_at_hour_angle(self.sidereal_time_deg(utc) - ra_deg, dec_deg, self.latitude_deg)
 
     def sidereal_time_deg(self, utc: datetime) -> float:
         """Return the local mean sidereal time, not wrapped to the range from 0 to 360 degrees."""
-        return 280.4606 + 360.9856474 * _days_since_j2000(utc) + self.longitude_deg
+        return 280.46061837 + 360.98564736629 * _days_since_j2000(utc) + self.longitude_deg
 
     @property
     def with_opposite_longitude(self) -> "Site":

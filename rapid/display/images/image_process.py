@@ -24,6 +24,7 @@ from numpy.typing import NDArray
 
 from payloads.focal_plane.mosaic import BINNING
 from payloads.focal_plane.stretch import choose_stretch
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.assemble import bin_image
 from payloads.keep.payload import make_header_cards
 from payloads.kernel import watch_compilations
@@ -123,7 +124,7 @@ class ImageMaker:
             segments=segments,
             stretch=choose_stretch([sample], is_sky_image=not exposure_info.image_type.is_calibration),
             median=median,
-            noise=1.4826 * float(np.median(np.abs(finite_sample - median))) if finite_sample.size else 0.0,
+            noise=MAD_TO_SIGMA * float(np.median(np.abs(finite_sample - median))) if finite_sample.size else 0.0,
             took_s=round(time.perf_counter() - start, 4),
         )
 

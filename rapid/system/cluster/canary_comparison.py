@@ -10,9 +10,9 @@ import statistics
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+from payloads.gaussian import MAD_TO_SIGMA
 from rapid.base.text.plurals import pluralize
 
-MAD_TO_SIGMA = 1.4826
 MAX_SIGMA = 5.0
 """Significance above which a change in a metric's offset stops the update, in standard deviations."""
 MIN_RELATIVE_CHANGE = 0.05

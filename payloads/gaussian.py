@@ -1,0 +1,9 @@
+"""Ratios between the measures of a Gaussian's width."""
+
+import math
+
+MAD_TO_SIGMA = 1.4826
+"""Ratio of the standard deviation to the median absolute deviation."""
+
+SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
+"""Ratio of the full width at half maximum to the standard deviation: 2.3548."""
