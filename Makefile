@@ -11,7 +11,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
           rapid.display.app, astropy.coordinates, astropy.wcs, scipy.optimize, galsim, danish
 
 .DEFAULT_GOAL := help
-.PHONY: image-check help install demo docs wheel screenshots quick test edges stack-test cluster-test coverage lint bench bench-focal-plane chaos mutants lock clean
+.PHONY: image-check help install demo docs wheel screenshots quick test test-long edges stack-test cluster-test coverage lint bench bench-focal-plane chaos mutants lock clean
 
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
@@ -57,8 +57,13 @@ quick: install ## Ruff, the import contracts and the fast unit tests; no server 
 	@$(BIN)/lint-imports
 	@$(BIN)/python -m pytest -q -n auto --dist loadfile -m "not (slow or hypothesis or shared_data)" tests/unit $(ARGS)
 
-test: install ## Everything: lint, types, architecture, unit, integration, browser
-	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/run_all.py $(ARGS)
+RUN_TESTS := PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/core_minutes.py $(BIN)/python tests/run_all.py
+
+test: install ## The static checks, and a short selection of tests that uses every feature once
+	@$(RUN_TESTS) $(ARGS)
+
+test-long: install ## All tests that `make test` leaves out
+	@$(RUN_TESTS) --long $(ARGS)
 
 stack-test: $(if $(TS_WEP_CHECKOUT),install) ## The proofs beside LSST's Science Pipelines, whose environment is made once a machine (11 GB in /opt/stack)
 	@tests/stack/python -m pytest -c tests/stack/pytest.ini --rootdir=. tests/stack/checks.py tests/stack/wavefront_checks.py $(ARGS)
@@ -69,8 +74,10 @@ edges: install ## The main job and the unit tests with the lowest allowed versio
 cluster-test: install ## A night of failures and upgrades on two real nodes of Kubernetes (as root; 8 GB in ~/.cache/rapid-cluster)
 	@$(BIN)/python -m tests.cluster $(ARGS)
 
-coverage: install ## The tests once more, slower by half: which lines and branches of rapid and payloads they run
-	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/run_all.py --cov --cov-report term:skip-covered tests
+coverage: install ## The lines and branches that the short selection runs, and then those of all tests
+	@$(RUN_TESTS) --cov --cov-report=
+	@short=$$($(BIN)/coverage report --format=total) && $(RUN_TESTS) --long --cov --cov-append --cov-report=term:skip-covered && \
+	  echo "Coverage: $$short % by the short selection, $$($(BIN)/coverage report --format=total) % by all tests"
 
 lint: install ## Ruff, mypy strict, the import contracts, and Biome and tsc for JavaScript
 	@$(BIN)/ruff check .

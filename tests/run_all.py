@@ -1,10 +1,11 @@
-"""Run the steps of `make test`, and stop at the first one that fails.
+"""Run the steps of `make test`, or of `make test-long` with the option ``--long``. Stop at the first one that fails.
 
-The linters run first, because they take seconds. The tests then run in parallel, with mypy, the import contracts and the
-doctests beside them. A failed test is not retried. Missing servers and the browser are installed where that is permitted,
-and the packages are named beforehand.
+For `make test`, the linters run first, because they take seconds. The short selection of tests then runs in parallel, with
+mypy, the import contracts and the doctests beside it. `make test-long` runs all other tests. A failed test is not retried.
+Missing servers and the browser are installed where that is permitted, and the packages are named beforehand.
 """
 
+import argparse
 import contextlib
 import os
 import shutil
@@ -147,24 +148,21 @@ def count_workers() -> int:
     return min(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else 2, 2) + 2
 
 
-def make_test_command(arguments: list[str]) -> list[str]:
-    """Return the command that runs the tests in parallel, with additional arguments for pytest."""
+def make_test_command(selection: str, arguments: list[str]) -> list[str]:
+    """Return the command that runs the ``short`` or the ``long`` selection in parallel, with more arguments for pytest."""
     n_processes = os.environ.get("RAPID_TEST_WORKERS") or count_workers()
     command = [str(BIN / "python"), "-m", "pytest", "--dist", "loadfile", "--no-loadscope-reorder"]
-    command += ["-ptests.support.slowest", "-ptests.support.order", "-n", str(n_processes)]
-    return command + (arguments or ["tests"])
+    command += ["-ptests.support.slowest", "-ptests.support.order", "-ptests.support.selection", "-n", str(n_processes)]
+    return [*command, f"--selection={selection}", f"--times=build/test-times/{selection}", *arguments]
 
 
-def main() -> None:
-    """Run all steps. The command-line arguments are passed to pytest."""
-    start = time.monotonic()
+def run_short(arguments: list[str]) -> None:
+    """Run the static checks and the short selection."""
     run("ruff", str(BIN / "ruff"), "check", ".")
     run("format", str(BIN / "ruff"), "format", "--check", ".")
     run("JavaScript", str(BIN / "python"), "-m", "tests.javascript")
-    install_servers()
-    install_programs()
     print("\n== tests", flush=True)
-    with subprocess.Popen(make_test_command(sys.argv[1:]), cwd=ROOT) as tests:
+    with subprocess.Popen(make_test_command("short", arguments), cwd=ROOT) as tests:
         with shared_mypy_cache():
             run_beside(tests, "mypy", str(BIN / "mypy"))
         run_beside(tests, "architecture", str(BIN / "lint-imports"))
@@ -172,6 +170,20 @@ def main() -> None:
         run_beside(tests, "doctests", str(BIN / "python"), "-m", "pytest", *doctests)
     if tests.returncode:
         sys.exit(tests.returncode)
+
+
+def main() -> None:
+    """Run all steps. Unknown command-line arguments are passed to pytest."""
+    parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
+    parser.add_argument("--long", action="store_true", help="Run the tests that are not in the short selection.")
+    options, arguments = parser.parse_known_args()
+    start = time.monotonic()
+    install_servers()
+    install_programs()
+    if options.long:
+        run("tests", *make_test_command("long", arguments))
+    else:
+        run_short(arguments)
     print(f"\nall steps passed in {time.monotonic() - start:.0f} s", flush=True)
 
 

@@ -7,6 +7,8 @@ run lists, belongs in `FIRST`. The unit tests, which only compute, are spread be
 import pytest
 
 FIRST = (
+    "tests/system/payloads",
+    "tests/system/test_benchmarks.py",
     "tests/system/docs",
     "tests/system/chaos",
     "tests/system/replay",

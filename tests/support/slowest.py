@@ -1,20 +1,29 @@
 """A pytest plugin that lists the slowest tests at the end of a run, with the reason from their ``slow`` marker.
 
 Load it with ``-p tests.support.slowest``. Wall time says little on a busy machine, so the list also has the CPU time of each
-test, its fixtures and the child processes that ended during it. Processes of the fork server are not counted. The first
-test of a module or folder is charged for the fixtures that it shares.
+test, its fixtures and the child processes that ended during it. The first test of a module or folder is charged for the
+fixtures that it shares.
+
+With ``--times FOLDER``, it writes ``tests.csv`` with these times, and ``files.csv`` with the times of each file. The CPU
+time of a file also includes processes that outlive a test, such as servers, the browser and those of the fork server.
 """
 
+import contextlib
+import csv
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
+import psutil
 import pytest
 
 N_SHOWN = 30
 MAX_UNEXPLAINED_S = 20.0
 """A test that takes longer must give a reason in its ``slow`` marker."""
 START_CPU_S = pytest.StashKey[float]()
+COUNTED_TREE_CPU_S = pytest.StashKey[float]()
+IS_LAST_OF_FILE = pytest.StashKey[bool]()
 
 
 @dataclass
@@ -24,6 +33,8 @@ class Duration:
     wall_s: float = 0.0
     cpu_s: float = 0.0
     reason: str = ""
+    file_cpu_s: float = 0.0
+    """For the last test of a file, the CPU time of the whole file."""
 
 
 def read_cpu_s() -> float:
@@ -31,9 +42,26 @@ def read_cpu_s() -> float:
     return sum(os.times()[:4])
 
 
+def read_tree_cpu_s() -> float:
+    """Return the CPU seconds of this process and all its descendants, including those that are still running."""
+    total_s = read_cpu_s()
+    for process in psutil.Process().children(recursive=True):
+        with contextlib.suppress(psutil.Error):  # It has just ended.
+            total_s += sum(process.cpu_times()[:4])
+    return total_s
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--times", type=Path, metavar="FOLDER", help="Write the times of tests and files into this folder."
+    )
+
+
 @pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup(item: pytest.Item) -> None:
+def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> None:
     item.stash[START_CPU_S] = read_cpu_s()
+    item.stash[IS_LAST_OF_FILE] = nextitem is None or nextitem.path != item.path
+    item.config.stash.setdefault(COUNTED_TREE_CPU_S, item.stash[START_CPU_S])
 
 
 @pytest.hookimpl(wrapper=True)
@@ -43,7 +71,20 @@ def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
         marker = item.get_closest_marker("slow")
         reason = " ".join(marker.args) if marker else ""
         report.user_properties += [("cpu_s", read_cpu_s() - item.stash[START_CPU_S]), ("reason", reason)]
+        if item.stash[IS_LAST_OF_FILE]:
+            counted_s, item.config.stash[COUNTED_TREE_CPU_S] = item.config.stash[COUNTED_TREE_CPU_S], read_tree_cpu_s()
+            report.user_properties += [("file_cpu_s", max(item.config.stash[COUNTED_TREE_CPU_S] - counted_s, 0.0))]
     return report
+
+
+def write_times(path: Path, durations: Iterable[tuple[str, float, float]]) -> None:
+    """Write names with their wall and CPU seconds as CSV, the largest CPU time first."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with path.open("w", newline="", encoding="utf-8") as file:
+        writer = csv.writer(file)
+        writer.writerow(("core_s", "wall_s", "name"))
+        for name, wall_s, cpu_s in sorted(durations, key=lambda duration: -duration[2]):
+            writer.writerow((f"{cpu_s:.2f}", f"{wall_s:.2f}", name))
 
 
 class Slowest:
@@ -58,11 +99,23 @@ class Slowest:
         if report.when == "teardown":
             properties = dict(report.user_properties)
             duration.cpu_s, duration.reason = properties["cpu_s"], properties["reason"]
+            duration.file_cpu_s = properties.get("file_cpu_s", 0.0)
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        if (folder := session.config.getoption("times")) is None:
+            return
+        files: dict[str, Duration] = {}
+        for name, duration in self.tests.items():
+            total = files.setdefault(name.partition("::")[0], Duration())
+            total.wall_s += duration.wall_s
+            total.cpu_s += duration.file_cpu_s
+        for file_name, durations in (("tests.csv", self.tests), ("files.csv", files)):
+            write_times(folder / file_name, ((name, one.wall_s, one.cpu_s) for name, one in durations.items()))
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         if not self.tests:
             return
-        total_s = sum(duration.cpu_s for duration in self.tests.values())
+        total_s = sum(duration.file_cpu_s for duration in self.tests.values())
         terminalreporter.section(
             f"slowest {N_SHOWN} of {len(self.tests)} tests, {total_s / 60:.1f} core-minutes in all"
         )
