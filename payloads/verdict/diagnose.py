@@ -76,10 +76,9 @@ def _hides(cause: Cause, other: Cause) -> bool:
 def _can_account_for(cause: Cause, other: Cause) -> bool:
     """Return whether the loss of a cause counts towards explaining a less specific one."""
     spec, other_spec = cause.kind.spec, other.kind.spec
-    is_related = other_spec.role is Role.CONSEQUENCE or (
-        other_spec.role is Role.GENERAL and other_spec.group is spec.group
-    )
-    return is_related and cause.is_significant
+    if other_spec.role is Role.CONSEQUENCE:  # The shape of stars can hide stars, but cannot add noise.
+        return cause.is_significant and (other_spec.group in STAR_GROUPS or spec.group not in SHAPE_GROUPS)
+    return cause.is_significant and other_spec.role is Role.GENERAL and other_spec.group is spec.group
 
 
 def _make_cause(kind: CauseKind, finding: Finding, *, min_loss: float) -> Cause:

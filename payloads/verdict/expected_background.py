@@ -86,7 +86,9 @@ def predict_background(features: Features, others: Sequence[Features]) -> Expect
         if features.setup.has_same_pointing(record.setup):
             same_field[record.exposure_id] = prediction
         elif RegionKind.GLOW not in features.regions:  # An extended target can raise the background by any factor.
-            crowding = _find_growth(*(item.sources and item.sources.n_star_like for item in (features, record)))
+            crowding = _find_growth(
+                *(item.sources.n_star_like if item.sources else None for item in (features, record))
+            )
             other_fields[record.exposure_id] = ExpectedBackground(
                 *(OTHER_FIELD_RATIO * crowding * value for value in prediction)
             )

@@ -212,7 +212,7 @@ def _read(path: Path) -> Requirements:
 
 @lru_cache(maxsize=4)
 def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa: ARG001 - part of the cache key
-    document = read_yaml(path, field="requirements", max_bytes=MAX_FILE_BYTES)
+    document = read_yaml(path, model=Requirements, field="requirements", max_bytes=MAX_FILE_BYTES)
     try:
         requirements = Requirements.model_validate(document, context=FILE_CONTEXT)
     except ValidationError as error:

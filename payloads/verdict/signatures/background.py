@@ -135,12 +135,16 @@ def find_stray_light(comparison: BaselineComparison) -> Finding | None:
         evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
         return replace(unexplained_light, variant="gradient", evidence=(*unexplained_light.evidence, evidence))
     is_new = comparison.background_structure_change is not None
-    finding, factors = (
-        find_region(comparison, RegionKind.GLOW, "new" if is_new else "or_target"),
+    finding = find_region(comparison, RegionKind.GLOW, "new" if is_new else "or_target")
+    levels = [record.background.level_e for record in comparison.recent_identical_exposures if record.background]
+    if finding is None or sky is None or sky.structure is None or not levels:
+        return finding
+    # Uneven light raises the scatter more than the median level explains. Stripes are uneven too, but add no light.
+    factors, is_added = (
         measure_time_factors(comparison),
+        sky.structure.floor_e + sky.structure.excess_e / 2 > min(levels[-3:]),
     )
-    # Uneven light raises the scatter of the background more than its median level explains.
-    return finding and replace(finding, loss=max(finding.loss or 0.0, 1.0 - factors.sky * factors.noise))
+    return replace(finding, loss=max(finding.loss or 0.0, is_added * (1.0 - factors.sky * factors.noise)))
 
 
 @register_signature_test(CauseKind.STREAKS)

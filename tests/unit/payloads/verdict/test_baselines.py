@@ -81,6 +81,9 @@ def test_wandering_seeing_is_hardly_ever_reported_unless_it_costs_half_of_the_ex
         pytest.param({"noise": 42.0}, "good", ["excess_noise"], id="stripes"),
         pytest.param({"noise": 500.0}, "bad", ["excess_noise"], id="a warm sensor"),
         pytest.param({"noise": 55.0}, "usable", ["excess_noise"], id="two thirds lost to noise"),
+        pytest.param(
+            {"noise": 60.0, "ellipticity": 0.45}, "usable", ["excess_noise", "motion"], id="noise and a drift"
+        ),
         pytest.param({"sky": 8100.0}, "bad", ["bright_sky"], id="a sky nine times as bright"),
         pytest.param({"noise": 55.0, "setup": {"ra_deg": 90.0}}, "good", [], id="a crowded field"),
         pytest.param({"fwhm": 3.1, "dimming": 0.2}, "usable", ["blur", "clouds"], id="two losses that add up"),
