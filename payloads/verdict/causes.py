@@ -230,6 +230,7 @@ class CauseKind(StrEnum):
         "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
         {"field": Message("Wide stars: the FWHM is {growth} above {reference}, from seeing or focus", ACTION_IF_WIDE),
          "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
+         "lasting": Message("Wide stars, as in the last exposures: probably poor seeing"),
          "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
                             "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",

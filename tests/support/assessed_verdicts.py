@@ -212,7 +212,10 @@ def assess(case: FaultyExposure, measurements: list[DetectorMeasurements]) -> As
         for check in verdict.checks
         if check.requirement == LimitedQuantity.SKY
     }
-    grades = [make_check(name, values[name], limit, "").judgement for name, limit in limits.items()]
+    grades = [
+        make_check(name, values[name], limit, "", bad_limit=required[name].bad_limit).judgement
+        for name, limit in limits.items()
+    ]
     judgement = Judgement.BAD if fatal else max(grades, key=SEVERITY.index)
     misses = {name: measure_miss_factor(values[name], limit, is_upper=name.is_upper) for name, limit in limits.items()}
     accepted = set(fatal)

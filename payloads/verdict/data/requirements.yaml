@@ -24,12 +24,14 @@ requirements:
     source: default limit
 
   - require: image_quality
-    limit: 1.1
+    limit: 1.3
+    bad_limit: 1.6
     cameras: [LSSTCam]
-    reason: A median seeing of 0.7 arcsec and 0.4 arcsec from the telescope, as a second-moment FWHM, plus a margin of 25 %.
-    source: default limit; https://www.lsst.org/Science/science_goals.shtml asks for 0.7 arcsec in two bands
+    reason: The survey's monthly medians are 0.96 to 1.07 arcsec. Rubin's goal of 0.7 arcsec is no reason to reject an exposure.
+    source: default limit, from Rubin's measurements of February and March 2026
   - require: image_quality
     limit: 1.3
+    bad_limit: 1.6
     cameras: [LSSTComCam]
     reason: In Rubin's Data Preview 1, the fields that LSSTComCam observed had a mean FWHM of 0.9 to 1.3 arcsec over all bands.
     source: default limit; see image quality on dp1.lsst.io
@@ -40,8 +42,14 @@ requirements:
     source: default limit
 
   - require: ellipticity
+    limit: 0.25
+    bad_limit: 0.35
+    cameras: [LSSTCam, LSSTComCam]
+    reason: The median of the survey's visits is 0.08 to 0.10, and Rubin keeps visits with up to 0.25.
+    source: default limit, from Rubin's measurements of February and March 2026
+  - require: ellipticity
     limit: 0.12
-    cameras: [LSSTCam, LSSTComCam, LATISS]
+    cameras: [LATISS]
     reason: This elongation is visible by eye; a well-aligned telescope usually has half this ellipticity.
     source: default limit
 

@@ -3,7 +3,7 @@
 import math
 from dataclasses import replace
 
-from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.baselines import BaselineQuantity, select_comparable
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import Psf, RegionKind
@@ -22,6 +22,8 @@ MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
 EXTREME_FWHMS = ((6.0, 12.0), (12.0, 6.0))
 """Pairs of a FWHM in arcsec and in pixels. One above both values of a pair is unusual for any telescope."""
+N_RECENT_EXPOSURES, SEEING_STEP = 10, 0.15
+"""Number of exposures among which one with about this FWHM shows that a blur lasts, and the relative tolerance."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
@@ -69,8 +71,19 @@ def find_seeing(comparison: BaselineComparison) -> Finding | None:
 @register_signature_test(CauseKind.BLUR)
 def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     """Find stars that are wider than usual, in the whole field or in a part, for no reason that can be identified."""
-    findings = (_find_wide_stars_in_whole_field(comparison), find_region(comparison, RegionKind.BLURRED, "region"))
+    whole_field = _find_wide_stars_in_whole_field(comparison)
+    if whole_field is not None and _is_lasting_with_active_optics(comparison):
+        whole_field = replace(whole_field, variant="lasting")
+    findings = (whole_field, find_region(comparison, RegionKind.BLURRED, "region"))
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
+
+
+def _is_lasting_with_active_optics(comparison: BaselineComparison) -> bool:
+    """Return whether recent stars were about as wide, although a hexapod keeps the focus. A sweep is then advised once."""
+    psf = comparison.features.psf
+    recent = select_comparable(comparison.select_earlier(comparison.history.tonight), None)[-N_RECENT_EXPOSURES:]
+    widest = max((record.psf.fwhm_arcsec.value for record in recent if record.psf), default=0.0)
+    return comparison.setup.has_hexapod and psf is not None and widest > (1.0 - SEEING_STEP) * psf.fwhm_arcsec.value
 
 
 def _is_extreme(comparison: BaselineComparison, psf: Psf) -> bool:

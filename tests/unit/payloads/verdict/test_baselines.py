@@ -503,3 +503,12 @@ def test_a_kurtosis_that_happened_to_be_steady_does_not_make_a_small_change_a_de
 )
 def test_a_first_exposure_is_very_wide_only_both_on_the_sky_and_in_pixels(fwhm_arcsec, fwhm_px, causes):
     assert reported(judge_last([make_features(0, fwhm=fwhm_arcsec, psf={"fwhm_px": fwhm_px})])) == causes
+
+
+@pytest.mark.parametrize(("has_hexapod", "n_actions"), [(True, 1), (False, 20)])
+def test_with_active_optics_a_spell_of_wide_stars_gets_one_action(has_hexapod, n_actions):
+    fwhms = [*[2.5] * 8, *[4.0, 4.3] * 10]
+    records = [make_features(index, fwhm=fwhm, setup={"has_hexapod": has_hexapod}) for index, fwhm in enumerate(fwhms)]
+    verdicts = list(judge_records(records))[8:]
+    assert {verdict.main_cause for verdict in verdicts} == {"blur"}
+    assert sum(bool(verdict.advice) for verdict in verdicts) == n_actions

@@ -268,7 +268,7 @@ def test_guide_stars_distinguish_a_drift_from_wind(results, drift, jitter, cause
         "guider_motion_fwhm_arcsec_median": 2.3548 * (drift**2 / 24 + jitter**2) ** 0.5,
     }
     verdict = judge(summary, load_camera("LSSTCam"), rows, auxiliary=star)
-    assert verdict.judgement is Judgement.BAD
+    assert verdict.judgement is Judgement.USABLE
     assert verdict.main_cause == cause, verdict.text
 
 

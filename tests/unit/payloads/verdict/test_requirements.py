@@ -74,7 +74,7 @@ def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
     limits = [
         find_limit(requirements, camera=name) for name in ("LSSTCam", "LSSTComCam", "LATISS", "TestCam205", "Else")
     ]
-    assert limits == [1.1, 1.3, 1.8, None, None]
+    assert limits == [1.3, 1.3, 1.8, None, None]
     assert find_limit(requirements, image_type="cwfs") is None
 
 
