@@ -1,4 +1,4 @@
-"""Describe the public Python modules, which the table in ``docs/python.md`` lists.
+"""Describe the public Python modules, which the table in ``docs/python.md`` lists, by the names in their ``__all__``.
 
 Docstrings are split into numpydoc's sections and shown as text. They need not be valid reStructuredText.
 """
@@ -52,28 +52,16 @@ def _describe_module(name: str) -> Iterator[str]:
     yield f"```{{py:module}} {name}\n```"
     yield from _format_docstring(module.__doc__)
     constants = _read_attribute_docstrings(module)
-    for member_name, member in _list_members(module):
+    for member_name in module.__all__:
+        member = getattr(module, member_name)
         if inspect.isclass(member):
             yield _describe_class(member_name, member)
         elif inspect.isfunction(inspect.unwrap(member)):
             yield _make_directive(
                 "function", member_name + _format_signature(member), _format_docstring(member.__doc__)
             )
-        elif member_name in constants:
-            yield _make_directive("data", member_name, _format_docstring(constants[member_name]))
-
-
-def _list_members(module: ModuleType) -> Iterator[tuple[str, Any]]:
-    """Yield what the module exports in ``__all__``, or otherwise its own public names."""
-    if hasattr(module, "__all__"):
-        yield from ((name, getattr(module, name)) for name in module.__all__)
-        return
-    for name, member in vars(module).items():
-        is_imported = callable(member) and getattr(member, "__module__", None) != module.__name__
-        is_alias = inspect.isclass(member) and member.__name__ != name
-        is_documented_import = is_imported and f"`{name}`" in list_public_modules()[module.__name__]
-        if is_documented_import or not (name.startswith("_") or is_imported or is_alias):
-            yield name, member
+        else:
+            yield _make_directive("data", member_name, _format_docstring(constants.get(member_name)))
 
 
 def _read_attribute_docstrings(module: ModuleType) -> dict[str, str]:

@@ -1,5 +1,6 @@
 """Each module of the manual's page of Python names can be imported, and does its work."""
 
+import re
 from collections.abc import Callable
 from datetime import UTC, datetime
 from importlib import import_module
@@ -65,3 +66,16 @@ CALLS = {
 def test_a_name_of_the_page_can_be_imported_and_called(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert CALLS[name](import_module(name))
+
+
+def test_each_module_declares_the_names_that_the_manual_imports_from_it():
+    declared = {name: set(import_module(name).__all__) for name in MODULES}
+    undeclared = [
+        f"{page.name}: {module}.{name}"
+        for page in (*PAGE.parent.rglob("*.md"), *PAGE.parent.rglob("*.py"))
+        if page.suffix == ".md" or "examples" in page.parts
+        for module, names in re.findall(r"^\s*from ([\w.]+) import ([\w, ]+)", page.read_text(), re.MULTILINE)
+        for name in names.split(", ")
+        if module in declared and name not in declared[module]
+    ]
+    assert undeclared == []

@@ -1,13 +1,18 @@
 """The public interfaces of earlier releases still exist: commands, routes, settings, keys, entry points and Python names."""
 
 import contextlib
+import io
 import subprocess
 import sys
+from datetime import datetime
 
+import numpy as np
 import pytest
 import typer
+from astropy.io import fits
 
 import replay.cli
+from rapid.stores.calibs.store import CalibMetadata, read_table, write_calib
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.store import TrendStore
 from tests.compatibility.offer import find_breaks, read_line
@@ -51,6 +56,12 @@ def test_a_lost_interface_is_reported_with_its_full_name():
         "rapid.board.Board.post: is gone",
         "rapid.board.Board has: prefix is gone",
     ]
+
+
+def test_the_table_of_a_calib_is_read_from_a_file_that_astropy_has_opened():
+    metadata = CalibMetadata("bias", "LSSTCam", 94, datetime.fromisoformat("2026-11-20"), table={"C00": {"gain": 1.5}})
+    with fits.open(io.BytesIO(write_calib(facts=metadata, image=np.zeros((4, 4), np.float32)))) as hdus:
+        assert read_table(hdus=hdus) == {"C00": {"gain": 1.5}}
 
 
 def test_another_program_can_register_the_replay_commands():
