@@ -5,6 +5,7 @@ import pytest
 from astropy.io import fits
 
 from rapid.cli.camera_new import infer_camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import UnlikeCameraError
@@ -47,6 +48,24 @@ def test_binned_and_windowed_frames_have_the_seeing_and_sky_of_full_frames(tmp_p
     assert [run.result.metrics["psf_fwhm_arcsec"] for run in runs] == pytest.approx([fwhm_arcsec] * 3, rel=0.06)
     assert [run.result.metrics["sky_level_e"] for run in runs] == pytest.approx([400, 1600, 400], rel=0.02)
     assert (runs[2].frame.detector.x_mm, runs[2].frame.detector.y_mm) == pytest.approx((0.9, 0.45))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "mode", "ratio"),
+    [
+        pytest.param({}, {"FOCALLEN": 1000.0}, "focal1000mm", 2.0, id="half the focal length"),
+        pytest.param({}, {"FOCALLEN": 1600.0}, "focal1600mm", 1.25, id="a reducer"),
+        pytest.param({}, {"FOCALLEN": 1987.3}, "", 1.0, id="a measured focal length"),
+        pytest.param({}, {"FOCALLEN": 0.0}, "", 1.0, id="none"),
+        pytest.param({"FOCALLEN": 0.0, "SECPIX": 0.9}, {"SECPIX": 1.8}, "scale1.8", 2.0, id="another pixel scale"),
+    ],
+)
+def test_another_telescope_has_its_own_pixel_scale_and_the_same_bias(tmp_path, before, after, mode, ratio):
+    camera = infer_camera([write_raw(tmp_path / "first.fits", SKY, **before)], tmp_path / "cameras").camera
+    path = write_raw(tmp_path / "second.fits", SKY, **before | after)
+    info = read_info(path.read_bytes(), uri=str(path), camera=camera)[0]
+    assert (info.readout_mode, calib_key("bias", info)) == (mode, "")
+    assert camera_in_mode(camera, mode).pixel_scale_arcsec == pytest.approx(ratio * camera.pixel_scale_arcsec, rel=1e-4)
 
 
 def test_rectangular_binning_is_refused_with_the_reason(tmp_path):
