@@ -319,7 +319,7 @@ def create_app(
     )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
     app.include_router(calibration_routes(reader, results, settings.run))
-    hindsight = HindsightCache(results, camera.name, requirements=settings.requirements)
+    hindsight = HindsightCache(results, camera.name, run=settings.run, requirements=settings.requirements)
     app.include_router(
         report_routes(reader, results, products, run=settings.run, hindsight=hindsight),
         dependencies=[Depends(make_url_validator(archive))],

@@ -15,12 +15,13 @@ import structlog
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
+from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.observer_input import read_observer_input
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import judge_stored_night
+from rapid.stores.results.verdicts import judge_with_hindsight
 
 log = structlog.get_logger()
 
@@ -59,7 +60,7 @@ class Hindsight:
 
 
 def judge_whole_night(
-    results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None
+    results: ResultsStore, camera: str, day_obs: int, *, run: str = "prompt", requirements: Path | None = None
 ) -> Hindsight:
     """Judge every exposure of a night against the whole night.
 
@@ -68,10 +69,12 @@ def judge_whole_night(
     ConfigurationError
         Raised if the site's file of requirements is not valid.
     """
+    summaries = reversed(load_compact_exposure_summaries(results, camera, day_obs, run=run))
     return Hindsight(
         {
             (summary.exposure, summary.pipeline, summary.run): (summary.verdict, verdict)
-            for summary, verdict in judge_stored_night(results, camera, day_obs, requirements=requirements)
+            for summary, verdict in judge_with_hindsight(summaries, results, requirements=requirements)
+            if verdict is not None
         }
     )
 
@@ -97,11 +100,13 @@ class HindsightCache(SqlStore):
         results: ResultsStore,
         camera: str,
         *,
+        run: str = "prompt",
         requirements: Path | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         super().__init__(results.engine)
         self._results, self._camera, self._requirements, self._clock = results, camera, requirements, clock
+        self._run = run
         self._nights: dict[int, _CachedNight] = {}
         self._judging = threading.Lock()
 
@@ -126,7 +131,9 @@ class HindsightCache(SqlStore):
 
     def _judge(self, day_obs: int, choices: object, n_changes: int) -> Hindsight:
         start_s = self._clock()
-        hindsight = judge_whole_night(self._results, self._camera, day_obs, requirements=self._requirements)
+        hindsight = judge_whole_night(
+            self._results, self._camera, day_obs, run=self._run, requirements=self._requirements
+        )
         min_expiry_s = start_s + (self._clock() - start_s) / MAX_BUSY_FRACTION
         others = [item for item in self._nights.items() if item[0] != day_obs][1 - MAX_CACHED_NIGHTS :]
         self._nights = dict([*others, (day_obs, _CachedNight(hindsight, choices, n_changes, min_expiry_s))])
@@ -136,6 +143,6 @@ class HindsightCache(SqlStore):
         """Return a number that grows with every change of this night, or of an earlier one, which gives it baselines."""
         columns = night_change.c
         changes = sa.select(sa.func.sum(columns.n)).where(
-            columns.camera == self._camera, columns.run == "prompt", columns.day_obs <= day_obs
+            columns.camera == self._camera, columns.run == self._run, columns.day_obs <= day_obs
         )
         return int(self._fetch(changes)[0][0] or 0)

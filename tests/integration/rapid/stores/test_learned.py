@@ -7,7 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.cli import app
-from rapid.errors import NotFoundError
+from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results import learned as learned_module
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.store import open_results
@@ -47,6 +47,20 @@ def test_with_a_catalogue_each_filter_has_a_clear_level_and_there_are_no_fields(
     assert (learned.configurations[0].clear_dimming_mag, learned.fields) == (pytest.approx(0.1), [])
     with pytest.raises(NotFoundError):
         open_learned(results).forget_field(str(M13), **WHO)
+
+
+def test_a_forgotten_night_no_longer_sets_the_usual_values_but_its_later_exposures_do(results):
+    store_two_nights(results, "LATISS")
+    assert open_learned(results).forget_night(20261120, **WHO).n_exposures == 4
+    learned = open_learned(results).read()
+    assert (learned.configurations[1].n_nights, learned.configurations[1].faulty_amplifiers) == (1, [])
+    assert learned.fields[1].clear_dimming_mag == pytest.approx(0.7)
+    with pytest.raises(RefusedError, match="forgotten already"):
+        open_learned(results).forget_night(20261120, **WHO)
+    open_learned(results).forget_night(20261121, **WHO)
+    assert open_learned(results).read().configurations == []
+    store_features(results, "LATISS", [make_features(20, night=1, fwhm=2.0)])
+    assert [row.fwhm for row in open_learned(results).read().configurations] == [pytest.approx(2.0)]
 
 
 @pytest.mark.parametrize("field", [" m13", str(M13), str(M13 + 2)])

@@ -53,6 +53,18 @@ def run_night(tmp_path, *arguments, **environment):
     return result
 
 
+def test_a_night_that_begins_under_cloud_is_regraded(tmp_path):
+    results = open_results(str(tmp_path / "results.sqlite"))
+    for seq_num, loss_mag in enumerate((1.0, 0.0, 0.0, 0.0), start=1):
+        expose(results, seq_num, loss_mag=loss_mag)
+    first, *others = graded_exposures(results, CAMERA, DAY_OBS)
+    results.close()
+    assert (first.grade, first.grade_at_the_time, {other.grade for other in others}) == (BAD, GOOD, {GOOD})
+    report = json.loads(run_night(tmp_path, "report", "--json").stdout)
+    assert [(period["cause"], period["first"], period["last"]) for period in report["story"]] == [("clouds", 1, 1)]
+    assert report["handover"]["min_transparency"]["value"] == pytest.approx(0.4, abs=0.03)
+
+
 def test_the_report_uses_the_sites_limits_and_shows_what_the_observers_saw(results, tmp_path, strict_limits):
     site = {"RAPID_REQUIREMENTS": str(strict_limits)}
     report = json.loads(run_night(tmp_path, "report", "--json", "--html", str(tmp_path / "r.html"), **site).stdout)
