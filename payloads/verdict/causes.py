@@ -70,12 +70,15 @@ class Message(NamedTuple):
         The best grade that the exposure can get, even if it meets all requirements. `BAD` marks a hard failure.
     explains
         Requirements that this variant can explain, besides those of its cause.
+    role
+        Its role, if that differs from the role of its cause.
     """
 
     text: str
     action: str = ""
     grade: Judgement | None = None
     explains: tuple[LimitedQuantity, ...] = ()
+    role: Role | None = None
 
 
 @dataclass(frozen=True)
@@ -261,9 +264,9 @@ class CauseKind(StrEnum):
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
                             "If the target is not in the field, acquire it again.", Judgement.USABLE),
          "far": Message("Pointing error: the field is offset by {offset}, {percent} of its width",
-                        "Check the pointing and acquire the field again.", BAD),
+                        "Check the pointing and acquire the field again.", BAD, role=Role.SPECIFIC),
          "offset": Message("Pointing offset: {offset}, {percent} of the field's width",
-                           "If the target is too close to the edge, re-centre it.")},
+                           "If the target is too close to the edge, re-centre it.", role=Role.SPECIFIC)},
         is_actionable=True, role=Role.CONSEQUENCE)
     WRONG_FILTER = "wrong_filter", CauseSpec(
         "Wrong filter", "The flux of stars does not match the filter that the header names.",

@@ -15,37 +15,17 @@ from payloads.verdict.baselines import (
     Baseline,
     BaselineQuantity,
     ExposureHistory,
-    find_clear_level,
     learn_long_term_baseline,
     learn_tonight_baseline,
     select_comparable,
 )
 from payloads.verdict.expected_background import ExpectedBackground, find_best_lasting, predict_background
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, BlurBudget, Estimate, Features, Region, RegionKind
+from payloads.verdict.extinction import find_clear_sky_level, has_fainter_stars, is_damaged, measure_extinction
+from payloads.verdict.features.models import BlurBudget, Estimate, Features, Region, RegionKind
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.requirements import LimitedQuantity, Requirement, RequirementContext, Requirements
-from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
-from payloads.verdict.star_shapes import is_out_of_focus, measure_displaced_fraction, read_star_size
+from payloads.verdict.star_shapes import is_out_of_focus, read_star_size
 
-THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
-"""Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
-N_THROUGHPUT_NIGHTS = 4
-"""Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
-CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
-"""Scatter of the zero point under a clear sky: the prior before it is measured, and its lower limit."""
-NEW_CLEAREST_MAG = 0.12
-"""If an exposure is brighter than all earlier ones by this much, those were cloudy. The clear level is then unknown."""
-MAX_DIMMING_ERROR_MAG = 0.12
-"""Maximum error of an insignificant extinction. With a larger error, the extinction counts as not measured."""
-SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
-"""Error of an extinction per unit change of the log FWHM since the clear exposures.
-
-The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
-"""
-MAX_DAMAGED_FRACTION = 0.1
-"""Saturated or empty fraction of the field above which an exposure is not used to find the clear-sky zero point."""
-MAX_CLEAR_STAR_LOSS = 0.2
-"""Loss from faded, blurred or doubled stars above which an exposure is not used to find the clear-sky zero point."""
 MAX_REPEAT_INTERVAL = timedelta(minutes=30)
 """Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
 MIN_NEW_DEFICIT, MIN_UNEVENNESS_GROWTH = 0.005, 2.5
@@ -172,7 +152,7 @@ class BaselineComparison:
         return [
             record
             for record in self.comparable_exposures_tonight
-            if self.setup.corrections == record.setup.corrections and not _has_fainter_stars(record, self.features)
+            if self.setup.corrections == record.setup.corrections and not has_fainter_stars(record, self.features)
         ]
 
     @cached_property
@@ -202,7 +182,7 @@ class BaselineComparison:
     @cached_property
     def expected_background(self) -> ExpectedBackground | None:
         """The highest background that is no fault, from the exposures whose stars were intact."""
-        intact = [record for record in self.undimmed_exposures if record.psf and not _is_damaged(record)]
+        intact = [record for record in self.undimmed_exposures if record.psf and not is_damaged(record)]
         return predict_background(self.features, intact)
 
     @cached_property
@@ -265,7 +245,7 @@ class BaselineComparison:
             )
             for record in (*self.history.same_field, *self.comparable_exposures_tonight)
             if record.background and record.background.structure and record.psf
-            if self.setup.has_same_pointing(record.setup) and not _has_fainter_stars(record, self.features)
+            if self.setup.has_same_pointing(record.setup) and not has_fainter_stars(record, self.features)
         }
         if structure is None or not others:
             return None
@@ -327,6 +307,12 @@ class BaselineComparison:
         return self.setup.is_moving_target or bool(entry and entry.limit is None and (entry.programs or entry.targets))
 
     @cached_property
+    def fwhm_limit(self) -> float:
+        """The configured limit on the delivered FWHM [arcsec]; infinite without one."""
+        entry = self.requirements.get(LimitedQuantity.IMAGE_QUALITY)
+        return ((entry and entry.limit) or math.inf) / self.setup.zenith_factor
+
+    @cached_property
     def expected_fwhm(self) -> Baseline | None:
         """The usual FWHM [arcsec], raised for the airmass and the wavelength; for a steady defocus, that of its series."""
         if widths := [record.psf.fwhm_arcsec.value for record in self.equally_defocused_series if record.psf]:
@@ -341,55 +327,15 @@ class BaselineComparison:
     @cached_property
     def clear_sky_dimming_mag(self) -> Baseline | None:
         """The value of `Photometry.dimming_mag` that this exposure would have under a clear sky; None if it is unknown."""
-        photometry = self.features.photometry
-        if photometry is None:
-            return None
-        records = (
-            self.comparable_exposures_tonight if photometry.system == CATALOGUE_SYSTEM else self.history.same_field
-        )
-        values = [
-            record.photometry.dimming_mag
-            for record in records
-            if record.photometry and record.photometry.system == photometry.system
-            if not (_is_damaged(record) or record.has_wrong_filter)
-        ]
-        if photometry.system == CATALOGUE_SYSTEM:
-            return self._learn_throughput(values)
-        level = find_clear_level(values, latest=photometry.dimming_mag)
-        return None if level is None else _with_clear_scatter(level)
-
-    def _learn_throughput(self, tonight: list[Estimate]) -> Baseline:
-        """Return the clear-sky offset from the predicted zero point, from the recent nights and this one."""
-        nights = [night for night in self.history.nights if night.configuration == self.setup.configuration]
-        levels = [night.clear_dimming for night in nights if night.clear_dimming][-N_THROUGHPUT_NIGHTS:]
-        established = find_clear_level([Estimate(value=level.value) for level in levels])
-        centre = established.value if established is not None and established.n > 1 else 0.0
-        values = [
-            *tonight,
-            *(Estimate(value=level.value) for level in levels for _ in range(min(level.n, MIN_BASELINE_EXPOSURES))),
-        ]
-        level = find_clear_level([value for value in values if abs(value.value - centre) <= MAX_THROUGHPUT_OFFSET_MAG])
-        return Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG) if level is None else _with_clear_scatter(level)
+        return find_clear_sky_level(self.features, self.history)
 
     @cached_property
     def extinction(self) -> Estimate | None:
-        """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined.
-
-        Light that a motion has moved out of the photometric aperture is not counted.
-        """
-        photometry, level = self.features.photometry, self.clear_sky_dimming_mag
-        if photometry is None or level is None:
-            return None
-        value = photometry.dimming_mag.value - level.value
-        error = math.hypot(
-            photometry.dimming_mag.error, level.scatter, self._airmass_error(level), self._seeing_error(level)
+        """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined."""
+        level = self.clear_sky_dimming_mag
+        return level and measure_extinction(
+            self.features, self.history, level, significance=self.thresholds.significance
         )
-        if photometry.system != CATALOGUE_SYSTEM and value < -NEW_CLEAREST_MAG:
-            return None
-        if error > MAX_DIMMING_ERROR_MAG and not self.is_significant(abs(value), error):
-            return None
-        moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self.features), 0.01))
-        return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
 
     @cached_property
     def uniform_extinction(self) -> Estimate | None:
@@ -399,38 +345,6 @@ class BaselineComparison:
             return extinction
         return Estimate(value=extinction.value + photometry.best_region_mag, error=extinction.error)
 
-    def _select_clear_exposures(self, level: Baseline) -> list[Features]:
-        """Return the earlier exposures that define a clear sky."""
-        return [
-            record
-            for record in self.history.same_field or self.comparable_exposures_tonight
-            if record.photometry and abs(record.photometry.dimming_mag.value - level.value) <= 2 * level.scatter
-        ]
-
-    def _seeing_error(self, level: Baseline) -> float:
-        """Return the error from a FWHM that differs from that of the clear exposures, and changes the flux in the aperture.
-
-        With a catalogue it is 0, because the scatter of the clear level, from many fields and FWHMs, already includes it.
-        """
-        psf, photometry = self.features.psf, self.features.photometry
-        clear_fwhms = [record.psf.fwhm_arcsec.value for record in self._select_clear_exposures(level) if record.psf]
-        if psf is None or photometry is None or photometry.system == CATALOGUE_SYSTEM or not clear_fwhms:
-            return 0.0
-        change = math.log(psf.fwhm_arcsec.value / statistics.median(clear_fwhms))
-        return change * (SHARPER_ERROR_MAG if change < 0 else WIDER_ERROR_MAG)
-
-    def _airmass_error(self, level: Baseline) -> float:
-        """Return the error from assuming a typical extinction between this exposure and the clear ones."""
-        clear_setups = [record.setup for record in self._select_clear_exposures(level)]
-        per_airmass = predict_extinction_mag(self.setup.wavelength_nm)
-        airmasses = [setup.airmass for setup in clear_setups if setup.airmass]
-        if self.setup.airmass is not None:
-            return EXTINCTION_ERROR * per_airmass * abs(self.setup.airmass - statistics.median(airmasses or [1.2]))
-        # Without an airmass, assume that it has grown by up to a third per hour since the last clear exposure.
-        begin, clear_times = self.setup.begin, [setup.begin for setup in clear_setups if setup.begin]
-        hours = min(abs(begin - time) for time in clear_times) / timedelta(hours=1) if begin and clear_times else 1.0
-        return per_airmass * min(hours, 1.5) / 3.0
-
     @cached_property
     def sky_over_dark_sky(self) -> float | None:
         """The background relative to a dark sky; None if the level of a dark sky is not known for this camera."""
@@ -438,8 +352,10 @@ class BaselineComparison:
         return sky.level_e / sky.dark_level_e if sky and sky.dark_level_e else None
 
     @cached_property
-    def sky_over_tonights_quartile(self) -> float | None:
-        """The background relative to the lower quartile of this night's exposures with the same exposure time."""
+    def sky_ratio(self) -> float | None:
+        """The background relative to a dark sky, or else to the lower quartile of this night's equally long exposures."""
+        if self.sky_over_dark_sky is not None:
+            return self.sky_over_dark_sky
         sky = self.features.background
         backgrounds = [
             record.background
@@ -501,25 +417,6 @@ class BaselineComparison:
         )
 
 
-def _is_damaged(record: Features) -> bool:
-    """Return whether lost pixels or degraded stars may have biased the photometry of an exposure."""
-    regions = (record.regions.get(kind) for kind in (RegionKind.SATURATED, RegionKind.EMPTY))
-    has_lost_pixels = sum(region.loss.value for region in regions if region) > MAX_DAMAGED_FRACTION
-    return has_lost_pixels or record.star_loss > MAX_CLEAR_STAR_LOSS
-
-
-def _has_fainter_stars(record: Features, other: Features) -> bool:
-    first, second = record.photometry, other.photometry
-    if first is None or second is None or first.system != second.system:
-        return False
-    return first.dimming_mag.value > second.dimming_mag.value + NEW_CLEAREST_MAG
-
-
 def _has_size(record: Features, size: float) -> bool:
     """Return whether the stars of an exposure are about as large as ``size`` [arcsec]."""
     return size / MAX_GOOD_FWHM_RATIO < (read_star_size(record) or 0.0) < size * MAX_GOOD_FWHM_RATIO
-
-
-def _with_clear_scatter(level: Baseline) -> Baseline:
-    scatter = max(math.hypot(1.3 * level.scatter, CLEAR_PRIOR_MAG / level.n), MIN_CLEAR_SCATTER_MAG)
-    return Baseline(value=level.value, scatter=scatter, n=level.n)

@@ -51,7 +51,7 @@ def decide_verdict(
     reported_causes = verdict.causes_to_correct
     main_cause = reported_causes[0] if reported_causes else None
     sentences = [] if main_cause is None else [f"{main_cause.text[:1].upper()}{main_cause.text[1:]}."]
-    if main_cause is None or main_cause.grade is None:
+    if main_cause is None or not _is_graded_by_itself(main_cause):
         pairs = zip(failed_checks, explanations, strict=True)
         described_checks = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
         # The effective exposure time includes the other losses, so it is mentioned only if they do not give the grade.
@@ -67,6 +67,12 @@ def decide_verdict(
             )
     advice = main_cause.advice if main_cause else ""
     return verdict.model_copy(update={"reason": " ".join(sentences), "advice": advice})
+
+
+def _is_graded_by_itself(cause: Cause) -> bool:
+    """Return whether a cause has a grade that it did not take over from a finding that it replaced."""
+    message = cause.kind.spec.messages.get(cause.variant)
+    return cause.grade is not None and (message is None or message.grade is not None)
 
 
 def _is_total(check: Check) -> bool:

@@ -29,19 +29,23 @@ def diagnose(comparison: BaselineComparison) -> list[Cause]:
         index = _find_replacement(finding, causes)
         if index is None:
             causes.append(finding)
-        elif causes[index].kind.spec.role is not Role.DECLARED and not voids_measurements(causes[index]):
+        elif _read_role(causes[index]) is not Role.DECLARED and not voids_measurements(causes[index]):
             causes[index] = causes[index].model_copy(update={"grade": find_worst((causes[index].grade, finding.grade))})
     return causes
 
 
 def voids_measurements(cause: Cause) -> bool:
     """Return whether a cause says that the exposure is no image of the sky, so that none of its measurements is valid."""
-    return cause.kind.spec.role is Role.NO_IMAGE and cause.grade is not None
+    return _read_role(cause) is Role.NO_IMAGE and cause.grade is not None
 
 
 def _rank_specificity(cause: Cause) -> tuple[bool, bool, bool, bool]:
-    role = cause.kind.spec.role
+    role = _read_role(cause)
     return not voids_measurements(cause), role is not Role.DECLARED, role is Role.CONSEQUENCE, not _is_failure(cause)
+
+
+def _read_role(cause: Cause) -> Role:
+    return cause.kind.spec.messages[cause.variant].role or cause.kind.spec.role
 
 
 def _is_failure(cause: Cause) -> bool:
@@ -64,21 +68,21 @@ def _find_replacement(finding: Cause, causes: list[Cause]) -> int | None:
 def _hides(cause: Cause, other: Cause) -> bool:
     """Return whether a cause replaces a less specific one of any size, because it excuses it or disturbs its test."""
     spec, other_spec = cause.kind.spec, other.kind.spec
-    is_unspecific = other_spec.role in {Role.GENERAL, Role.CONSEQUENCE}
+    is_unspecific = _read_role(other) in {Role.GENERAL, Role.CONSEQUENCE}
     is_shape = {spec.group, other_spec.group} <= SHAPE_GROUPS
-    if spec.role is Role.DECLARED:
-        hides_stars = other_spec.role is Role.CONSEQUENCE and other_spec.group in STAR_GROUPS
+    if _read_role(cause) is Role.DECLARED:
+        hides_stars = _read_role(other) is Role.CONSEQUENCE and other_spec.group in STAR_GROUPS
         return other_spec.group is spec.group or hides_stars or (is_shape and is_unspecific)
-    is_disturbing = _is_failure(cause) and spec.role is not Role.CONSEQUENCE
+    is_disturbing = _is_failure(cause) and _read_role(cause) is not Role.CONSEQUENCE
     return voids_measurements(cause) or (is_disturbing and (is_shape or is_unspecific))
 
 
 def _can_account_for(cause: Cause, other: Cause) -> bool:
     """Return whether the loss of a cause counts towards explaining a less specific one."""
     spec, other_spec = cause.kind.spec, other.kind.spec
-    if other_spec.role is Role.CONSEQUENCE:  # The shape of stars can hide stars, but cannot add noise.
+    if _read_role(other) is Role.CONSEQUENCE:  # The shape of stars can hide stars, but cannot add noise.
         return cause.is_significant and (other_spec.group in STAR_GROUPS or spec.group not in SHAPE_GROUPS)
-    return cause.is_significant and other_spec.role is Role.GENERAL and other_spec.group is spec.group
+    return cause.is_significant and _read_role(other) is Role.GENERAL and other_spec.group is spec.group
 
 
 def _make_cause(kind: CauseKind, finding: Finding, *, min_loss: float) -> Cause:

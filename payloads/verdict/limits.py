@@ -174,15 +174,10 @@ def _check_transparency(comparison: BaselineComparison) -> Check | None:
 
 
 def _check_sky(comparison: BaselineComparison) -> Check | None:
-    requirement, sky, ratio = (
-        comparison.requirements.get(LimitedQuantity.SKY),
-        comparison.features.background,
-        comparison.sky_over_dark_sky,
-    )
+    requirement, sky = comparison.requirements.get(LimitedQuantity.SKY), comparison.features.background
     if requirement is None or requirement.moon_margin is None:
-        return _check_configured_limit(
-            comparison, LimitedQuantity.SKY, comparison.sky_over_tonights_quartile if ratio is None else ratio
-        )
+        return _check_configured_limit(comparison, LimitedQuantity.SKY, comparison.sky_ratio)
+    ratio = comparison.sky_over_dark_sky
     if sky is None or ratio is None:
         return None
     moonlit_limit = requirement.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)

@@ -29,12 +29,6 @@ MIN_DARK_NOISE_RATIO = 1.4
 """Ratio of measured to expected noise at which darks are advised."""
 
 
-def _measure_sky_ratio(comparison: BaselineComparison) -> float | None:
-    return (
-        comparison.sky_over_tonights_quartile if comparison.sky_over_dark_sky is None else comparison.sky_over_dark_sky
-    )
-
-
 def _brightness_finding(ratio: float, *evidence: Evidence) -> Finding:
     return Finding(
         values={"ratio": format_ratio(ratio), "growth": format_percent(ratio - 1.0)},
@@ -48,7 +42,7 @@ def _brightness_finding(ratio: float, *evidence: Evidence) -> Finding:
 @register_signature_test(CauseKind.TWILIGHT)
 def find_twilight(comparison: BaselineComparison) -> Finding | None:
     """Find a bright background while the sun is high enough to cause it."""
-    sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
+    sky, ratio = comparison.features.background, comparison.sky_ratio
     if sky is None or ratio is None or sky.sun_altitude_deg is None:
         return None
     moonlit, twilight = sky.moon_ratio or 1.0, predict_twilight_ratio(sky.sun_altitude_deg)
@@ -62,7 +56,7 @@ def find_twilight(comparison: BaselineComparison) -> Finding | None:
 @register_signature_test(CauseKind.MOON)
 def find_moonlight(comparison: BaselineComparison) -> Finding | None:
     """Find a background that the moon explains. Observers expect moonlight, so it is reported only for a missed limit."""
-    sky, ratio = comparison.features.background, _measure_sky_ratio(comparison)
+    sky, ratio = comparison.features.background, comparison.sky_ratio
     if sky is None or ratio is None or sky.moon_ratio is None or min(sky.moon_ratio, ratio) < 1.5:
         return None
     finding = _brightness_finding(ratio, make_evidence("Prediction for this moon", sky.moon_ratio, digits=1))
@@ -76,13 +70,10 @@ def _is_lit_cloud(comparison: BaselineComparison, ratio: float) -> bool:
 
 def _find_unexplained_light(comparison: BaselineComparison) -> Finding | None:
     """Find a background above the prediction for a dark sky and the moon, for a camera whose dark sky is known."""
-    sky = comparison.features.background
-    if sky is None:
+    sky, deviation = comparison.features.background, comparison.deviation(BaselineQuantity.LOG_SKY_EXCESS)
+    if sky is None or deviation is None:
         return None
     moon_error = MOON_MODEL_ERROR * (1.0 - 1.0 / (sky.moon_ratio or 1.0))
-    deviation = comparison.deviation(BaselineQuantity.LOG_SKY_EXCESS)
-    if deviation is None:
-        return None
     # Allow for airglow, which grows with the airmass, and for twilight, which is reported as a separate cause.
     twilight = predict_twilight_ratio(sky.sun_altitude_deg) / (sky.moon_ratio or 1.0)
     excess = deviation.excess - math.log(math.sqrt(comparison.setup.airmass or 1.0) + twilight)

@@ -323,16 +323,11 @@ def find_flat(comparison: BaselineComparison) -> Finding | None:
 @register_signature_test(CauseKind.COVER_CLOSED)
 def find_closed_cover(comparison: BaselineComparison) -> Finding | None:
     """Find an exposure without stars whose background is far below that of a dark sky, or of the last exposures."""
-    ratio = (
-        comparison.sky_over_dark_sky
-        if comparison.sky_over_dark_sky is not None
-        else comparison.sky_over_tonights_quartile
-    )
+    ratio = comparison.sky_ratio
     if not _is_starless(comparison.features) or ratio is None or ratio >= CLOSED_SKY_RATIO:
         return None
-    if comparison.working_fraction < 0.5:
-        return None
-    is_dark = _expects_stars(comparison) or comparison.setup.is_defocused
+    # Dead amplifiers show no sky either.
+    is_dark = (_expects_stars(comparison) or comparison.setup.is_defocused) and comparison.working_fraction >= 0.5
     return Finding(evidence=_make_star_count_evidence(comparison)) if is_dark else None
 
 

@@ -36,15 +36,13 @@ def _find_smear(comparison: BaselineComparison) -> Finding | None:
     """Find tails or secondary images that all stars have in common, and that no other measurement describes."""
     sources, psf = comparison.features.sources, comparison.features.psf
     fraction = measure_displaced_fraction(comparison.features)
-    if sources is None or (distance := sources.displaced_distance_arcsec) is None or has_doubles(comparison.features):
+    distance = sources and sources.displaced_distance_arcsec
+    if not distance or fraction < MIN_DISPLACED_FRACTION_WITHOUT_PSF or has_doubles(comparison.features):
         return None
-    is_failure = fraction >= (MIN_DISPLACED_FRACTION if psf and psf.is_certain else MIN_DISPLACED_FRACTION_WITHOUT_PSF)
-    loss = 1.0 - (1.0 - fraction) ** 2
-    if fraction < MIN_DISPLACED_FRACTION_WITHOUT_PSF:
-        return None
+    is_failure = fraction >= MIN_DISPLACED_FRACTION or not (psf and psf.is_certain)
     return Finding(
         variant="smeared" if is_failure else "tails",
-        loss=None if is_failure else loss,
+        loss=max(1.0 - (1.0 - fraction) ** 2, float(is_failure)),
         is_significant=is_failure,
         values={"percent": format_percent(fraction), "distance": format_arcsec(distance)},
         evidence=(

@@ -47,25 +47,24 @@ def find_seeing(comparison: BaselineComparison) -> Finding | None:
 
     Seeing is not a fault, so it is reported only if it explains a missed limit, or would miss one by itself.
     """
-    budget, setup = comparison.budget, comparison.setup
-    growth = measure_fwhm_growth(comparison)
+    budget, setup, growth = comparison.budget, comparison.setup, measure_fwhm_growth(comparison)
     # A fit takes any round blur for seeing. A sudden one is doubtful, unless the fit has also found a defocus.
     is_sudden = bool(growth and growth.is_significant and growth.excess > 0 and budget and budget.focus is None)
     if budget is None or not ((budget.is_fitted and not is_sudden) or is_seeing_confirmed(comparison)):
         return None
-    usual, fwhm_requirement = (
-        comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER),
-        comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY),
-    )
-    usual_seeing = math.exp(usual.value) if usual else budget.remainder.value
-    fwhm_limit = (fwhm_requirement.limit or math.inf) / setup.zenith_factor if fwhm_requirement else math.inf
-    usual_seeing = min(usual_seeing, TYPICAL_FRACTION_OF_LIMIT * fwhm_limit)
+    usual_seeing = min(_estimate_usual_seeing(comparison), budget.remainder.value)
     finding = make_blur_finding(budget, budget.remainder)
     evidence = list(finding.evidence)
     if setup.monitor_arcsec is not None:
         evidence.append(make_evidence("Seeing monitor, at this airmass and band", setup.monitor_arcsec, unit="″"))
-    loss = max(1.0 - (usual_seeing / budget.remainder.value) ** 2, 0.0)
-    return replace(finding, evidence=evidence, loss=loss, is_significant=budget.remainder.value > fwhm_limit)
+    loss = 1.0 - (usual_seeing / budget.remainder.value) ** 2
+    return replace(finding, evidence=evidence, loss=loss, is_significant=budget.remainder.value > comparison.fwhm_limit)
+
+
+def _estimate_usual_seeing(comparison: BaselineComparison) -> float:
+    """Return the usual FWHM without its diagnosed contributions [arcsec]; infinite without a baseline and a limit."""
+    usual = comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER)
+    return min(TYPICAL_FRACTION_OF_LIMIT * comparison.fwhm_limit, math.exp(usual.value) if usual else math.inf)
 
 
 @register_signature_test(CauseKind.BLUR)
@@ -112,11 +111,7 @@ def _find_wide_stars_in_whole_field(comparison: BaselineComparison) -> Finding |
         is_large = unexplained > MAX_UNEXPLAINED_FRACTION
         return Finding(variant="limit", evidence=(fwhm,), loss=unexplained) if is_large else None
     # A whole night of wide stars shows no growth, and only the earlier nights or a limit reveal its loss.
-    fwhm_requirement = comparison.requirements.get(LimitedQuantity.IMAGE_QUALITY)
-    fwhm_limit = (fwhm_requirement.limit or math.inf) / comparison.setup.zenith_factor if fwhm_requirement else math.inf
-    usual = comparison.long_term_baseline(BaselineQuantity.LOG_REMAINDER)
-    expected = min(TYPICAL_FRACTION_OF_LIMIT * fwhm_limit, math.exp(usual.value) if usual else math.inf)
-    loss = max(budget.remainder.value**2 - expected**2, 0.0) / budget.total**2
+    loss = max(budget.remainder.value**2 - _estimate_usual_seeing(comparison) ** 2, 0.0) / budget.total**2
     if grown is not None:
         return replace(grown, loss=max(loss, grown.loss or 0.0))
     return Finding(variant="limit", evidence=(fwhm,), loss=loss, is_significant=False) if loss else None

@@ -112,6 +112,7 @@ def rank(verdict):
     return SEVERITY.index(verdict.judgement)
 
 
+@pytest.mark.slow("judges many exposures")
 @pytest.mark.parametrize("seed", range(4))
 def test_a_second_fault_never_improves_the_grade(seed):
     rng, judge = np.random.default_rng(seed), make_judge(seed)
@@ -131,6 +132,7 @@ def test_a_stronger_fault_never_improves_the_grade(name):
     assert name == "satellite" or verdicts[-1].judgement == "bad"
 
 
+@pytest.mark.slow("judges many exposures")
 @pytest.mark.parametrize("seed", range(4))
 def test_an_exposure_that_has_lost_half_of_its_effective_time_is_not_good_and_has_a_cause(seed):
     rng, judge, n_tested = np.random.default_rng(seed), make_judge(seed), 0
@@ -144,6 +146,7 @@ def test_an_exposure_that_has_lost_half_of_its_effective_time_is_not_good_and_ha
     assert n_tested > 10
 
 
+@pytest.mark.slow("judges many series of exposures")
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_lasting_fault_keeps_its_grade_and_does_not_spoil_the_clean_exposures(name):
     seed = list(FAULTS).index(name)
@@ -168,6 +171,11 @@ def test_a_few_bright_exposures_do_not_make_the_others_cloudy(n_bright):
     records = make_night(n_bright, [*[Scene()] * 6, *[Scene(light=2.0)] * n_bright, *[Scene()] * 3])
     for with_hindsight in (False, True):
         assert not any(verdict.reason for verdict in judge_records(records, with_hindsight=with_hindsight))
+
+
+def test_thin_cloud_does_not_hide_a_pointing_error():
+    verdict = make_judge(0)(FAULTS["pointing"](Scene(light=0.8), 0.8))
+    assert (verdict.judgement, verdict.main_cause) == ("bad", "wrong_field")
 
 
 def test_light_in_tails_is_not_also_counted_as_cloud():
