@@ -324,7 +324,7 @@ def create_app(
         report_routes(reader, results, products, run=settings.run, hindsight=hindsight),
         dependencies=[Depends(make_url_validator(archive))],
     )
-    app.include_router(handover_routes(settings, archive, reader, results, control_store, hindsight))
+    app.include_router(handover_routes(settings, archive, reader, results, control_store))
     app.include_router(baseline_routes(settings, archive, reader, results.engine, access))
     app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))
     app.include_router(monitoring_page_routes(settings, archive))

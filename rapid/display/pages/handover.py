@@ -15,7 +15,6 @@ from rapid.errors import StoreError
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.handover import Handover, make_handover, read_exclusions
-from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.page import render_handover
 from rapid.stores.nightlog.store import NightLog
@@ -28,7 +27,6 @@ def handover_routes(
     reader: EventReader,
     results: ResultsStore,
     control_store: AsyncControlStore,
-    hindsight: HindsightCache,
 ) -> APIRouter:
     """Return the routes of the handover."""
     router, html_router, render = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(settings, archive)
@@ -41,10 +39,9 @@ def handover_routes(
     )
     async def handover(day_obs: DayObs) -> Handover:
         """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
-        stored_summaries = await read_night_summaries(reader, day_obs)
+        summaries = await read_night_summaries(reader, day_obs)
 
         def read_handover() -> Handover:
-            summaries = hindsight.get(day_obs).revise(stored_summaries)
             main_pipeline_summaries, now = (
                 select_main_pipeline_summaries(summaries),
                 datetime.now(UTC),

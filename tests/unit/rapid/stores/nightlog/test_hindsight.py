@@ -11,7 +11,9 @@ from rapid.cli import app
 from rapid.stores.nightlog import hindsight as hindsight_module
 from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.keepers import graded_exposures
+from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.store import open_results
 from rapid.stores.results.verdicts import judge_summary
 from rapid.system.running_system import remember_requirements
@@ -101,6 +103,19 @@ def test_an_override_wins_and_an_exposure_without_features_keeps_its_verdict(res
         CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=2026112000002, verdict=GOOD, judged=GOOD
     )
     assert read_grades()[1] == (GOOD, False)
+
+
+def test_forgetting_a_night_does_not_make_its_cloudy_exposure_good(results):
+    expose(results, 4, loss_mag=1.0)
+    LearnedStore(results.engine, CAMERA).forget_night(DAY_OBS, author="ana", now=NOW)
+    assert [exposure.grade for exposure in graded_exposures(results, CAMERA, DAY_OBS)] == [GOOD, GOOD, GOOD, BAD]
+
+
+def test_flagging_every_clear_exposure_does_not_make_a_cloudy_one_good(results):
+    expose(results, 4, loss_mag=1.0)
+    for exposure_id in range(2026112000001, 2026112000004):
+        NightLog(results.engine).write(CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=exposure_id, flag=Flag.JUNK)
+    assert graded_exposures(results, CAMERA, DAY_OBS)[-1].grade is BAD
 
 
 def test_a_page_judges_a_night_again_only_after_a_change_and_not_all_the_time(results, strict_limits, monkeypatch):
