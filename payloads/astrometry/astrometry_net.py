@@ -38,6 +38,11 @@ class IdentifiedStars:
     dec_deg: CoordinateArray
 
 
+def is_solver_installed() -> bool:
+    """Return whether ``solve-field`` is on the PATH."""
+    return shutil.which(SOLVER_PROGRAM) is not None
+
+
 class AstrometryNet:
     """Runs the solver, with backoff after failures, because it always fails if no index files fit the field's size."""
 

@@ -323,6 +323,8 @@ class AstrometricSolution:
         The pointing and orientation at which the match was found.
     orientation_change
         How that orientation differs from the header's, such as "mirrored"; empty if it is the same.
+    n_unmeasured_stars
+        Number of stars on which the solution rests besides the pairs of ``match``, such as saturated ones.
     """
 
     ra_deg: CoordinateArray
@@ -331,6 +333,7 @@ class AstrometricSolution:
     match: PointMatch
     pointing: Pointing
     orientation_change: str
+    n_unmeasured_stars: int = 0
 
 
 def list_candidate_orientations(pointing: Pointing) -> list[tuple[Pointing, str]]:
@@ -454,3 +457,36 @@ def match_at_pointing(
     )
     ra_deg, dec_deg = unproject(match.apply(points), **centre)
     return AstrometricSolution(ra_deg, dec_deg, catalogue, match, pointing, "")
+
+
+def solve_from_pairs(
+    pointing: Pointing,
+    scale: float,
+    angles_deg: CoordinateArray,
+    catalogue: CatalogueStars,
+    *,
+    paired_angles_deg: CoordinateArray,
+    paired_indices: NDArray[np.intp],
+) -> AstrometricSolution:
+    """Place stars by a pointing that was fitted to others, for a catalogue that has too few of the measured stars.
+
+    Parameters
+    ----------
+    scale
+        True pixel scale over that of the camera's definition.
+    angles_deg : ndarray of shape (n, 2)
+        Field angles of the stars to place.
+    paired_angles_deg, paired_indices : ndarray of shape (m, 2), (m,)
+        Field angles of the stars that gave the pointing, and their indices in the catalogue.
+    """
+    centre = {"centre_ra_deg": pointing.ra_deg, "centre_dec_deg": pointing.dec_deg}
+    points, references = (
+        scale * pointing.to_plane(*angles_deg.T),
+        project(catalogue.ra_deg, catalogue.dec_deg, **centre),
+    )
+    residuals = scale * pointing.to_plane(*paired_angles_deg.T) - references[paired_indices]
+    rms_arcsec = float(np.sqrt(np.mean(residuals**2)))
+    pairs = _pair_nearest_neighbours(points, references, max(3.0 * rms_arcsec, MATCH_RADIUS_ARCSEC[-1]))
+    match = PointMatch(np.zeros(2), 0.0, scale, rms_arcsec, *pairs, MAX_FALSE_MATCH_PROBABILITY, np.zeros(2))
+    n_unmeasured_stars = len(np.setdiff1d(paired_indices, pairs[1]))
+    return AstrometricSolution(*unproject(points, **centre), catalogue, match, pointing, "", n_unmeasured_stars)

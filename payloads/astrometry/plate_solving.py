@@ -1,17 +1,20 @@
 """Solve a small telescope's image when its header's angle or pointing is missing or wrong.
 
 The steps are tried in order of cost: the orientation that was found last, a search for the orientation in the catalogue,
-and astrometry.net. Each gives a pointing, from which `payloads.astrometry.matching.solve_astrometry` makes the final match.
+and astrometry.net. The last two identify the brightest stars, saturated ones included. Each step gives a pointing, at which
+the measured stars are matched to the catalogue. If it has too few of them, the identified stars alone give the solution.
 """
 
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
-from payloads.astrometry.astrometry_net import AstrometryNet
+from payloads.astrometry.astrometry_net import AstrometryNet, is_solver_installed
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
@@ -21,16 +24,26 @@ from payloads.astrometry.matching import (
     field_angles,
     match_at_pointing,
     project,
+    solve_from_pairs,
 )
 from payloads.astrometry.orientation import Orientation, OrientationCache, fit_pointing, match_triangles
 from payloads.plugin import Frame
 
 StarsAround = Callable[[float, float, float], CatalogueStars]
+FindBrightest = Callable[[], tuple[CoordinateArray, CoordinateArray]]
 
 SEARCH_RADIUS_IN_FIELD_RADII = 1.5
 """The catalogue is searched within this many radii of the field, which allows a pointing error of about one radius."""
 TOLERANCE_PX = 3.0
 """Maximum distance between a star and its reference in the triangle search, before scale and distortion are fitted."""
+
+
+class _Identification(NamedTuple):
+    """The field angles of some of the brightest stars [deg], shape (n, 2), and their indices in a catalogue."""
+
+    angles_deg: CoordinateArray
+    indices: NDArray[np.intp]
+    catalogue: CatalogueStars
 
 
 class PlateSolver:
@@ -55,6 +68,8 @@ class PlateSolver:
         y_px: CoordinateArray,
         stars_around: StarsAround | None,
         distortion: Distortion | None,
+        *,
+        find_brightest: FindBrightest,
     ) -> AstrometricSolution | None:
         """Return the solution of an image; None if no step finds one.
 
@@ -63,9 +78,11 @@ class PlateSolver:
         header_pointing
             The pointing in the header; None if there is none.
         x_px, y_px : ndarray of shape (n,)
-            Stars, brightest first.
+            The measured stars, brightest first.
         stars_around
             Returns the catalogue's stars around a position, within a radius [deg]; None without a catalogue.
+        find_brightest
+            Returns x and y of the brightest stars, measured or not. It is called only if a search is needed.
         """
         camera, detector = frame.camera, frame.detector
         angles = field_angles(camera, detector, x_px, y_px, distortion)
@@ -75,24 +92,23 @@ class PlateSolver:
                 camera, detector, pointing, angles, stars, radius_arcsec=self._radius_arcsec, scale=scale
             )
 
+        def place(identified: _Identification | None) -> AstrometricSolution | None:
+            if identified is None:
+                return None
+            paired_angles, indices, catalogue = identified
+            pointing, scale = fit_pointing(paired_angles, catalogue.ra_deg[indices], catalogue.dec_deg[indices])
+            return (match(pointing, scale, stars_around) if stars_around else None) or solve_from_pairs(
+                pointing, scale, angles, catalogue, paired_angles_deg=paired_angles, paired_indices=indices
+            )
+
         solution = None
         if header_pointing is not None and stars_around is not None:
-            candidates = self._iter_candidate_pointings(frame, header_pointing, angles, stars_around)
+            candidates = self._iter_last_pointings(frame, header_pointing)
             solution = next(filter(None, (match(*candidate, stars_around) for candidate in candidates)), None)
-        has_plate_solution_in_header = frame.info.wcs is not None and (
-            "A_ORDER" in frame.header or "PLTSOLVD" in frame.header
-        )
-        if solution is None and self._astrometry_net is not None and not has_plate_solution_in_header:
-            pixel_arcsec = camera.pixel_scale_arcsec if camera.has_pixel_scale else None
-            identified = self._astrometry_net.identify(x_px, y_px, detector, pixel_arcsec=pixel_arcsec)
-            if identified is not None:
-                identified_angles = field_angles(camera, detector, identified.x_px, identified.y_px, distortion)
-                pointing, scale = fit_pointing(identified_angles, identified.ra_deg, identified.dec_deg)
-                index_stars = CatalogueStars(
-                    identified.ra_deg, identified.dec_deg, np.full(len(identified.ra_deg), np.nan)
-                )
-                solution = match(pointing, scale, stars_around) if stars_around else None
-                solution = solution or match(pointing, scale, lambda *_: index_stars)
+            if solution is None:
+                brightest_angles = field_angles(camera, detector, *find_brightest(), distortion)
+                solution = place(self._search_catalogue(frame, header_pointing, brightest_angles, stars_around))
+        solution = solution or place(self._search_sky(frame, find_brightest, distortion))
         if solution is not None:
             turn_deg = solution.pointing.angle_deg - solution.match.rotation_deg - (frame.info.rotator_angle_deg or 0.0)
             self._orientation_cache.put(
@@ -100,18 +116,33 @@ class PlateSolver:
             )
         return solution
 
-    def _iter_candidate_pointings(
-        self, frame: Frame, header_pointing: Pointing, angles: CoordinateArray, stars_around: StarsAround
-    ) -> Iterator[tuple[Pointing, float]]:
-        """Yield possible pointings with their scales: the last orientation, its meridian flip, and a new search."""
-        camera, detector = frame.camera, frame.detector
-        if (last_orientation := self._orientation_cache.get(camera.name)) is not None:
+    def _iter_last_pointings(self, frame: Frame, header_pointing: Pointing) -> Iterator[tuple[Pointing, float]]:
+        """Yield the pointings of the last orientation and of its meridian flip, with their scales."""
+        if (last := self._orientation_cache.get(frame.camera.name)) is not None:
             for flip_deg in (0.0, 180.0):
-                angle_deg = (header_pointing.angle_deg + last_orientation.turn_deg + flip_deg) % 360.0
-                yield (
-                    replace(header_pointing, angle_deg=angle_deg, parity=last_orientation.parity),
-                    last_orientation.scale,
-                )
+                angle_deg = (header_pointing.angle_deg + last.turn_deg + flip_deg) % 360.0
+                yield replace(header_pointing, angle_deg=angle_deg, parity=last.parity), last.scale
+
+    def _search_sky(
+        self, frame: Frame, find_brightest: FindBrightest, distortion: Distortion | None
+    ) -> _Identification | None:
+        """Identify the brightest stars with astrometry.net, unless the header has a plate solution."""
+        camera, detector = frame.camera, frame.detector
+        is_solved = frame.info.wcs is not None and ("A_ORDER" in frame.header or "PLTSOLVD" in frame.header)
+        if self._astrometry_net is None or is_solved or not is_solver_installed():
+            return None
+        pixel_arcsec = camera.pixel_scale_arcsec if camera.has_pixel_scale else None
+        if (stars := self._astrometry_net.identify(*find_brightest(), detector, pixel_arcsec=pixel_arcsec)) is None:
+            return None
+        angles, n_stars = field_angles(camera, detector, stars.x_px, stars.y_px, distortion), len(stars.x_px)
+        index_stars = CatalogueStars(stars.ra_deg, stars.dec_deg, np.full(n_stars, np.nan))
+        return _Identification(angles, np.arange(n_stars), index_stars)
+
+    def _search_catalogue(
+        self, frame: Frame, header_pointing: Pointing, angles: CoordinateArray, stars_around: StarsAround
+    ) -> _Identification | None:
+        """Identify the brightest stars in the catalogue around the header's pointing, at any rotation and parity."""
+        camera, detector = frame.camera, frame.detector
         field_radius_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
         radius_deg = (SEARCH_RADIUS_IN_FIELD_RADII * field_radius_arcsec + self._radius_arcsec) / 3600.0
         catalogue = stars_around(header_pointing.ra_deg, header_pointing.dec_deg, radius_deg)
@@ -122,5 +153,5 @@ class PlateSolver:
             centre_dec_deg=header_pointing.dec_deg,
         )
         tolerance_arcsec = max(TOLERANCE_PX * camera.pixel_scale_arcsec, 1.5)
-        if (pairs := match_triangles(3600.0 * angles, references, tolerance_arcsec=tolerance_arcsec)) is not None:
-            yield fit_pointing(angles[pairs[0]], catalogue.ra_deg[pairs[1]], catalogue.dec_deg[pairs[1]])
+        pairs = match_triangles(3600.0 * angles, references, tolerance_arcsec=tolerance_arcsec)
+        return None if pairs is None else _Identification(angles[pairs[0]], pairs[1], catalogue)

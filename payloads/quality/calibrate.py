@@ -3,6 +3,7 @@
 import math
 import os
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from payloads.astrometry.catalogue import (
 )
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
+    MIN_MATCHES,
     AstrometricSolution,
     CoordinateArray,
     Pointing,
@@ -33,6 +35,7 @@ from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.astrometry.plate_solving import PlateSolver, StarsAround
 from payloads.plugin import Frame, Metric
 from payloads.quality.bands import find_wavelength_nm, photometric_band
+from payloads.quality.brightest import list_brightest_stars
 from payloads.quality.measure import QualityResult
 from payloads.quality.photometry import MAG_PER_LN
 from payloads.quality.zero_point import (
@@ -176,6 +179,12 @@ def _offset_arcsec(header_pointing: Pointing, ra_deg: CoordinateArray, dec_deg: 
     return 3600.0 * distance_deg * np.array([math.sin(bearing), math.cos(bearing)])
 
 
+def _find_brightest(frame: Frame, quality: QualityResult) -> tuple[CoordinateArray, CoordinateArray]:
+    """Return the positions of the brightest stars on the detector."""
+    x_px, y_px = list_brightest_stars(quality, frame.mask)
+    return x_px, frame.strips.to_detector(y_px) if frame.strips else y_px
+
+
 class StarCalibrator:
     """Matches stars to a catalogue.
 
@@ -260,8 +269,9 @@ class StarCalibrator:
         x_px, y_px = np.asarray(stars["x"], np.float64), np.asarray(stars["y"], np.float64)
         wcs = frame.info.wcs
         distortion = fit_wcs_distortion(frame.camera, frame.detector, wcs) if wcs else None
-        solution, band = self._solve(frame, pointing, x_px, y_px, distortion, metrics)
-        self.solution = solution if solution and band and np.isfinite(solution.catalogue.mag).any() else None
+        solution, band = self._solve(frame, quality, pointing, x_px, y_px, distortion, metrics)
+        if solution and band and len(solution.match.point_indices) >= MIN_MATCHES:
+            self.solution = solution if np.isfinite(solution.catalogue.mag).any() else None
         angles = field_angles(frame.camera, frame.detector, x_px, y_px, distortion)
         if solution is not None:
             ra, dec = solution.ra_deg, solution.dec_deg
@@ -302,6 +312,7 @@ class StarCalibrator:
     def _solve(
         self,
         frame: Frame,
+        quality: QualityResult,
         pointing: Pointing | None,
         x_px: CoordinateArray,
         y_px: CoordinateArray,
@@ -330,7 +341,10 @@ class StarCalibrator:
             n_in_field = max(n_stars_per_query, default=None)
             is_small_camera = len(camera.detectors) == 1 and not has_rubin_headers(camera)
             if solution is None and is_small_camera:
-                solution = self._solver.solve(frame, pointing, x_px, y_px, stars_around, distortion)
+                find_brightest = partial(_find_brightest, frame, quality)
+                solution = self._solver.solve(
+                    frame, pointing, x_px, y_px, stars_around, distortion, find_brightest=find_brightest
+                )
                 metrics |= {} if solution is None else self._plate_solver_metrics(solution, pointing)
         except StoreError as error:
             metrics["calibration_note"] = error.message  # names the bad tile; the PSF is useful without a zero point
@@ -381,7 +395,7 @@ class StarCalibrator:
             "pointing_offset_dec_arcsec": float(shift[1]),
             "pointing_rotation_deg": match.rotation_deg,
             "astrometry_rms_arcsec": match.rms_arcsec,
-            "n_astrometry_stars": len(match.point_indices),
+            "n_astrometry_stars": len(match.point_indices) + solution.n_unmeasured_stars,
         }
 
     def _photometry_metrics(

@@ -111,6 +111,22 @@ def test_the_match_finds_rotation_parity_and_pointing(telescope, pixel_arcsec, a
     assert metrics["zero_point_mag"] == pytest.approx(ZERO_POINT_MAG, abs=0.03)
 
 
+@pytest.mark.parametrize("is_deep", [True, False], ids=["a deep catalogue", "a catalogue of the saturated stars"])
+def test_the_rotation_is_found_from_saturated_stars(tmp_path, is_deep):
+    rng = np.random.default_rng(8)
+    bright = RA_DEG + rng.uniform(-0.6, 0.6, 300), DEC_DEG + rng.uniform(-0.6, 0.6, 300), rng.uniform(4.0, 6.0, 300)
+    stars = tuple(np.concatenate(columns) for columns in zip(bright, STARS, strict=True))
+    ra_deg, dec_deg, mag = stars if is_deep else bright
+    write_catalogue(tmp_path / "stars", ra_deg, dec_deg, {"L": mag}, name="made", system="AB", made_on=TODAY)
+    telescope = Telescope(tmp_path, reference_catalogue=str(tmp_path / "stars"))
+    metrics = telescope.take(make_wcs(angle_deg=123.0), stars)
+    assert metrics["n_saturated_px"] > 100
+    assert metrics["solved_angle_deg"] == pytest.approx(123.0, abs=0.05)
+    assert metrics["n_astrometry_stars"] >= 15
+    assert telescope.error_arcsec() < 0.5
+    assert metrics["zero_point_mag"] == (pytest.approx(ZERO_POINT_MAG, abs=0.03) if is_deep else None)
+
+
 def test_another_worker_remembers_the_orientation_after_a_meridian_flip(telescope, tmp_path, monkeypatch):
     telescope.take(make_wcs(angle_deg=37.0, is_mirrored=True))
     other = Telescope(tmp_path, reference_catalogue=str(tmp_path / "stars"))
@@ -197,7 +213,17 @@ class TapService(BaseHTTPRequestHandler):
             ]
             lines = [",".join(str(row.get(name, "")) for name in columns) for row in rows]
             status, text = 200, "\n".join([",".join(columns), *lines]) + "\n"
+        if self.server.redirects:  # the result may be at another address
+            self.server.result = status, text
+            status, text = 303, ""
+        self.respond(status, text)
+
+    def do_GET(self):
+        self.respond(*(self.server.result if self.path == "/tap/result" else (404, "")))
+
+    def respond(self, status, text):
         self.send_response(status)
+        self.send_header("Location", "result")
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
         self.wfile.write(text.encode())
@@ -210,6 +236,7 @@ class TapService(BaseHTTPRequestHandler):
 def tap():
     with ThreadingHTTPServer(("127.0.0.1", 0), TapService) as server:
         server.n_calls, server.failure, server.url = 0, None, f"http://127.0.0.1:{server.server_port}/tap"
+        server.redirects = False
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield server
         server.shutdown()
@@ -230,8 +257,9 @@ async def test_gaia_stars_are_fetched_once_and_serve_the_next_exposure(tmp_path,
     assert (metrics["zero_point_system"], metrics["zero_point_mag"]) == ("Gaia G", pytest.approx(20.0, abs=0.03))
 
 
-def test_proper_motions_move_the_stars_to_the_day_of_the_fetch(tmp_path, tap):
-    cache = GaiaCache(tmp_path, tap.url)
+@pytest.mark.parametrize("redirects", [False, True], ids=["at once", "after a redirect"])
+def test_proper_motions_move_the_stars_to_the_day_of_the_fetch(tmp_path, tap, redirects):
+    tap.redirects, cache = redirects, GaiaCache(tmp_path, tap.url)
     for tile_index in cache.missing_tiles(STARS[0][0], STARS[1][0], 0.001):
         cache.fetch(*tile_index, today=TODAY)
     assert len(ReferenceCatalogue(tmp_path).stars_around(STARS[0][0], STARS[1][0], 0.01 / 3600, "Gaia_G")) == 1
