@@ -273,7 +273,8 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
     if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
-    metrics = morphology.to_metrics(scale_arcsec) | measure_displaced_flux(quality, mask, scale_arcsec=scale_arcsec)
+    metrics = morphology.to_metrics(scale_arcsec)
+    metrics |= measure_displaced_flux(quality, frame.assembled("quality"), mask, scale_arcsec=scale_arcsec)
     metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology)
     extended_fraction = measure_extended_fraction(overview, sky)
     metrics |= {"n_streaks": streaks.n, "extended_fraction": extended_fraction}

@@ -13,6 +13,8 @@ from payloads.quality.displaced_light import measure_displaced_light
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import Sources
+from payloads.quality.star_search import MIN_SIGMA_PX
+from payloads.quality.star_stack import cut_out_stars
 from payloads.quality.stars import close_pairs
 from payloads.quantiles import median, medians
 
@@ -39,7 +41,7 @@ MIN_COMPANION_FLUX = 0.15
 
 
 def measure_displaced_flux(
-    quality: QualityResult, mask: NDArray[np.int32] | None, *, scale_arcsec: float
+    quality: QualityResult, image: NDArray[np.float32], mask: NDArray[np.int32] | None, *, scale_arcsec: float
 ) -> dict[str, Metric]:
     """Return the fraction of the starlight in tails and secondary images, and its distance from the stars.
 
@@ -48,7 +50,9 @@ def measure_displaced_flux(
     sources, morphology, light = quality.sources, quality.morphology, None
     if len(sources) and not morphology.is_defocused:
         width_px = morphology.minor_px or median((sources.sigma_px**2 / sources.major_px)[:MIN_SOURCES])
-        light = measure_displaced_light(quality.sky, sources, mask, fwhm_px=SIGMA_TO_FWHM * width_px)
+        pixels = image if quality.repaired_image is None else quality.repaired_image
+        stars = cut_out_stars(pixels, mask, quality.sky, sources, fwhm_px=SIGMA_TO_FWHM * max(width_px, MIN_SIGMA_PX))
+        light = stars and measure_displaced_light(stars)
     return {
         "displaced_flux_fraction": None if light is None else light.fraction,
         "displaced_flux_distance_arcsec": light.distance_px * scale_arcsec if light and light.fraction else None,

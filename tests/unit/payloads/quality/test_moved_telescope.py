@@ -113,3 +113,21 @@ def test_a_source_in_a_corner_is_not_among_the_three_that_are_needed(x, is_measu
     for position in ((x, 12), (200, 400), (450, 250)):
         add_stamp(light, 50_000 * moffat(FWHM_PX), *position)
     assert (measure(light)["displaced_flux_fraction"] is not None) is is_measured
+
+
+@pytest.mark.parametrize(
+    ("path_fwhm", "fraction", "distance_fwhm"),
+    [
+        pytest.param(np.clip(4 * TIME - 3, 0, 1) * 10, 0.22, 9, id="a quarter in 10 FWHM"),
+        pytest.param(np.clip(2.5 * TIME - 1.5, 0, 1) * 60, 0.39, 54, id="two fifths in 60 FWHM"),
+        pytest.param((TIME > 0.75) * 1.6, 0.2, 2, id="a quarter at 1.6 FWHM"),
+    ],
+)
+def test_a_faint_tail_of_a_sharp_core_is_found(path_fwhm, fraction, distance_fwhm):
+    stamp, light = smear(path_fwhm * FWHM_PX * DIAGONAL), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+    positions = (50, 60), (330, 40), (120, 250), (400, 210), (70, 430), (290, 380)  # The tails end within the image.
+    for position, flux in zip(positions, np.geomspace(1e5, 1e6, 6), strict=True):
+        add_stamp(light, flux * stamp, *position)
+    metrics = measure(light)
+    assert metrics["displaced_flux_fraction"] == pytest.approx(fraction, abs=0.07)
+    assert metrics["displaced_flux_distance_arcsec"] == pytest.approx(distance_fwhm * FWHM_PX * SCALE, rel=0.25)

@@ -1,0 +1,149 @@
+"""Stack the brightest stars. The stack keeps what they have in common, and loses neighbours, galaxies and streaks.
+
+Each star is cut out twice: finely for its nearest surroundings, and coarsely for long, faint tails. A *cell* is one pixel
+of a cutout. Positions are complex numbers, column + 1j * row, in pixels of the image.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.mask import SAT, SUSPECT
+from payloads.quality.sky import SkyBackground, Sources, sky_level_at
+from payloads.quantiles import medians
+
+Cells = NDArray[np.float32]
+
+N_CANDIDATES, MIN_STARS, MAX_STARS = 40, 3, 9
+"""Number of brightest sources among which the stars are chosen, and the numbers of stars in a stack."""
+MIN_RELATIVE_HEIGHT, BRIGHT_PEAK_SIGMA = 0.5, 100.0
+"""A further star must reach this fraction of the third highest peak, or this multiple of the noise. Fainter ones would
+only add noise to a quartile."""
+NEAR_FWHM = 6.0
+"""Half side of the fine cutouts [FWHM]. Closer peaks are often parts of one source."""
+FAR_CELL_FWHM, FAR_HALF_CELLS = 1.5, 48
+"""Side of a cell of the coarse cutouts [FWHM], and their half side."""
+
+_SMOOTHING = np.array([0.25, 0.5, 0.25], dtype=np.float32)
+
+
+class StarCutouts(NamedTuple):
+    """Square cutouts of the same stars, brightest first, each with a height of 1.
+
+    Each is added to its own point reflection, which makes it independent of which of a star's two images is the peak.
+    """
+
+    positions: list[complex]
+    near: list[Cells]
+    far: list[Cells]
+    near_cell_px: float
+    far_cell_px: float
+
+
+def _find_peaks(sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | None, fwhm_px: float) -> list[complex]:
+    """Return the highest unsaturated peaks that are well apart, highest first."""
+    plane, block_px = sky.subtracted_image, sky.bin_factor
+    side = 2 * round(0.25 * fwhm_px / block_px) + 1
+    heights: dict[complex, float] = {}
+    # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
+    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px)[:N_CANDIDATES])
+    for x, y, major_px in zip(sources.x.tolist(), sources.y.tolist(), sources.major_px.tolist(), strict=True):
+        radius = math.ceil(min(major_px, 3.0 * NEAR_FWHM * fwhm_px) / block_px) + side // 2
+        x0, y0 = max(int(x / block_px) - radius, 0), max(int(y / block_px) - radius, 0)
+        surroundings = plane[y0 : y0 + 2 * radius + 1, x0 : x0 + 2 * radius + 1]
+        if surroundings.size:
+            _, height, _, (column, row) = cv2.minMaxLoc(
+                cv2.blur(surroundings, (side, side)) if side > 1 else surroundings
+            )
+            heights[block_px * complex(x0 + column + 0.5, y0 + row + 0.5) - (0.5 + 0.5j)] = height
+    chosen: list[complex] = []
+    peaks: list[complex] = []
+    for peak in sorted(heights, key=heights.__getitem__, reverse=True):
+        third_height = heights[peaks[MIN_STARS - 1]] if len(peaks) >= MIN_STARS else 0.0
+        min_height = min(MIN_RELATIVE_HEIGHT * third_height, BRIGHT_PEAK_SIGMA * sky.block_noise / side)
+        if heights[peak] <= min_height or len(peaks) == MAX_STARS:
+            break
+        if all(abs(peak - other) >= NEAR_FWHM * fwhm_px for other in chosen):
+            chosen.append(peak)
+            is_saturated = mask is not None and (mask[_around(peak, side * block_px)] & (SAT | SUSPECT)).any()
+            # In a corner, two quadrants of the folded cutout are empty, which would make a diagonal pattern.
+            to_sides = [min(at, block_px * n - at) for at, n in zip((peak.imag, peak.real), plane.shape, strict=True)]
+            if not is_saturated and min(to_sides) > fwhm_px and max(to_sides) > NEAR_FWHM * fwhm_px:
+                peaks.append(peak)
+    return peaks
+
+
+def _around(position: complex, radius: float) -> tuple[slice, slice]:
+    row, column = (slice(max(round(at - radius), 0), round(at + radius) + 1) for at in (position.imag, position.real))
+    return row, column
+
+
+def _resample(plane: Cells, centre: complex, step: float, half_cells: int) -> Cells:
+    """Return a square of points around a position, with zeros outside the plane."""
+    matrix = np.array([[step, 0.0, centre.real - step * half_cells], [0.0, step, centre.imag - step * half_cells]])
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    return np.asarray(cv2.warpAffine(plane, matrix, (2 * half_cells + 1,) * 2, flags=flags), dtype=np.float32)
+
+
+def _fold(cutout: Cells) -> Cells:
+    folded = cutout + np.asarray(cv2.flip(cutout, -1), dtype=np.float32)
+    return folded / np.float32(max(float(folded[len(folded) // 2, len(folded) // 2]), 1e-30))
+
+
+def _cut_near(image: Cells, level: float, peak: complex, fwhm_px: float, half_cells: int) -> tuple[complex, Cells]:
+    """Return the exact position of a peak, and its fine cutout."""
+    region = _around(peak, (NEAR_FWHM + 1.0) * fwhm_px)
+    corner, step = complex(region[1].start, region[0].start), NEAR_FWHM * fwhm_px / half_cells
+    window = np.asarray(
+        cv2.GaussianBlur(np.nan_to_num(image[region] - np.float32(level)), (0, 0), 0.5 * step), np.float32
+    )
+    core = _resample(window, peak - corner, 0.1 * fwhm_px, 10)
+    moments = cv2.moments(np.maximum(core - 0.5 * core.max(), 0.0))
+    if moments["m00"] > 0.0:
+        peak += 0.1 * fwhm_px * (complex(moments["m10"], moments["m01"]) / moments["m00"] - (10 + 10j))
+    return peak, _fold(_resample(window, peak - corner, step, half_cells))
+
+
+def cut_out_stars(
+    image: Cells, mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources, *, fwhm_px: float
+) -> StarCutouts | None:
+    """Return the cutouts of the brightest unsaturated stars; None if there are too few.
+
+    Parameters
+    ----------
+    image : ndarray of shape (height, width), float32
+        The image on which ``sky`` was measured.
+    fwhm_px
+        Approximate width of the sources in their narrowest direction.
+    """
+    peaks = _find_peaks(sky, sources, mask, fwhm_px)
+    factor = math.ceil(FAR_CELL_FWHM * fwhm_px / sky.bin_factor - 0.25) or 1
+    height, width = (side // factor for side in sky.subtracted_image.shape)
+    if len(peaks) < MIN_STARS or min(height, width) < 2.0 * NEAR_FWHM:
+        return None
+    levels, half_cells = sky_level_at(sky, np.real(peaks), np.imag(peaks)), round(3 * NEAR_FWHM)
+    positions, near = zip(
+        *(_cut_near(image, level, peak, fwhm_px, half_cells) for peak, level in zip(peaks, levels, strict=True)),
+        strict=True,
+    )
+    binned = cv2.resize(
+        sky.subtracted_image[: height * factor, : width * factor], (width, height), interpolation=cv2.INTER_AREA
+    )
+    binned -= medians(np.asarray(binned[:: max(height // 64, 1)].T, np.float32)).astype(np.float32)  # bad columns
+    plane, cell_px = (
+        np.asarray(cv2.sepFilter2D(binned, -1, _SMOOTHING, _SMOOTHING), np.float32),
+        factor * sky.bin_factor,
+    )
+    far = [_fold(_resample(plane, (at + 0.5 + 0.5j) / cell_px - (0.5 + 0.5j), 1.0, FAR_HALF_CELLS)) for at in positions]
+    return StarCutouts(list(positions), list(near), far, NEAR_FWHM * fwhm_px / half_cells, cell_px)
+
+
+def stack(cutouts: Sequence[Cells]) -> Cells:
+    """Return the lower quartile of folded cutouts, which is the light that three quarters of them have."""
+    n_rows = len(cutouts[0]) // 2 + 1
+    half = np.sort(np.stack([cutout[:n_rows] for cutout in cutouts], axis=-1))[..., (len(cutouts) - 1) // 4]
+    return np.concatenate((half, half[-2::-1, ::-1]))
