@@ -198,7 +198,7 @@ def read_thresholds(path: Path) -> tuple[Threshold, ...]:
     ConfigurationError
         Raised, naming file and entry, for anything that is not valid.
     """
-    document = read_yaml(path, field="thresholds", max_bytes=MAX_BYTES)
+    document = read_yaml(path, model=dict[str, list[Threshold]], field="thresholds", max_bytes=MAX_BYTES)
     if (
         not isinstance(document, dict)
         or set(document) != {"thresholds"}

@@ -2,6 +2,7 @@
 
 import sys
 from datetime import datetime, timedelta
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -35,6 +36,9 @@ def import_calibs(
     from rapid.outside.butler.repository import open_reader
     from rapid.stores.calibs.store import CalibStore
 
+    if Path(repository).suffix.lower() in {".fits", ".fit", ".fts", ".fz", ".xisf"}:
+        advice = "a master of another program needs no import: copy it into the folder of the raws"
+        raise ConfigurationError("repository", f"{repository} is not a Butler repository; {advice}")
     if kind is not None and kind not in KINDS:
         raise ConfigurationError("--kind", f"{kind!r} cannot be imported: use one of {', '.join(KINDS)}")
     stores, daf_butler_module = Stores(camera, data=data, redis_url=redis), daf_butler()

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import numpy as np
 
+from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import Frame
 from rapid.cli.judge_cameras import sort_by_camera
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.store import load_pipeline
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.standalone.judge import JudgedExposure, ResultCallbacks, judge_exposures
-from rapid.worker.run import PipelineRunner, RawInput
+from rapid.worker.run import RawInput, make_frame
 
 
 @dataclass
@@ -29,14 +29,13 @@ class JudgedFolder:
         """Return for each calib of a kind the code of the reason why an exposure lacks it; None if it has it."""
         return [use.reason_code for use in self.exposures[name].calib_choices if use.kind == kind]
 
-    def calibrate(self, name: str) -> Frame:
-        """Return the frame of an exposure after the quick look."""
+    def calibrate(self, name: str, **isr_settings: float) -> Frame:
+        """Return the frame of an exposure after the ISR."""
         path = self.exposures[name].files[0]
+        frame, info = make_frame(RawInput(str(path), path.read_bytes()), camera=self.camera)
         with contextlib.closing(open_results(str(self.data / "results.sqlite"))) as results:
-            cache = CalibCache(CalibStore(self.data / "calibs", results), results)
-            runner = PipelineRunner(calibs_for=lambda info: FrameCalibs(cache, info), needs_all_rows=True)
-            raw = RawInput(str(path), path.read_bytes())
-            frame = runner.run(raw, pipeline=load_pipeline("quicklook"), camera=self.camera).frame
+            frame.calibs = FrameCalibs(CalibCache(CalibStore(self.data / "calibs", results), results), info)
+            Isr(IsrConfig(**isr_settings)).run(frame)
         frame.image = np.array(frame.image)  # the next run uses the same buffer
         return frame
 

@@ -123,7 +123,8 @@ class HeaderKeys(FrozenModel):
         "or the next free number in a faster series. This is the default for the presets maxim, nina and ascom.",
     )
     skip_stacks: bool = Field(
-        default=False, description="Whether stacks (NCOMBINE or STACKCNT above 1) and master calibrations are skipped."
+        default=False,
+        description="Whether stacks (NCOMBINE or STACKCNT above 1) are skipped. Master biases, darks and flats become calibs.",
     )
     physical_filter: MappedKey | None = None
     filter_wheels: HeaderKey | None = Field(

@@ -372,10 +372,13 @@ class FrameCalibs:
         self._cache = cache
         self._info = info
         self._refused = refused or {}
+        self._chosen: dict[str, CalibPlane | None] = {}
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the certified calib of a kind for this detector and exposure, or None."""
-        return self._cache.get(self._info, kind, refused=self._refused)
+        if kind not in self._chosen:
+            self._chosen[kind] = self._cache.get(self._info, kind, refused=self._refused)
+        return self._chosen[kind]
 
     def without(self, calib_id: str, reason: str) -> "FrameCalibs":
         """Return the calibs with the next best one, or none, in place of one that makes the image worse."""

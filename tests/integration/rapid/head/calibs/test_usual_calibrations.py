@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from astropy.io import fits
 
 from tests.integration.rapid.head.calibs.small_night import (
     DAY,
@@ -122,7 +123,27 @@ def test_a_calib_that_harms_the_image_is_refused_though_its_header_fits(small_ni
     assert set(frame.calib_ids) == {"bias", "dark", "flat"} - {kind}
     assert judged.reasons("light", kind) == ["refused"]
     assert frame.metrics["calib_problem"].startswith(f"A master {kind} was not applied, because it {effect}")
+    assert frame.metrics["calib_problem"] in judged.exposures["light"].verdict.text
     assert np.median(frame.image) == pytest.approx(SKY_E * RESPONSE.mean(), rel=0.06)
+
+
+def test_a_refusal_also_holds_for_floating_point_raws_and_for_a_part_of_the_rows(small_night, judge):
+    small_night.biases()
+    small_night.darks(electrons=600.0)
+    small_night.light()
+    small_night.light("floats", 5)
+    for path in small_night.folder.iterdir():
+        pixels, header = fits.getdata(path, header=True)
+        tall = np.tile(pixels, (5, 1))  # a short detector has no strips
+        fits.writeto(path, tall + np.float32(0.25) if path.stem == "floats" else tall, header, overwrite=True)
+    judged = judge()
+    strips = judged.calibrate("light", row_fraction=0.4)
+    assert strips.strips is not None
+    assert (set(strips.calib_ids), strips.metrics["calib_problem_kind"]) == ({"bias"}, "dark")
+    strips.use_all_rows()
+    for frame in (strips, judged.calibrate("floats")):
+        assert (len(frame.image), frame.applied.count("bias"), "dark" in frame.applied) == (5 * SHAPE[0], 1, False)
+        assert "makes the sky negative" in frame.metrics["calibs_refused"]
 
 
 def test_good_calibs_are_not_blamed_for_the_sky_or_the_camera(small_night, judge):
