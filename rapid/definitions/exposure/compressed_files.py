@@ -12,10 +12,9 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, Protocol
 
-from rapid.definitions.exposure.xisf_files import SIGNATURE as XISF_SIGNATURE
-from rapid.definitions.exposure.xisf_files import xisf_to_fits
 from rapid.errors import CorruptRawError, TruncatedRawError
 
+XISF_SIGNATURE = b"XISF0100"
 MAX_DECOMPRESSED_BYTES = 1 << 29
 """Maximum size of a decompressed file, 512 MiB. The largest raw has 80 MB."""
 DECOMPRESS_CHUNK_BYTES = 1 << 22
@@ -114,6 +113,8 @@ def decompress_chunks(read: Callable[[int, int], bytes]) -> Iterator[bytes]:
         Raised if it is damaged, or decompresses to more than `MAX_DECOMPRESSED_BYTES` bytes.
     """
     if read(0, len(XISF_SIGNATURE)) == XISF_SIGNATURE:
+        from rapid.definitions.exposure.xisf_files import xisf_to_fits  # deferred, because it loads numpy
+
         yield xisf_to_fits(read(0, MAX_DECOMPRESSED_BYTES), max_bytes=MAX_DECOMPRESSED_BYTES)
         return
     position = n_members = n_decompressed_bytes = 0

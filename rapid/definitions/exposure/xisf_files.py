@@ -20,7 +20,6 @@ from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
 from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
-SIGNATURE = b"XISF0100"
 HEADER_OFFSET = 16
 MAX_HEADER_BYTES = 1 << 25
 """Maximum size of the XML header. A parsed one takes many times its size in memory."""

@@ -11,7 +11,8 @@ import pytest
 from astropy.io import fits
 from xisf import XISF
 
-from rapid.definitions.exposure.xisf_files import SIGNATURE, xisf_to_fits
+from rapid.definitions.exposure.compressed_files import XISF_SIGNATURE
+from rapid.definitions.exposure.xisf_files import xisf_to_fits
 from rapid.errors import CorruptRawError, NotFitsError, RawError, TruncatedRawError
 
 PIXELS = np.random.default_rng(0).poisson(900, (20, 30)).astype("<u2")
@@ -27,7 +28,7 @@ def make_xisf(data: bytes = DATA, children: str = "", *, shared: str = "", **att
         '<?xml version="1.0" encoding="UTF-8"?><xisf version="1.0" xmlns="http://www.pixinsight.com/xisf">'
         f"{shared}<Image {image_text}>{children}</Image></xisf>"
     ).encode()
-    return (SIGNATURE + len(xml).to_bytes(8, "little") + xml).ljust(POSITION, b"\0") + data
+    return (XISF_SIGNATURE + len(xml).to_bytes(8, "little") + xml).ljust(POSITION, b"\0") + data
 
 
 def convert(content: bytes) -> tuple[np.ndarray, fits.Header]:
