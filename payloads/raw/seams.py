@@ -8,8 +8,8 @@ edges. The counts are searched before any calib is applied, because a calib woul
 from typing import Any
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
-from scipy.ndimage import median_filter
 
 from payloads.measured import Metric
 from payloads.raw.segments import SegmentReader
@@ -26,8 +26,9 @@ MIN_SEAM_RATIO = 2.5
 
 def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float32]:
     """Return the step before each row. The first row is compared with the last."""
-    smooth = np.array([median_filter(segment, n_rows, mode="wrap") for segment in levels])
-    steps = np.roll(smooth, -(n_rows // 2), axis=1) - np.roll(smooth, n_rows // 2 + 1, axis=1)
+    windows = sliding_window_view(np.pad(levels, ((0, 0), (0, n_rows - 1)), mode="wrap"), n_rows, axis=1)
+    after = np.sort(windows)[..., n_rows // 2]
+    steps = after - np.roll(after, n_rows, axis=1)
     return np.asarray(np.sort(np.abs(steps), axis=0)[N_SEGMENTS // 2])
 
 
