@@ -39,7 +39,7 @@ def read_disk_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
 
 
 def _make_forecasts(settings: "RoleSettings") -> "list[DiskForecast]":
-    from rapid.stores.results.engine import is_missing_database
+    from rapid.stores.results.location import is_missing_database
 
     if is_missing_database(settings.results):
         return []

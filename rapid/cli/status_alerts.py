@@ -19,7 +19,7 @@ def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
 
 
 def _read_alerts(results_url: str, camera: str) -> list[str] | None:
-    from rapid.stores.results.engine import is_missing_database
+    from rapid.stores.results.location import is_missing_database
 
     if is_missing_database(results_url):
         return None

@@ -47,7 +47,7 @@ class Stores:
     @cached_property
     def results(self) -> "ResultsStore":
         """The results store. A missing store is an error, because a new one would be empty and no role would read it."""
-        from rapid.stores.results.engine import check_database_exists
+        from rapid.stores.results.location import check_database_exists
         from rapid.stores.results.store import open_results
 
         check_database_exists(self.settings.results)

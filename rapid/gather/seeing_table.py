@@ -43,9 +43,9 @@ _LOCAL_WORDS = {
 _LOCAL_ZONE = re.compile(r"(ak|a[ecw]|nz|[aecmph])[sd]t|[cew]es?t|cls?t|mes?z|(b|i|j|k|sa|s)st|(ar|br|hk|sg)t|msk")
 """Abbreviations of time zones. They are not converted, because some have several meanings."""
 _NAMED_ZONE = re.compile(
-    r"(?i:America|Europe|Asia|Africa|Australia|Atlantic|Indian)/\w|\b(?!GMT|TDT)[A-Z]{2,4}T\s*[])]"
+    r"(?i:America|Europe|Asia|Africa|Australia|Atlantic|Indian)/\w|\b(?!GMT|TDT)[A-Z]{2,4}T\s*[])]|(?i:UTC|GMT)[ _]+[1-9]"
 )
-"""The name of a region, or any other abbreviation in brackets."""
+"""The name of a region, any other abbreviation in brackets, or an offset that has lost its sign."""
 _OPEN_QUOTED_CELL = re.compile(r'(^|[,;\t|]) *"[^"]*$')
 MAX_LINES_PER_ROW = 20
 _SEEING_NAMES = ("seeing", "fwhm", "dimm", "see")

@@ -35,7 +35,7 @@ def incident(
     Example: rapid replay incident prompt.2026112000017.quicklook.094 --raws raws --out bug.zip
     """
     from rapid.definitions.camera.store import portable_definition
-    from rapid.stores.results.engine import check_database_exists
+    from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings

@@ -55,7 +55,7 @@ def record(
     Example: rapid replay record --from-results 20261120 --raws night/raws --data data --out n.zip
     """
     from rapid.definitions.camera.store import portable_definition
-    from rapid.stores.results.engine import check_database_exists
+    from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
     from rapid.system.settings import make_settings

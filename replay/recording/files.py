@@ -267,8 +267,9 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
         if not overwrite or not is_recording:
             raise ConfigurationError("recording", f"{path} already exists")
     temporary = path.with_name(f".{path.name}.part")
-    if temporary.is_dir():
-        shutil.rmtree(temporary)
+    # A killed writer may have moved a user's files there already, so only those of a recording are removed.
+    for leftover in filter(Path.exists, (temporary / name for name in RECORDING_FILES)):
+        shutil.rmtree(leftover) if leftover.is_dir() else leftover.unlink()
     temporary.parent.mkdir(parents=True, exist_ok=True)
     if path.suffix == ".zip":
         _write_zip(recording, temporary, pixels)

@@ -11,7 +11,7 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.models import ValueCondition, is_met
 
 GRADES = ("good", "usable", "bad")
-NUMERIC_FORM = "a number without quotes or unit, such as 2.5, or limits like {min: 12} or {min: 2, max: 3}"
+NUMERIC_FORM = "a number without quotes or unit, such as 2, or limits like {min: 12} or {min: 2, max: 3}"
 
 _NUMBER = r"[-+−]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?"
 _COMPARISON = re.compile(rf"\s*([<>=≤≥≠]|!=).*|\s*{_NUMBER}\s*(%|(\.\.+|…|–|,|to)\s*{_NUMBER}\s*)")

@@ -13,7 +13,13 @@ from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model
 from payloads.analyses import analysis_names
 from rapid.base.text.known_names import find_misspelled, resolve_name
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.definitions.metrics import check_metric, metric_catalogue, metric_name_in_summary, split_metric_name
+from rapid.definitions.metrics import (
+    check_metric,
+    find_unit,
+    metric_catalogue,
+    metric_name_in_summary,
+    split_metric_name,
+)
 from rapid.definitions.pipeline.models import NAME, Condition, ValueCondition, is_met
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
@@ -196,6 +202,7 @@ class AlertRule(FrozenModel):
             return None
         domain = _find_domain(info.data)
         condition = domain.check(condition)
+        _refuse_exact_measurement(condition, (info.data.get("formula") or "").strip())
         if info.field_name == "until" and (when := info.data.get("when")) is not None:
             values = [value for value in domain.list_test_values(when, condition) if value is not None]
             values += [None] * any(
@@ -325,6 +332,13 @@ def _is_numeric(name: str) -> bool:
     if name in ExposureInfo.model_fields:
         return float in ValueDomain.from_header_field(name).types
     return name in metric_catalogue() or bool(split_metric_name(name)[1])
+
+
+def _refuse_exact_measurement(condition: Any, formula: str) -> None:
+    """Refuse a bare number for a measured value, which never equals it. It is fine for states, counts and header values."""
+    for value in list_alternatives(condition) if formula not in ExposureInfo.model_fields else ():
+        if type(value) in {int, float} and (value % 1 or (value and formula and find_unit(formula))):
+            raise ValueError(f"{value} would mean exactly {value}; write {{min: {value}}} or {{max: {value}}}")
 
 
 def _find_domain(fields: dict[str, Any]) -> ValueDomain:

@@ -75,7 +75,7 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
     }
     if file is None:
         return AlertFile(alerts=tuple(packaged.values()))
-    document = read_yaml(file, is_secret=True) or {}
+    document = read_yaml(file, model=AlertFile, is_secret=True) or {}
     try:
         site_config = AlertFile.model_validate(document, context=packaged)
     except ValidationError as error:

@@ -38,24 +38,6 @@ MIGRATION_LOCK = 0x7261706964
 """PostgreSQL advisory lock ("rapid" in ASCII), so that roles that start together migrate one after the other."""
 
 
-def is_missing_database(url: str) -> bool:
-    """Return whether a path or a URL names an SQLite file that does not exist. Opening it would create an empty one."""
-    if "://" not in url:
-        return url != ":memory:" and not Path(url).exists()
-    try:
-        parsed = sa.make_url(url)
-    except (SQLAlchemyError, ValueError):
-        return False  # `open_engine` reports it.
-    file = (parsed.database or ":memory:").removeprefix("file:")
-    return parsed.get_backend_name() == "sqlite" and file != ":memory:" and not Path(file).exists()
-
-
-def check_database_exists(url: str) -> None:
-    """Raise `ConfigurationError` if `is_missing_database`. Only the roles create a results store."""
-    if is_missing_database(url):
-        raise ConfigurationError("data", f"there is no results store at {url}; give --data, or RAPID_RESULTS_URL")
-
-
 def open_engine(url: str) -> sa.Engine:
     """Return an engine for a URL; see `rapid.stores.results.store.open_results`."""
     if url == ":memory:":

@@ -94,6 +94,13 @@ def test_the_environment_is_checked_like_a_file(monkeypatch):
         load_settings(RoleSettings)
 
 
+@pytest.mark.parametrize("number", [3, 3.5])
+def test_an_alert_on_an_exact_measurement_is_refused(number):
+    with pytest.raises(ValueError, match=f"would mean exactly {number}; write .min: {number}."):
+        AlertRule(name="blur", formula="psf_fwhm_arcsec_median", when=number)
+    assert AlertRule(name="long", formula="exposure_time_s", when=number).when == number
+
+
 def test_the_settings_of_a_payload_are_checked():
     with pytest.raises(ConfigurationError, match=r"quality\.n_max_stars.*true is not a number"):
         resolve_config(Step(payload="quality", config={"n_max_stars": True}))
@@ -133,7 +140,7 @@ def test_the_zone_in_the_heading_of_a_seeing_table_is_applied(table):
 
 
 @pytest.mark.parametrize(
-    "heading", ["time (CLT)", "Time_MST", "time (WAT)", "time [Europe/Berlin]", "date,time (CEST)"]
+    "heading", ["time (CLT)", "Time_MST", "time (WAT)", "time_utc_3", "time [Europe/Berlin]", "date,time (CEST)"]
 )
 def test_a_zone_without_an_offset_is_refused(heading):
     with pytest.raises(ValueError, match=r"line 1.*not in UTC.*time \(UTC-3\)"):
