@@ -23,6 +23,7 @@ from pydantic import Field
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord, Units
 from payloads.verdict.features.units import convert_features, find_factors
 from payloads.verdict.star_shapes import is_out_of_focus
+from rapid.definitions.camera.readout import Optics
 
 MAD_TO_SIGMA = 1.4826
 PRIOR_DECAY = 2.0
@@ -358,7 +359,8 @@ def learn_long_term_baseline(
         )
         maximum = mode.value + math.log(MAX_GOOD_FWHM_RATIO) if mode else math.inf
         return baseline.model_copy(update={"value": min(baseline.value, maximum)})
-    if (pooled := _combine_nights(quantity, history, lambda _: True)) is None:
+    optics = Optics.from_mode_name(setup.readout_mode)  # On another telescope, nothing is usual yet.
+    if (pooled := _combine_nights(quantity, history, lambda other: Optics.from_mode_name(other[1]) == optics)) is None:
         return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
     # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
     prior_scatter = spec.filter_scatter if pooled.n >= MIN_BASELINE_EXPOSURES else None

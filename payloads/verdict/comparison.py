@@ -332,10 +332,8 @@ class BaselineComparison:
     @cached_property
     def extinction(self) -> Estimate | None:
         """The dimming of the median star relative to a clear sky [mag]; None if it cannot be determined."""
-        level = self.clear_sky_dimming_mag
-        return level and measure_extinction(
-            self.features, self.history, level, significance=self.thresholds.significance
-        )
+        level, significance = self.clear_sky_dimming_mag, self.thresholds.significance
+        return measure_extinction(self.features, self.history, level, significance=significance) if level else None
 
     @cached_property
     def uniform_extinction(self) -> Estimate | None:

@@ -19,9 +19,9 @@ MIN_EXPLAINED_FRACTION = 0.5
 def diagnose(comparison: BaselineComparison) -> list[Cause]:
     """Return the causes that the features of an exposure show, with the more specific ones first."""
     findings = [
-        _make_cause(kind, finding, min_loss=comparison.thresholds.min_loss)
+        _make_cause(kind, signature, min_loss=comparison.thresholds.min_loss)
         for kind in CauseKind
-        if kind in SIGNATURE_TESTS and (finding := SIGNATURE_TESTS[kind](comparison)) is not None
+        if kind in SIGNATURE_TESTS and (signature := SIGNATURE_TESTS[kind](comparison)) is not None
     ]
     findings.sort(key=_rank_specificity)
     causes: list[Cause] = []

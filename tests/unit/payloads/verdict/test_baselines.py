@@ -512,3 +512,9 @@ def test_with_active_optics_a_spell_of_wide_stars_gets_one_action(has_hexapod, n
     verdicts = list(judge_records(records))[8:]
     assert {verdict.main_cause for verdict in verdicts} == {"blur"}
     assert sum(bool(verdict.advice) for verdict in verdicts) == n_actions
+
+
+@pytest.mark.parametrize(("mode", "judgement"), [("focal400mm", "good"), ("bin2x2", "bad")])
+def test_the_usual_fwhm_carries_over_to_another_binning_but_not_to_another_telescope(mode, judgement):
+    last = make_features(12, fwhm=5.2, system=2, setup={"readout_mode": mode})
+    assert judge_last([*make_steady_series(), last]).judgement == judgement
