@@ -173,7 +173,7 @@ class CauseKind(StrEnum):
          "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
                             "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
          "tails": Message("Faint tails: {percent} of the starlight is up to {distance} from the stars",
-                          "If the next exposure has them too, check the mount and the guider.")},
+                          "If the next exposure has them too, check the mount and the guider.", Judgement.USABLE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",

@@ -5,7 +5,7 @@ from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
-from payloads.verdict.grades import SEVERITY, Judgement, LimitedQuantity
+from payloads.verdict.grades import SEVERITY, Judgement, LimitedQuantity, find_worst
 from payloads.verdict.limits import FEW_EXPOSURES_REASON, make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
@@ -33,6 +33,18 @@ def decide_verdict(
         The delivered FWHM, not converted to the zenith.
     """
     checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
+    # The effective exposure time includes the other losses, so a miss is listed only if they do not give the grade.
+    others = find_worst(
+        [
+            *(check.judgement for check in checks if check.judgement.is_miss and not _is_total(check)),
+            *(cause.grade for cause in causes),
+        ]
+    )
+    checks = [
+        check
+        for check in checks
+        if not (_is_total(check) and check.judgement.is_miss and find_worst((others, check.judgement)) is others)
+    ]
     failed_checks = [check for check in checks if check.judgement.is_miss]
     unmeasured_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
     grades = [check.judgement for check in failed_checks] + [cause.grade for cause in causes if cause.grade is not None]
@@ -54,13 +66,7 @@ def decide_verdict(
     if main_cause is None or not _is_graded_by_itself(main_cause):
         pairs = zip(failed_checks, explanations, strict=True)
         described_checks = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
-        # The effective exposure time includes the other losses, so it is mentioned only if they do not give the grade.
-        is_grade_described = any(check.judgement is judgement and not _is_total(check) for check in described_checks)
-        sentences += [
-            describe_miss(check, fwhm_arcsec)
-            for check in described_checks
-            if not (is_grade_described and _is_total(check))
-        ]
+        sentences += [describe_miss(check, fwhm_arcsec) for check in described_checks]
         if unmeasured_fwhm is not None and judgement is Judgement.CANNOT_TELL:
             sentences.append(
                 f"{unmeasured_fwhm.why[:1].upper()}{unmeasured_fwhm.why[1:]}. The FWHM could not be measured."

@@ -16,7 +16,7 @@ from payloads.verdict.baselines import (
     BaselineQuantity,
 )
 from payloads.verdict.comparison import BaselineComparison
-from payloads.verdict.effective_time import measure_effective_time
+from payloads.verdict.effective_time import measure_effective_time, measure_time_factors
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import has_rings, has_trails
@@ -83,16 +83,13 @@ def make_check(
 
 def check_limits(comparison: BaselineComparison) -> list[Check]:
     """Return the checks of all requirements that apply to an exposure."""
-    effective_time = (
-        measure_effective_time(comparison)[0] if comparison.features.background or comparison.features.psf else None
-    )
     checks = (
         _check_fwhm(comparison),
         _check_ellipticity(comparison),
         _check_transparency(comparison),
         _check_sky(comparison),
         _check_configured_limit(comparison, LimitedQuantity.USABLE, _measure_usable_area(comparison)),
-        _check_configured_limit(comparison, LimitedQuantity.EFFECTIVE_TIME, effective_time),
+        _check_effective_time(comparison),
     )
     return [check for check in checks if check is not None]
 
@@ -182,6 +179,16 @@ def _check_sky(comparison: BaselineComparison) -> Check | None:
         return None
     moonlit_limit = requirement.moon_margin * (sky.moon_ratio or 1.0) * (comparison.setup.airmass or 1.0)
     return _check_configured_limit(comparison, LimitedQuantity.SKY, ratio, min_limit=moonlit_limit)
+
+
+def _check_effective_time(comparison: BaselineComparison) -> Check | None:
+    is_measured = comparison.features.background or comparison.features.psf
+    value = measure_effective_time(comparison)[0] if is_measured else None
+    check = _check_configured_limit(comparison, LimitedQuantity.EFFECTIVE_TIME, value)
+    if check is None or not check.judgement.is_miss:
+        return check
+    factors = {name: round(factor, 3) for name, factor in measure_time_factors(comparison)._asdict().items()}
+    return check.model_copy(update={"factors": factors})
 
 
 def _measure_usable_area(comparison: BaselineComparison) -> float | None:

@@ -1,7 +1,6 @@
 """Classify the stars of one exposure from its features alone: rings, flat tops, trails, doubles and tails."""
 
 from payloads.verdict.features.models import Estimate, Features, Psf
-from payloads.verdict.features.psf import N_SOURCES_FOR_DOUBLES
 
 MIN_RING_OR_TRAIL_FRACTION = 0.5
 """Fraction of the bright sources that must be rings or trails for the whole exposure to count as such."""
@@ -9,6 +8,8 @@ MAX_FLAT_KURTOSIS, MIN_FLAT_FWHM_PX = 1.93, 6.0
 """Kurtosis below which stars of at least this FWHM are out of focus, whatever the telescope. Seeing gives more than 2."""
 MAX_ROUND_MOTION = 0.17
 """Stars count as round if image motion contributes at most this fraction of FWHM². That is an axis ratio of 1.2."""
+N_SOURCES_FOR_DOUBLES = 100
+"""Number of sources that `payloads.quality.telescope_motion` searches for doubles."""
 MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
 MIN_DISPLACED_FWHM = 2.5

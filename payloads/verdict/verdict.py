@@ -67,6 +67,11 @@ class Check(FrozenModel):
     source: str = Field(default="", description="Reason for this limit, and its author.")
     baseline: float | None = Field(default=None, description="Usual value for this camera and filter; None if unknown.")
     is_learned: bool = Field(default=False, description="Whether no limit is set, so that it follows the baseline.")
+    factors: dict[str, float] = Field(
+        default_factory=dict,
+        exclude_if=lambda factors: not factors,
+        description="For a missed effective exposure time: the fraction that remains after each kind of loss.",
+    )
 
 
 class NotMeasured(FrozenModel):

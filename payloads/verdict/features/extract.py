@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import tee
 from typing import Any
 
 import numpy as np
@@ -11,6 +12,7 @@ from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fw
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
+from payloads.verdict.features.exchanged_parts import has_exchanged_parts
 from payloads.verdict.features.inputs import (
     DetectorLike,
     ReferenceExposure,
@@ -153,6 +155,9 @@ def extract_features(
     elif setup.is_defocused:
         flux = FluxMeasurement(rows, reason="the stars are out of focus on purpose")
     else:
+        references, witnesses = tee(references)
+        if has_exchanged_parts(rows, witnesses, camera):
+            electronics = electronics.model_copy(update={"has_swapped_parts": True})
         flux = measure_against_references(
             rows, summary.info, references, exposure_id=exposure_id, setup=setup, psf=psf, camera=camera
         )

@@ -14,6 +14,7 @@ from payloads.verdict.features.inputs import DetectorLike, finite_median, read_c
 from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
 from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_optical_design
+from payloads.verdict.star_shapes import N_SOURCES_FOR_DOUBLES
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
@@ -28,8 +29,8 @@ MIN_RELIABLE_STARS, FEW_STARS_ERROR_FACTOR = 3, 4.0
 MIN_HALO_STARS = 8
 """With fewer stars, the brightest are too faint for a measurement of their halos."""
 TRAILED_AXIS_RATIO = 2.5
-N_SOURCES_FOR_DOUBLES, MAX_CHANCE_PAIRS = 100, 6.5
-"""Number of sources that `payloads.quality.telescope_motion` searches for doubles, and the maximum number of chance pairs."""
+MAX_CHANCE_PAIRS = 6.5
+"""Maximum number of chance pairs among the sources that are searched for doubles."""
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:

@@ -32,7 +32,7 @@ def find_readout_failure(comparison: BaselineComparison) -> Finding | None:
             evidence=(make_evidence("Amplifiers without read noise", 100 * noiseless_fraction, unit="%", digits=0),)
         )
     if features.electronics.has_swapped_parts:
-        return Finding(variant="swapped", evidence=(Evidence(what="Background", value="a seam across the image"),))
+        return Finding(variant="swapped", evidence=(Evidence(what="Image", value="its parts do not join"),))
     if (fingerprint := _fingerprint(features)) is not None:
         for record in comparison.select_earlier(comparison.comparable_exposures_tonight)[-3:]:
             if _fingerprint(record) == fingerprint:

@@ -14,8 +14,8 @@ from payloads.verdict.signatures.blur_measures import (
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 from payloads.verdict.star_shapes import has_doubles, has_trails, measure_displaced_fraction
 
-MIN_DISPLACED_FRACTION, MIN_DISPLACED_FRACTION_WITHOUT_PSF = 0.2, 0.1
-"""Fraction of the starlight in tails or secondary images that is a failure, and the fraction if no star is left to measure."""
+MIN_DISPLACED_FRACTION, FAILED_DISPLACED_FRACTION = 0.1, 0.2
+"""Fraction of the starlight in tails or secondary images that is reported, and that is a failure. Steady stars give 0.07."""
 
 
 def _find_trails(comparison: BaselineComparison) -> Finding | None:
@@ -37,13 +37,12 @@ def _find_smear(comparison: BaselineComparison) -> Finding | None:
     sources, psf = comparison.features.sources, comparison.features.psf
     fraction = measure_displaced_fraction(comparison.features)
     distance = sources and sources.displaced_distance_arcsec
-    if not distance or fraction < MIN_DISPLACED_FRACTION_WITHOUT_PSF or has_doubles(comparison.features):
+    if not distance or fraction < MIN_DISPLACED_FRACTION or has_doubles(comparison.features):
         return None
-    is_failure = fraction >= MIN_DISPLACED_FRACTION or not (psf and psf.is_certain)
+    is_failure = fraction >= FAILED_DISPLACED_FRACTION or not (psf and psf.is_certain)
     return Finding(
         variant="smeared" if is_failure else "tails",
         loss=max(1.0 - (1.0 - fraction) ** 2, float(is_failure)),
-        is_significant=is_failure,
         values={"percent": format_percent(fraction), "distance": format_arcsec(distance)},
         evidence=(
             make_evidence("Starlight in tails or secondary images", 100 * fraction, unit="%", digits=0),
@@ -73,7 +72,7 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
         return None
     if (trails := _find_trails(comparison)) is not None:
         return trails
-    if (smear := _find_smear(comparison)) is not None and smear.is_significant:
+    if (smear := _find_smear(comparison)) is not None:
         return Finding(values={"length": smear.values["distance"]}, evidence=smear.evidence)
     motion = _find_motion(comparison, comparison.budget.motion_source) if comparison.budget else None
     if motion is None or not motion.is_significant or motion.size is None:

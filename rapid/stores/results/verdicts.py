@@ -207,11 +207,11 @@ def _find_references(
     results: ResultsStore,
     store: FeatureStore,
 ) -> Iterator[ReferenceExposure]:
-    """Yield up to four earlier exposures of the field, as photometric references.
+    """Yield up to five earlier exposures of the field, as photometric references.
 
     The first is the deepest one with round stars. The second is the newest, which still overlaps with this exposure
     if the pointing has drifted for a long time. Both may be one faulty exposure whose sources matched no other, so the
-    others are the best and the newest of those that share the most common photometric system.
+    others are the best, the newest and the oldest of those that share the most common photometric system.
     """
     same_target = [
         earlier_features
@@ -225,7 +225,7 @@ def _find_references(
         if earlier_features.photometry is not None
         and earlier_features.photometry.system != CATALOGUE_SYSTEM
         and earlier_features.sources is not None
-        and not earlier_features.has_wrong_filter
+        and not (earlier_features.has_wrong_filter or earlier_features.electronics.has_swapped_parts)
     ]
 
     def rank(earlier_features: Features) -> tuple[bool, bool, bool, float]:
@@ -247,7 +247,7 @@ def _find_references(
     usual_system = statistics.mode(systems)
     usual_records = [record for record, system in candidates if system == usual_system]
     chosen = [max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("exposure_id"))]
-    for record in {record.exposure_id: record for record in chosen}.values():
+    for record in {record.exposure_id: record for record in (*chosen, usual_records[0])}.values():
         if (reference := _read_reference(summary, record, results)) is not None:
             yield reference
 

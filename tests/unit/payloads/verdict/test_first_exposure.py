@@ -34,7 +34,7 @@ def test_a_bright_image_looks_like_a_flat_only_if_it_has_few_sources():
     ("fraction", "distance_arcsec", "fwhm", "expected"),
     [
         (0.5, 30.0, 2.5, ("bad", ["tracking.smeared"])),
-        (0.15, 30.0, 2.5, ("good", [])),
+        (0.15, 30.0, 2.5, ("usable", ["tracking.tails"])),
         (0.15, 6.0, None, ("bad", ["tracking.smeared"])),
         (0.25, 5.0, 2.5, ("good", [])),
     ],

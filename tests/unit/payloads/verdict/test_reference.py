@@ -310,3 +310,18 @@ def test_the_last_star_under_a_cloud_is_recognised_after_a_drift_and_an_unmatche
     series.append(make_summary_and_result(6, n_seen=1, loss_mag=3.0, shift_px=65.0, **nowhere))
     verdict = judge_series(results, *series)
     assert (verdict.judgement, verdict.main_cause) == (Judgement.BAD, "clouds")
+
+
+def exchange_parts(exposure):
+    summary, result = exposure
+    height = CAMERA.detectors[0].height
+    star_y = [(y + 0.3 * height) % height for y in result.areas["star_y"]]
+    return summary, result.model_copy(update={"areas": result.areas | {"star_y": star_y}})
+
+
+@pytest.mark.parametrize("faulty", [1, 2, 3, 4])
+def test_exchanged_parts_are_found_with_two_earlier_exposures_and_spoil_no_later_one(results, faulty):
+    for seq_num in range(1, 7):
+        exposure = make_summary_and_result(seq_num)
+        verdict = judge_series(results, exchange_parts(exposure) if seq_num == faulty else exposure)
+        assert (verdict.main_cause == "read_out_failed") is (seq_num == faulty > 2), verdict.text
