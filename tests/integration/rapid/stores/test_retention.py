@@ -276,6 +276,18 @@ def test_a_file_that_somebody_has_replaced_is_kept_even_after_it_was_listed(resu
     assert list_kept(results, products, tmp_path) == dict.fromkeys((keys["mosaic"], keys["stars"]), KeepReason.CHANGED)
 
 
+def test_files_that_another_installation_has_written_again_with_the_same_bytes_are_its_own(folder, tmp_path):
+    first, second = (open_results(str(tmp_path / name)) for name in ("first.sqlite", "second.sqlite"))
+    store_exposure(first, folder, OLD_NIGHT)
+    keys = store_exposure(second, folder, OLD_NIGHT)
+    summary = make_summary(day_obs=OLD_NIGHT, gathered_at=datetime.now(UTC))
+    second.put_summary(summary)
+    folder.put(keys["summary"], summary.model_dump_json().encode())
+    policy = RetentionPolicy({FileCategory.STAR_LISTS: 30})
+    assert run_cleanup(first, folder, tmp_path, policy) == set()
+    assert run_cleanup(second, folder, tmp_path, policy) == {keys["stars"]}
+
+
 def test_the_pictures_of_a_campaign_are_kept_for_the_period_after_they_were_made(results, folder, tmp_path):
     keys = store_exposure(results, folder, 20200101, run="again")
     assert keys["mosaic"] not in run_cleanup(results, folder, tmp_path, EVERYTHING, datetime.now(UTC) + timedelta(29))

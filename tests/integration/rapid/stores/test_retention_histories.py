@@ -119,7 +119,7 @@ class World:
             Installation("second", open_results(str(folder / "second.sqlite"))),
             Installation("copy", open_results(str(folder / "copy.sqlite"))),
         )
-        self.weights = (6, 2, 2) if seed % 2 else (1, 0, 0)  # Calibs expire only where there is no other installation.
+        self.weights = (4, 3, 2) if seed % 2 else (1, 0, 0)  # Calibs expire only where there is no other installation.
         self.calibs = DirectoryStore(folder / "calibs")
         self.last_gatherer, self.n_writes, self.used_calibs = {}, Counter(), {}
         self.n_deleted = Counter()
@@ -133,9 +133,9 @@ class World:
     def process(self):
         """Write an exposure in the order of the roles. Two installations often write the very same bytes."""
         who, version = self.choose_installation(), self.random.choice((1, 1, 1, 2))
-        day_obs = CAMERA.day_obs_at(self.start - timedelta(days=self.random.choice((0, 400))))
+        day_obs = CAMERA.day_obs_at(self.start - timedelta(days=self.random.choice((0, 400, 400, 400))))
         fields = {"day_obs": day_obs, "run": self.random.choice(("prompt", "prompt", "campaign"))}
-        seq_num = self.random.randint(1, 4)
+        seq_num = self.random.randint(1, 2 if self.weights[1] else 4)  # Few exposures, so that installations collide.
         gathered_at = self.start + timedelta(seconds=self.n_writes.total())
         result, summary = (
             make_result(seq_num, **fields),
@@ -145,7 +145,10 @@ class World:
         result.provenance.calibs.update({"bias": calib.calib_id} if calib else {})
         folder, store = summary_key(summary).rpartition("/")[0], self.choose_mortal_store()
         self.n_writes[folder] += 1
-        recording, data = RecordingStore(store, who.results.engine), self.random.choice((b"same", who.name.encode()))
+        recording, data = (
+            RecordingStore(store, who.results.engine),
+            self.random.choice((b"same", b"same", who.name.encode())),
+        )
 
         def put(record, kind, key):
             record.products[kind] = key
