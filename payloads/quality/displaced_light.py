@@ -5,6 +5,7 @@ images, which the stacks of `payloads.quality.star_stack` show. Light that is th
 defocus or halos, does not count.
 """
 
+import math
 from collections.abc import Sequence
 from functools import cache
 from typing import NamedTuple
@@ -17,10 +18,13 @@ from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.star_stack import MIN_STARS, Cells, StarCutouts, stack
 from payloads.quantiles import median, medians
 
-IMAGE_SIGMA, MIN_IMAGE_LEVEL = 5.0, 0.04
-"""Level above which any cell of a stack counts: in units of its noise, and relative to the peak. Crowding gives less."""
-TAIL_SIGMA, MIN_TAIL_LEVEL = 1.0, 0.003
+IMAGE_SIGMA, MIN_IMAGE_LEVELS = 5.0, (0.04, 0.1)
+"""Level above which any cell counts: in units of the noise, and relative to the peak in the fine and the coarse stack.
+Crowding gives less."""
+TAIL_SIGMA, MIN_TAIL_LEVEL = 1.0, 0.002
 """The same for the mean of a straight tail that begins at the star."""
+MAX_BEND_RAD, MAX_IMAGE_AREA = 0.15, 0.01
+"""Maximum angle between the near and the far part of a tail, and the fraction of the coarse stack that images may fill."""
 MIN_CONFIRMED_FRACTION = 0.05
 """Displaced fraction above which it is confirmed that it comes neither from one streak or bad column nor from crowding."""
 MAX_CHANCE_RATIO = 0.4
@@ -46,47 +50,67 @@ class DisplacedLight(NamedTuple):
 
 
 @cache
-def _make_grid(half: int) -> tuple[NDArray[np.complex128], NDArray[np.float64], NDArray[np.complex128], Cells]:
+def _make_grid(half: int) -> tuple[NDArray[np.complex128], NDArray[np.float64], NDArray[np.complex128], Cells, Cells]:
     """Return the offsets and distances of a cutout's cells, and the directions and points of rays, one cell apart."""
     y, x = np.mgrid[-half : half + 1, -half : half + 1]
     directions = np.exp(1j * np.linspace(0.0, np.pi, 3 * half, endpoint=False))
     points = half * (1 + 1j) + np.arange(half + 1)[:, None] * directions
-    return x + 1j * y, np.hypot(x, y), directions, np.dstack((points.real, points.imag)).astype(np.float32)
+    return x + 1j * y, np.hypot(x, y), directions, points.real.astype(np.float32), points.imag.astype(np.float32)
 
 
-def _find_pattern(cells: Cells, inner_radius: float) -> tuple[NDArray[np.complex128], NDArray[np.float64]]:
+def _find_pattern(
+    cells: Cells, inner_radius: float, *, min_level: float, tails: NDArray[np.complex128] | None = None
+) -> tuple[NDArray[np.complex128], NDArray[np.float64], NDArray[np.complex128]]:
     """Return the offsets of a stack's cells with displaced light, and that light relative to all within a radius.
 
+    The third value has the directions of the tails that leave the stack. If ``tails`` are given, only their
+    continuations and a few images count, because far from the star a cluster can look like either.
     The core of the star is the circle whose radius is its FWHM in the narrowest direction.
     """
     half = len(cells) // 2
-    offsets, distances, directions, points = _make_grid(half)
-    radii, polar = np.arange(half + 1), np.asarray(cv2.remap(cells, points[:, :: half // 6], None, cv2.INTER_LINEAR))
-    core_radius = 2.0 * np.interp(0.5, np.minimum.accumulate(polar.min(axis=1))[::-1], radii[::-1])
+    offsets, distances, directions, x, y = _make_grid(half)
+    radii, polar = (
+        np.arange(half + 1),
+        np.asarray(cv2.remap(cells, x[:, :: half // 6], y[:, :: half // 6], cv2.INTER_LINEAR)),
+    )
+    core_radius = min(2.0 * np.interp(0.5, np.minimum.accumulate(polar.min(axis=1))[::-1], radii[::-1]), half - 1)
     round_light = medians(polar)
     # Light that fills a square of three times the star's width is neither a tail nor an image of the star.
     wide_light = cv2.morphologyEx(cells, cv2.MORPH_OPEN, np.ones((2 * round(1.5 * core_radius) + 1,) * 2, np.uint8))
     excess = (cells - np.maximum(np.interp(distances, radii, round_light), wide_light)) * (distances > core_radius)
     sample = excess[::3, ::3][cells[::3, ::3] != 0.0]  # Cells beyond the edges of the image are zero.
     noise = MAD_TO_SIGMA * median(np.abs(np.append(sample, 0.0)))
-    is_image = (excess > max(IMAGE_SIGMA * noise, MIN_IMAGE_LEVEL)).view(np.uint8)
-    is_displaced = cv2.dilate(is_image, np.ones((3, 3), np.uint8)) > 0
+    is_image = (excess > max(IMAGE_SIGMA * noise, min_level)).view(np.uint8)
+    is_displaced = cv2.dilate(is_image, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (5, 5))) > 0
     # A tail ends where its sum above the level is largest. The limit keeps a distant image from making a tail.
     level = max(TAIL_SIGMA * noise, MIN_TAIL_LEVEL)
-    rays = np.asarray(cv2.remap(excess.astype(np.float32), points, None, cv2.INTER_LINEAR))
+    rays = np.asarray(cv2.remap(excess.astype(np.float32), x, y, cv2.INTER_LINEAR))
     sums = np.cumsum((np.minimum(rays, 3.0 * level) - level) * (radii > core_radius)[:, None], axis=0)
+    if tails is not None:
+        sums *= (np.abs((directions.conj() * tails[:, None]).real) > math.cos(MAX_BEND_RAD)).any(axis=0)
+        is_displaced &= is_image.mean() < MAX_IMAGE_AREA
     length, direction = np.unravel_index(np.argmax(sums), sums.shape)
-    if sums[length, direction] > 2.0 * IMAGE_SIGMA * noise + level:
+    # A tail that the fine stack has shown needs no further proof. In a noisy stack, any ray has much light.
+    has_tail = (
+        sums[length, direction] > (IMAGE_SIGMA * level if tails is None else 0.0)
+        and IMAGE_SIGMA * noise < 2.0 * min_level
+    )
+    if has_tail:
         is_displaced |= (distances <= length + 1) & (np.abs((offsets / directions[direction]).imag) <= core_radius)
     inner_flux = max(float(np.maximum(cells[distances <= inner_radius] - round_light[-1], -noise).sum()), 1.0)
-    return offsets[is_displaced], np.maximum(excess[is_displaced], -noise) / inner_flux
+    leaving_tails = directions[(sums[-1] > 0.0) & (sums[-1] > sums[2 * half // 3])]
+    return offsets[is_displaced], np.maximum(excess[is_displaced], -noise) / inner_flux, leaving_tails
 
 
 def _measure(stars: StarCutouts, near: Sequence[Cells], far: Sequence[Cells]) -> DisplacedLight:
     """Return the displaced light of the fine cutouts, and that of the coarse ones beyond them."""
     limit_px = (len(near[0]) // 2 - 1) * stars.near_cell_px
-    near_offsets, near_light = _find_pattern(stack(near), limit_px / stars.near_cell_px)
-    far_offsets, far_light = _find_pattern(stack(far), limit_px / stars.far_cell_px)
+    near_offsets, near_light, tails = _find_pattern(
+        stack(near), limit_px / stars.near_cell_px, min_level=MIN_IMAGE_LEVELS[0]
+    )
+    far_offsets, far_light, _ = _find_pattern(
+        stack(far), limit_px / stars.far_cell_px, min_level=MIN_IMAGE_LEVELS[1], tails=tails
+    )
     near_offsets, far_offsets = near_offsets * stars.near_cell_px, far_offsets * stars.far_cell_px
     is_near, is_far = np.abs(near_offsets) <= limit_px, np.abs(far_offsets) > limit_px
     offsets = np.concatenate((near_offsets[is_near], far_offsets[is_far]))
@@ -96,8 +120,10 @@ def _measure(stars: StarCutouts, near: Sequence[Cells], far: Sequence[Cells]) ->
     order = np.argsort(np.abs(offsets))
     cumulative = np.cumsum(light[order])
     distance_px = float(np.abs(offsets[order][np.argmax(cumulative >= 0.9 * cumulative[-1])]))
+    # The coarse stack alone is better for an image at the limit, which it spreads to both sides.
+    displaced = max(cumulative[-1], far_light.sum())
     return DisplacedLight(
-        fraction=min(float(cumulative[-1] / (1.0 + far_light[is_far].sum())), 1.0),
+        fraction=min(float(displaced / (1.0 + far_light[is_far].sum())), 1.0),
         # The coarse cutouts spread the light by about one cell.
         distance_px=max(distance_px - stars.far_cell_px, min(distance_px, limit_px)),
         angle_rad=0.5 * float(np.angle(light @ offsets**2)),
