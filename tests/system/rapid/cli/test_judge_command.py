@@ -21,6 +21,7 @@ from astropy.io import fits
 from rapid.cli.camera_new import write_new_camera
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
+from rapid.stores.results.verdicts import judge_stored_night
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation
@@ -109,8 +110,8 @@ def test_every_exposure_is_listed_in_time_order_with_its_fwhm_and_calibs(night):
 
 
 @pytest.mark.slow("starts the whole system, and waits for its calibs")
-def test_the_verdicts_equal_those_of_rapid_up(night, tmp_path):
-    camera = night.rows["empty.fits"]["camera"]
+def test_the_verdicts_equal_those_of_rapid_up_with_hindsight(night, tmp_path):
+    camera, verdicts = night.rows["empty.fits"]["camera"], {}
     system = Installation(tmp_path)
     (tmp_path / "cameras").mkdir()
     (tmp_path / "raws").mkdir()
@@ -126,10 +127,14 @@ def test_the_verdicts_equal_those_of_rapid_up(night, tmp_path):
             pipeline = "quicklook" if row["image_type"] == "science" else row["image_type"]
             read_summary = partial(results.latest_summary, camera, row["exposure_id"], pipeline=pipeline)
             wait_until(read_summary)
-            assert read_summary().verdict.model_dump(mode="json") == row["verdict"], path.name
+            verdicts[row["exposure_id"]] = read_summary().verdict
             if path.stem in {"bias2", "dark5", "flat9"}:
                 read_calibs = partial(results.calibs, camera, kind=pipeline)
                 wait_until(lambda read=read_calibs: any(calib.state is CalibState.CERTIFIED for calib in read()))
+        for day_obs, _ in results.nights(camera):
+            verdicts |= {summary.exposure: verdict for summary, verdict in judge_stored_night(results, camera, day_obs)}
+    for name, row in night.rows.items():
+        assert verdicts[row["exposure_id"]].model_dump(mode="json") == row["verdict"], name
 
 
 def test_csv_has_the_same_rows_and_no_cell_that_a_spreadsheet_would_run(night):
