@@ -59,22 +59,26 @@ class ProductsStore(Protocol):
 
 
 class ListableStore(ProductsStore, Protocol):
-    """A products store that also gives the sizes and ages of its files, for the cleanup."""
-
-    def list_folders(self, folder: str) -> Iterator[str]:
-        """Yield the names of the folders in a folder, and of the links in it."""
-        ...
+    """A products store that also gives the sizes and ages of its files."""
 
     def list_files(self, folder: str) -> Iterator[StoredFile]:
         """Yield all files below a folder, whatever their names. A link is yielded as such, and never followed."""
         ...
 
-    def has_checksum(self, file: StoredFile, algorithm: str, checksum: str) -> bool:
-        """Return whether a listed file has a checksum. Raises `NotFoundError` if it no longer exists."""
-        ...
-
     def delete_file(self, file: StoredFile) -> bool:
         """Remove a listed file, and return True; False if it has been changed or removed since it was listed."""
+        ...
+
+
+class VerifiableStore(ListableStore, Protocol):
+    """A products store in which the cleanup can find all files, and check that they are unchanged."""
+
+    def list_folders(self, folder: str) -> Iterator[str]:
+        """Yield the names of the folders in a folder, and of the links in it."""
+        ...
+
+    def has_checksum(self, file: StoredFile, algorithm: str, checksum: str) -> bool:
+        """Return whether a listed file has a checksum. Raises `NotFoundError` if it no longer exists."""
         ...
 
     def locate(self, key: str) -> str:
@@ -100,7 +104,7 @@ def url_to_path(url: str) -> Path:
     return Path(unquote(urlsplit(url).path))
 
 
-def open_products(url: str) -> ListableStore:
+def open_products(url: str) -> VerifiableStore:
     """Open a products store.
 
     Parameters

@@ -18,7 +18,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import StoredFile
-from rapid.stores.products.store import ListableStore
+from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.calibs import CalibUsage, survey_calibs
 from rapid.stores.retention.history import DeletionHistory, DeletionRecord
@@ -46,7 +46,7 @@ class Cleanup:
     """The cleanup of one camera's products and calibs."""
 
     def __init__(
-        self, camera: Camera, results: ResultsStore, products: ListableStore, calibs: Path, policy: RetentionPolicy
+        self, camera: Camera, results: ResultsStore, products: VerifiableStore, calibs: Path, policy: RetentionPolicy
     ) -> None:
         self.camera, self.policy = camera, policy
         self._results, self._products, self._calibs = results, products, calibs
@@ -156,7 +156,7 @@ class Cleanup:
         return replace(batch, files=files)
 
 
-def _delete_files(store: ListableStore, files: Sequence[StoredFile], errors: list[str]) -> list[StoredFile]:
+def _delete_files(store: VerifiableStore, files: Sequence[StoredFile], errors: list[str]) -> list[StoredFile]:
     """Delete files, and return those that were deleted. Failures are added to ``errors``."""
 
     def delete_file(file: StoredFile) -> bool:

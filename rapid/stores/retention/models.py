@@ -8,7 +8,7 @@ from enum import StrEnum
 
 from rapid.errors import StoreError
 from rapid.stores.products.naming import StoredFile
-from rapid.stores.products.store import ListableStore
+from rapid.stores.products.store import VerifiableStore
 
 MIN_AGE = timedelta(days=1)
 """Default age below which no product is deleted, because its summary may still be written or published."""
@@ -89,7 +89,7 @@ class DeletableFiles:
     """
 
     category: FileCategory
-    store: ListableStore
+    store: VerifiableStore
     files: tuple[StoredFile, ...]
     day_obs: int | None = None
     n_recent: int = 0
@@ -112,7 +112,7 @@ class Survey:
         Messages about the files that could not be checked. These files are kept.
     """
 
-    store: ListableStore
+    store: VerifiableStore
     day_obs: int | None = None
     lacks_rows: bool = False
     errors: list[str] = field(default_factory=list)

@@ -24,7 +24,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import PRODUCT_HASH, StoredFile, exposure_prefix
-from rapid.stores.products.store import ListableStore
+from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.sql import SqlStore, cast_to_text
@@ -68,7 +68,7 @@ class NightIndex(SqlStore):
     or changed, and is kept.
     """
 
-    def __init__(self, engine: sa.Engine, products: ListableStore, camera: Camera, day_obs: int) -> None:
+    def __init__(self, engine: sa.Engine, products: VerifiableStore, camera: Camera, day_obs: int) -> None:
         super().__init__(engine)
         self.products, self.camera, self.day_obs = products, camera, day_obs
         self._files: defaultdict[str, list[StoredFile]] = defaultdict(list)
