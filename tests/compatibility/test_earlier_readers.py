@@ -15,6 +15,8 @@ def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(do
     for name, words, _ in list_types(document):
         if name in {"CauseKind", "Cause", "Check", "NotMeasured"}:  # The last test checks what is stored of them.
             continue
+        if name == "LimitedQuantity":  # Only a user's request can name a new one, and an old head refuses just that.
+            continue
         refused = words - accepted.get(name, words)
         assert not refused, f"{name}: put {refused} where earlier releases accept it, such as metrics, info or evidence"
 
