@@ -4,7 +4,10 @@ Numba's built-in functions take seconds to compile in each kernel that uses them
 as fast.
 """
 
+from typing import Any
+
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 
@@ -13,7 +16,7 @@ MAX_INSERTION_SORT_SIZE = 16
 
 
 @kernel(allocates=False)
-def _partition(values, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _partition(values: NDArray[Any], first: int, last: int) -> Any:
     """Partition the values around a pivot and return the ends of both parts. Values between them equal the pivot."""
     a, b, c = values[first], values[(first + last) // 2], values[last]
     pivot = max(min(a, b), min(max(a, b), c))
@@ -30,7 +33,7 @@ def _partition(values, first, last):  # type: ignore[no-untyped-def] # noqa: ANN
 
 
 @kernel
-def sort(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def sort(values: NDArray[Any]) -> None:
     """Sort an array in place, ascending.
 
     Parameters
@@ -64,7 +67,7 @@ def sort(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
 
 
 @kernel(allocates=False)
-def mean_of_ranks(values, rank, next_rank):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def mean_of_ranks(values: NDArray[Any], rank: int, next_rank: int) -> Any:
     """Return the mean of two values that are neighbours when sorted, or of one with itself.
 
     Parameters
@@ -98,7 +101,7 @@ def mean_of_ranks(values, rank, next_rank):  # type: ignore[no-untyped-def] # no
 
 
 @kernel(allocates=False)
-def median(values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def median(values: NDArray[Any]) -> Any:
     """Return the median of an array, as float64.
 
     Parameters

@@ -10,6 +10,7 @@ the total is conserved. (The central differences of the usual implementation los
 """
 
 from dataclasses import dataclass, field
+from typing import Any
 
 import cv2
 import numpy as np
@@ -60,7 +61,7 @@ class BrighterFatterResult:
 
 
 @kernel
-def _iterate(measured, potential, image):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _iterate(measured: NDArray[np.float32], potential: NDArray[np.float32], image: NDArray[np.float32]) -> Any:
     """Overwrite the image with the next iterate, and return the sum of the absolute changes."""
     height, width = image.shape
     quarter = np.float32(0.25)

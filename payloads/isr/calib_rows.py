@@ -74,20 +74,22 @@ def make_calib_rows(plane: NDArray[Any] | CalibPixels | None, *, neutral: float,
 
 
 @kernel(allocates=False)
-def _convert_uint8(codes, scale, offset, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _convert_uint8(codes: NDArray[np.uint8], scale: np.float32, offset: np.float32, row: NDArray[np.float32]) -> None:
     for x in range(row.shape[0]):
         row[x] = np.float32(np.int32(codes[x])) * scale + offset
 
 
 @kernel(allocates=False)
-def _convert_int16(int16_bits, scale, offset, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _convert_int16(
+    int16_bits: NDArray[np.uint16], scale: np.float32, offset: np.float32, row: NDArray[np.float32]
+) -> None:
     for x in range(row.shape[0]):
         swapped = np.uint16(np.uint16(int16_bits[x] << np.uint16(8)) | np.uint16(int16_bits[x] >> np.uint16(8)))
         row[x] = np.float32(np.int16(swapped)) * scale + offset
 
 
 @kernel(allocates=False)
-def _swap_bytes(float32_bits, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _swap_bytes(float32_bits: NDArray[np.uint32], row_bits: NDArray[np.uint32]) -> None:
     for x in range(row_bits.shape[0]):
         word = float32_bits[x]
         outer_bytes = np.uint32(np.uint32(word << np.uint32(24)) | np.uint32(word >> np.uint32(24)))
@@ -97,19 +99,19 @@ def _swap_bytes(float32_bits, row_bits):  # type: ignore[no-untyped-def] # noqa:
 
 
 @kernel(allocates=False)
-def _copy_bits(float32_bits, row_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _copy_bits(float32_bits: NDArray[np.uint32], row_bits: NDArray[np.uint32]) -> None:
     for x in range(row_bits.shape[0]):
         row_bits[x] = float32_bits[x]
 
 
 @kernel(allocates=False)
-def _scale_row(row, scale, offset):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _scale_row(row: NDArray[np.float32], scale: np.float32, offset: np.float32) -> None:
     for x in range(row.shape[0]):
         row[x] = row[x] * scale + offset
 
 
 @kernel(allocates=False)
-def read_calib_row(calib, y, x0, x1):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def read_calib_row(calib: CalibRows, y: int, x0: int, x1: int) -> None:
     """Fill ``calib.row`` with the columns ``x0`` to ``x1`` of row ``y``; ``calib`` is a `CalibRows`."""
     if calib.pixel_bytes == 1:
         _convert_uint8(calib.stored_bytes[y, x0:x1], calib.scale, calib.offset, calib.row)

@@ -37,7 +37,7 @@ def select_by_contrast(
         Output.
     """
     slope, steep_slope, steep_offset = coefficients[0], coefficients[1], coefficients[2]
-    n = (row.shape[0] - 2) // N_LANES
+    n = max(row.shape[0] - 2, 0) // N_LANES
     for group in range(n):
         x = 1 + N_LANES * group
         prefetch(above, x + PREFETCH_DISTANCE_PX)

@@ -11,6 +11,7 @@ tests compare the result with a plain numpy version.
 
 import math
 from dataclasses import dataclass, field
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -95,7 +96,9 @@ class CosmicRays:
 
 
 @kernel(allocates=False)
-def _ring_level(image, mask, y, x, scratch):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _ring_level(
+    image: NDArray[np.float32], mask: NDArray[np.int32], y: int, x: int, scratch: NDArray[np.float32]
+) -> Any:
     """Return the lower quartile of the usable ring pixels, NaN with too few."""
     height, width = image.shape
     n = 0
@@ -121,26 +124,28 @@ def _ring_level(image, mask, y, x, scratch):  # type: ignore[no-untyped-def] # n
 
 
 @kernel(allocates=False)
-def _is_ring_above(image, y, x, level):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _is_ring_above(image: NDArray[np.float32], y: int, x: int, level: float) -> Any:
     """Return whether `_ring_level` is certainly above ``level``, because very few ring pixels are below ``level``."""
     height, width = image.shape
     if not (RING_RADIUS_PX <= y < height - RING_RADIUS_PX and RING_RADIUS_PX <= x < width - RING_RADIUS_PX):
         return False
-    level = np.float32(level)
+    limit = np.float32(level)
     n_below = np.int32(0)
     low, high = image[y - RING_RADIUS_PX, x - RING_RADIUS_PX :], image[y + RING_RADIUS_PX, x - RING_RADIUS_PX :]
     for i in range(2 * RING_RADIUS_PX + 1):
-        n_below += np.int32(low[i] <= level) + np.int32(high[i] <= level)
+        n_below += np.int32(low[i] <= limit) + np.int32(high[i] <= limit)
     for dy in range(1 - RING_RADIUS_PX, RING_RADIUS_PX):
-        n_below += np.int32(image[y + dy, x - RING_RADIUS_PX] <= level) + np.int32(
-            image[y + dy, x + RING_RADIUS_PX] <= level
+        n_below += np.int32(image[y + dy, x - RING_RADIUS_PX] <= limit) + np.int32(
+            image[y + dy, x + RING_RADIUS_PX] <= limit
         )
     # The lower quartile of MIN_RING_PIXELS or more pixels has at least MIN_RING_PIXELS // 4 pixels below it.
     return n_below <= MIN_RING_PIXELS // 4
 
 
 @kernel(allocates=False)
-def _is_ring_between(image, mask, y, x, low, high):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _is_ring_between(
+    image: NDArray[np.float32], mask: NDArray[np.int32], y: int, x: int, low: float, high: float
+) -> Any:
     """Return whether `_ring_level` can be between two levels. Counts pixels, which is faster than sorting."""
     height, width = image.shape
     n = n_low = n_high = 0
@@ -159,7 +164,9 @@ def _is_ring_between(image, mask, y, x, low, high):  # type: ignore[no-untyped-d
 
 
 @kernel(allocates=False)
-def _compute_min_background(image, y, x, side, diagonal, min_contrast):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _compute_min_background(
+    image: NDArray[np.float32], y: int, x: int, side: float, diagonal: float, min_contrast: float
+) -> Any:
     """Return a background below which no pair of neighbours can make a pixel a hit.
 
     It follows from the condition in `find_cosmic_rays` with the lowest possible noise: on a higher background, the
@@ -181,7 +188,7 @@ def _compute_min_background(image, y, x, side, diagonal, min_contrast):  # type:
 
 
 @kernel(allocates=False)
-def _compute_max_background(value, pixel_variance, variance_per_unit, height_sigma):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _compute_max_background(value: float, pixel_variance: float, variance_per_unit: float, height_sigma: float) -> Any:
     """Return a background above which the pixel is too faint to be a hit: `_is_hit`'s height test, solved for it."""
     sigma_squared = (height_sigma + QUARTILE_SIGMA) ** 2
     half_linear_term = 0.5 * sigma_squared * variance_per_unit
@@ -193,7 +200,7 @@ def _compute_max_background(value, pixel_variance, variance_per_unit, height_sig
 
 
 @kernel(allocates=False)
-def _is_near_saturation(mask, y, x):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _is_near_saturation(mask: NDArray[np.int32], y: int, x: int) -> Any:
     """Return whether a saturated star is near, whose edge and interpolated pixels do not follow a stellar profile."""
     height, width = mask.shape
     for yy in range(max(0, y - 2), min(height, y + 3)):
@@ -204,9 +211,19 @@ def _is_near_saturation(mask, y, x):  # type: ignore[no-untyped-def] # noqa: ANN
 
 
 @kernel(allocates=False)
-def _is_hit(  # type: ignore[no-untyped-def] # noqa: ANN202
-    image, variance, mask, y, x, side, diagonal, variance_per_unit, height_sigma, contrast_sigma, scratch,  # noqa: ANN001
-):  # fmt: skip
+def _is_hit(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    y: int,
+    x: int,
+    side: float,
+    diagonal: float,
+    variance_per_unit: float,
+    height_sigma: float,
+    contrast_sigma: float,
+    scratch: NDArray[np.float32],
+) -> Any:
     """Test whether one pixel is a hit; see `find_cosmic_rays`.
 
     ``side`` and ``diagonal`` come from `star_neighbour_fractions`; ``scratch`` holds the ring's pixels.
@@ -249,7 +266,9 @@ def _is_hit(  # type: ignore[no-untyped-def] # noqa: ANN202
 
 
 @kernel(allocates=False)
-def _neighbour_value(image, mask, y, x, scratch):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _neighbour_value(
+    image: NDArray[np.float32], mask: NDArray[np.int32], y: int, x: int, scratch: NDArray[np.float32]
+) -> Any:
     """Return the smallest mean of an opposite pair without hits; the ring's level if there is none."""
     min_mean = np.inf
     for direction in range(4):
@@ -263,9 +282,21 @@ def _neighbour_value(image, mask, y, x, scratch):  # type: ignore[no-untyped-def
 
 
 @kernel
-def _search_hits(  # type: ignore[no-untyped-def] # noqa: ANN202
-    image, variance, mask, side, diagonal, variance_per_unit, min_sigma, contrast_sigma, grow_sigma, n_grow, hits, original_values, coefficients,  # noqa: ANN001
-):  # fmt: skip
+def _search_hits(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    side: float,
+    diagonal: float,
+    variance_per_unit: float,
+    min_sigma: float,
+    contrast_sigma: float,
+    grow_sigma: float,
+    n_grow: int,
+    hits: NDArray[np.int64],
+    original_values: NDArray[np.float32],
+    coefficients: NDArray[np.float32],
+) -> Any:
     """Fill ``hits`` with y and x, and ``original_values`` with the pixel values; return their number, -1 if too many.
 
     Hits get the mask plane CR, and are replaced in the image by the value of their neighbours.
@@ -296,7 +327,7 @@ def _search_hits(  # type: ignore[no-untyped-def] # noqa: ANN202
                 # The lowest bit is the leftmost pixel.
                 lowest_bit = remaining_bits & (~remaining_bits + np.uint64(1))
                 remaining_bits ^= lowest_bit
-                x = 64 * word + 64 - leading_zeros(lowest_bit)  # type: ignore[call-arg] # numba supplies the typing context
+                x = 64 * word + 64 - leading_zeros(lowest_bit)
                 if _is_hit(
                     image, variance, mask, y, x, side, diagonal, variance_per_unit, min_sigma, contrast_sigma, scratch
                 ):
@@ -351,7 +382,14 @@ def _search_hits(  # type: ignore[no-untyped-def] # noqa: ANN202
 
 
 @kernel
-def _restore_and_count(image, variance, mask, hits, original_values, repair):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _restore_and_count(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    hits: NDArray[np.int64],
+    original_values: NDArray[np.float32],
+    repair: bool,
+) -> Any:
     """Restore the hits' original values unless ``repair`` is set; return the number of connected groups of hits."""
     n = hits.shape[0]
     scratch = np.empty(8 * RING_RADIUS_PX, dtype=np.float32)

@@ -59,7 +59,14 @@ def cti_parameters(table: Mapping[str, Mapping[str, float]], names: Sequence[str
 
 
 @kernel
-def _correct_row(row, n_first_shifts, cti, offset_scale, decay_factor, offset_max_electron):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _correct_row(
+    row: NDArray[np.float32],
+    n_first_shifts: float,
+    cti: float,
+    offset_scale: float,
+    decay_factor: float,
+    offset_max_electron: float,
+) -> None:
     """Undo both effects along one row, in readout order. The first pixel is shifted ``n_first_shifts`` times."""
     offset = 0.0
     previous_charge = 0.0
@@ -73,7 +80,14 @@ def _correct_row(row, n_first_shifts, cti, offset_scale, decay_factor, offset_ma
 
 
 @kernel
-def _correct_amps(image, placements, width, height, n_first_shifts, parameters):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _correct_amps(
+    image: NDArray[np.float32],
+    placements: NDArray[np.int64],
+    width: int,
+    height: int,
+    n_first_shifts: float,
+    parameters: NDArray[np.float64],
+) -> None:
     for amp in range(placements.shape[0]):
         cti, offset_scale, decay_px, offset_max_electron = parameters[amp]
         if cti == 0.0 and offset_scale == 0.0:

@@ -11,7 +11,9 @@ from numpy.typing import NDArray
 from payloads.array_pool import ArrayPool
 from payloads.isr.calib_rows import make_calib_rows
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
-from payloads.isr.kernels import BIN_FACTOR, calibrate
+from payloads.isr.kernel_arguments import Electronics, Outputs, PixelCalibs, RowGeometry, Splines
+from payloads.isr.kernels import BIN_FACTOR, calibrate_rows, make_buffers
+from payloads.isr.linearity import Linearity
 from payloads.isr.overscan import (
     column_medians,
     correct_parallel_rows,
@@ -158,60 +160,76 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
         planes.mask[...] = NO_DATA
         planes.variance[...] = NO_DATA_VARIANCE
         blank_gaps(planes.image, layout)
-    amp_parameters = np.stack(
-        [
-            inputs.gain,
-            np.float32(1) / inputs.electrons_per_unit,
-            inputs.noise_variance,
-            inputs.saturation,
-            inputs.suspect,
-        ],
-        axis=1,
-    ).astype(np.float32)
-    # Runs of masked pixels that are too long to interpolate. A row has at most 1 + width // MAX_INTERPOLATED_PX of them.
-    long_runs = np.empty((layout.height * (1 + layout.width // MAX_INTERPOLATED_PX), 3), dtype=np.int64)
-    splines = inputs.linearity
-    # A band is a group of amplifiers that fill the same detector rows.
-    bands = layout.bands if layout.bands_are_disjoint and layout.covers_image else np.empty((0, 2), dtype=np.int64)
-    decrosstalk = make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk)
-    blocks = planes.block_means
-    if blocks is not None:
-        blocks.means[...] = 0.0
-        blocks.flagged[...] = 0
-    n_long_runs = calibrate(  # type: ignore[no-untyped-call]  # its arguments are those of a kernel
-        readout.counts,
-        np.ascontiguousarray(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1]),
-        _readonly(planes.parallel_levels if with_parallel else None, np.float32, 2),
-        _readonly(layout.placements, np.int64, 2),
-        np.lexsort((layout.placements[:, 0], layout.placements[:, 1])),
-        bands,
-        np.array([imaging_box.width, imaging_box.height], dtype=np.int64),
-        amp_parameters,
-        np.int32(inputs.adc_max),
-        decrosstalk,
-        _readonly(splines.knots if splines else None, np.float32, 2),
-        _readonly(splines.pieces if splines else None, np.float32, 3),
-        _readonly(splines.piece_lookup if splines else None, np.int32, 2),
-        _readonly(splines.bins_per_unit if splines else None, np.float32, 1),
-        make_calib_rows(inputs.bias, neutral=0.0, row_width=imaging_box.width),
-        make_calib_rows(inputs.dark, neutral=0.0, row_width=imaging_box.width),
-        np.float32(inputs.dark_scale),
-        _readonly(inputs.defects, np.uint8, 2),
-        make_calib_rows(inputs.flat, neutral=1.0, row_width=imaging_box.width),
-        _readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
-        inputs.interpolate,
-        planes.image,
-        planes.mask,
-        planes.variance,
-        planes.binned,
-        planes.flag_counts,
-        long_runs,
-        blocks.means if blocks else None,
-        blocks.flagged if blocks else None,
-        None if inputs.defect_bits is None else _readonly(inputs.defect_bits, np.uint8, 2),
+    geometry = RowGeometry(
+        placements=_readonly(layout.placements, np.int64, 2),
+        amp_order=np.lexsort((layout.placements[:, 0], layout.placements[:, 1])),
+        bands=layout.bands if layout.bands_are_disjoint and layout.covers_image else np.empty((0, 2), dtype=np.int64),
+        amp_width=int(imaging_box.width),
+        amp_height=int(imaging_box.height),
     )
-    if n_long_runs:
-        fill_long_runs(planes, long_runs[:n_long_runs])
+    variance_per_unit = np.float32(1) / inputs.electrons_per_unit
+    amp_parameters = (inputs.gain, variance_per_unit, inputs.noise_variance, inputs.saturation, inputs.suspect)
+    electronics = Electronics(
+        serial_levels=np.ascontiguousarray(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1]),
+        parallel_levels=_readonly(planes.parallel_levels if with_parallel else None, np.float32, 2),
+        amp_parameters=np.stack(amp_parameters, axis=1).astype(np.float32),
+        adc_max=np.int32(inputs.adc_max),
+        decrosstalk=make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk),
+    )
+    buffers = make_buffers(
+        geometry.placements, geometry.bands, electronics.decrosstalk, amp_width=geometry.amp_width, width=layout.width
+    )
+    splines, calibs, outputs = _make_splines(inputs.linearity), _make_pixel_calibs(inputs), _make_outputs(planes)
+    n_runs = calibrate_rows(
+        readout.counts, geometry, electronics, splines, calibs, outputs, buffers, inputs.interpolate
+    )
+    if n_runs:
+        fill_long_runs(planes, outputs.runs[:n_runs])
+
+
+def _make_splines(linearity: Linearity | None) -> Splines:
+    return Splines(
+        knots=_readonly(linearity.knots if linearity else None, np.float32, 2),
+        pieces=_readonly(linearity.pieces if linearity else None, np.float32, 3),
+        piece_lookup=_readonly(linearity.piece_lookup if linearity else None, np.int32, 2),
+        bins_per_unit=_readonly(linearity.bins_per_unit if linearity else None, np.float32, 1),
+    )
+
+
+def _make_pixel_calibs(inputs: IsrInputs) -> PixelCalibs:
+    layout, defect_bits = inputs.layout, inputs.defect_bits
+    if defect_bits is None:
+        defects = _readonly(inputs.defects, np.uint8, 2)
+        defect_bits = np.packbits(defects if defects.size else np.zeros((1, layout.width), dtype=np.uint8), axis=1)
+    return PixelCalibs(
+        bias=make_calib_rows(inputs.bias, neutral=0.0, row_width=layout.data.width),
+        dark=make_calib_rows(inputs.dark, neutral=0.0, row_width=layout.data.width),
+        dark_scale=np.float32(inputs.dark_scale),
+        flat=make_calib_rows(inputs.flat, neutral=1.0, row_width=layout.data.width),
+        defect_bits=_readonly(defect_bits, np.uint8, 2),
+        rows=_readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
+    )
+
+
+def _make_outputs(planes: IsrPlanes) -> Outputs:
+    height, width = planes.image.shape
+    if (blocks := planes.block_means) is not None:
+        means, flagged = blocks.means, blocks.flagged
+        means[...], flagged[...] = 0.0, 0
+    else:
+        shape = height // BLOCK_SIDE_PX, width // BLOCK_SIDE_PX
+        means, flagged = np.zeros(shape, np.float32), np.zeros(shape, np.uint8)
+    return Outputs(
+        image=planes.image,
+        mask=planes.mask,
+        variance=planes.variance,
+        binned=planes.binned,
+        flag_counts=planes.flag_counts,
+        # A row has at most this many runs of masked pixels that are too long to interpolate.
+        runs=np.empty((height * (1 + width // MAX_INTERPOLATED_PX), 3), dtype=np.int64),
+        block_means=means,
+        flagged_blocks=flagged,
+    )
 
 
 def blank_gaps(image: NDArray[np.float32], layout: AmpLayout) -> None:

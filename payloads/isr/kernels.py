@@ -9,7 +9,7 @@ A *band* is a horizontal group of amps that fill the same detector rows; see `pa
 has 4x4 pixels; see `payloads.small_blocks`.
 """
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,6 +19,7 @@ from payloads.isr.calib_rows import read_calib_row
 from payloads.isr.inputs import BAD_COUNT_INDEX as BAD_COLUMN
 from payloads.isr.inputs import SAT_COUNT_INDEX as SAT_COLUMN
 from payloads.isr.inputs import SUSPECT_COUNT_INDEX as SUSPECT_COLUMN
+from payloads.isr.kernel_arguments import Electronics, Outputs, PixelCalibs, RowGeometry, Splines
 from payloads.isr.linearity import correct_row
 from payloads.isr.overscan import remove_crosstalk_from_row
 from payloads.isr.row_filling import fill_columns, fill_row, or_reduce
@@ -38,7 +39,9 @@ BIN_FACTOR = 8
 
 
 @kernel(allocates=False)
-def _subtract_level_and_apply_gain(counts, level, gain, signal):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _subtract_level_and_apply_gain(
+    counts: NDArray[np.int32], level: np.float32, gain: np.float32, signal: NDArray[np.float32]
+) -> Any:
     """Subtract the overscan level and apply the gain; return the maximum count."""
     max_count = np.int32(0)
     for x in range(counts.shape[0]):
@@ -48,7 +51,14 @@ def _subtract_level_and_apply_gain(counts, level, gain, signal):  # type: ignore
 
 
 @kernel(allocates=False)
-def _flag_bright_pixels(counts, level, saturation, suspect, adc_max, flags):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _flag_bright_pixels(
+    counts: NDArray[np.int32],
+    level: np.float32,
+    saturation: np.float32,
+    suspect: np.float32,
+    adc_max: np.int32,
+    flags: NDArray[np.int32],
+) -> Any:
     """Flag saturated and suspect pixels; return whether there are any."""
     all_flags = np.int32(0)
     for x in range(counts.shape[0]):
@@ -61,7 +71,7 @@ def _flag_bright_pixels(counts, level, saturation, suspect, adc_max, flags):  # 
 
 
 @kernel(allocates=False)
-def _count_flags(flags, plane):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _count_flags(flags: NDArray[np.int32], plane: int) -> Any:
     n = np.int32(0)
     for x in range(flags.shape[0]):
         n += np.int32((flags[x] & np.int32(plane)) != 0)
@@ -69,7 +79,7 @@ def _count_flags(flags, plane):  # type: ignore[no-untyped-def] # noqa: ANN001, 
 
 
 @kernel(allocates=False)
-def _reverse_row(values, target):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _reverse_row(values: NDArray[Any], target: NDArray[Any]) -> None:
     # Unsigned, so that no index can be negative: otherwise the compiler does not reverse whole registers.
     last = np.uint64(values.shape[0] - 1)
     for x in range(values.shape[0]):
@@ -77,15 +87,24 @@ def _reverse_row(values, target):  # type: ignore[no-untyped-def] # noqa: ANN001
 
 
 @kernel(allocates=False)
-def _subtract_row(row, values):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _subtract_row(row: NDArray[np.float32], values: NDArray[np.float32]) -> None:
     for x in range(row.shape[0]):
         row[x] -= values[x]
 
 
 @kernel(allocates=False, error_model="numpy")
-def _apply_calibs_and_flag_invalid(  # type: ignore[no-untyped-def] # noqa: ANN202
-    signal, bias, dark, dark_scale, noise_variance, variance_per_unit, flat, image, mask, variance,  # noqa: ANN001
-):  # fmt: skip
+def _apply_calibs_and_flag_invalid(
+    signal: NDArray[np.float32],
+    bias: NDArray[np.float32],
+    dark: NDArray[np.float32],
+    dark_scale: np.float32,
+    noise_variance: np.float32,
+    variance_per_unit: np.float32,
+    flat: NDArray[np.float32],
+    image: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    variance: NDArray[np.float32],
+) -> None:
     """Do the same as `payloads.isr.row_loops.apply_calibs`, for a row that is short or has invalid pixels.
 
     It flags the pixels whose variance or flat is not positive, or whose value is not finite.
@@ -112,7 +131,7 @@ def _locate_row(first_y: int, is_flipped: int, height: int, readout_row: int) ->
 
 
 @kernel(allocates=False)
-def _has_defects(defect_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _has_defects(defect_bits: NDArray[np.uint8]) -> Any:
     any_defect = np.uint8(0)
     for index in range(defect_bits.shape[0]):
         any_defect = np.uint8(any_defect | defect_bits[index])
@@ -120,7 +139,9 @@ def _has_defects(defect_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, A
 
 
 @kernel(allocates=False)
-def _flag_defects(mask, defect_bits, x0, x1, defect_columns, n):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _flag_defects(
+    mask: NDArray[np.int32], defect_bits: NDArray[np.uint8], x0: int, x1: int, defect_columns: NDArray[np.int64], n: int
+) -> Any:
     """Flag a row's defects from x0 to x1, append their columns to the n in ``defect_columns``, and return the new count."""
     for index in range(x0 // 8, (x1 + 7) // 8):
         if defect_bits[index] != 0:
@@ -133,7 +154,7 @@ def _flag_defects(mask, defect_bits, x0, x1, defect_columns, n):  # type: ignore
 
 
 @kernel(allocates=False)
-def _flag_blocks(flagged, row, defect_columns):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _flag_blocks(flagged: NDArray[np.uint8], row: int, defect_columns: NDArray[np.int64]) -> None:
     """Flag the blocks in one row of blocks that contain these pixel columns, except incomplete ones at the edges."""
     if row < flagged.shape[0]:
         for i in range(defect_columns.shape[0]):
@@ -142,19 +163,19 @@ def _flag_blocks(flagged, row, defect_columns):  # type: ignore[no-untyped-def] 
 
 
 @kernel(allocates=False)
-def _add_row(column_sums, image):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _add_row(column_sums: NDArray[np.float32], image: NDArray[np.float32]) -> None:
     for x in range(column_sums.shape[0]):
         column_sums[x] += image[x]
 
 
 @kernel(allocates=False)
-def _add_flags(column_flags, mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _add_flags(column_flags: NDArray[np.int32], mask: NDArray[np.int32]) -> None:
     for x in range(column_flags.shape[0]):
         column_flags[x] |= mask[x]
 
 
 @kernel(allocates=False)
-def _add_to_block_means(column_sums, scale, means):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _add_to_block_means(column_sums: NDArray[np.float32], scale: np.float32, means: NDArray[np.float32]) -> None:
     for column in range(means.shape[0]):
         x = np.uint64(BLOCK_SIDE_PX * column)  # unsigned, so that the compiler processes whole registers
         means[column] += scale * (
@@ -164,7 +185,7 @@ def _add_to_block_means(column_sums, scale, means):  # type: ignore[no-untyped-d
 
 
 @kernel(allocates=False)
-def _flag_masked_blocks(column_flags, flagged):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _flag_masked_blocks(column_flags: NDArray[np.int32], flagged: NDArray[np.uint8]) -> None:
     for column in range(flagged.shape[0]):
         x = np.uint64(BLOCK_SIDE_PX * column)
         block_flags = (column_flags[x] | column_flags[x + np.uint64(1)]) | (
@@ -174,7 +195,14 @@ def _flag_masked_blocks(column_flags, flagged):  # type: ignore[no-untyped-def] 
 
 
 @kernel(allocates=False)
-def _flush_block_row(column_sums, column_flags, has_flags, means, flagged, row):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _flush_block_row(
+    column_sums: NDArray[np.float32],
+    column_flags: NDArray[np.int32],
+    has_flags: int | np.uint8,
+    means: NDArray[np.float32],
+    flagged: NDArray[np.uint8],
+    row: int,
+) -> None:
     """Add the accumulated column sums and mask bits to a row of blocks, if that row exists, and reset them."""
     if 0 <= row < means.shape[0]:
         _add_to_block_means(column_sums, np.float32(1.0 / (BLOCK_SIDE_PX * BLOCK_SIDE_PX)), means[row])
@@ -186,7 +214,7 @@ def _flush_block_row(column_sums, column_flags, has_flags, means, flagged, row):
 
 
 @kernel(allocates=False)
-def _bin_block_means(means, binned):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _bin_block_means(means: NDArray[np.float32], binned: NDArray[np.float32]) -> None:
     """Fill the 8x8-binned image: each of its pixels is the mean of 2x2 blocks."""
     for row in range(binned.shape[0]):
         lower, upper, binned_row = means[2 * row], means[2 * row + 1], binned[row]
@@ -280,60 +308,38 @@ def make_buffers(
 
 
 @kernel(allocates=False, error_model="numpy")
-def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
-    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
-    bias, dark, dark_scale, defect_bits, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
-    means, flagged, buffers,  # noqa: ANN001
-):  # fmt: skip
-    """Apply all corrections to all pixels.
-
-    ``parallel``, ``decrosstalk`` and ``knots`` of shape (0, ...) omit their step.
+def calibrate_rows(
+    raw_counts: NDArray[np.int32],
+    geometry: RowGeometry,
+    electronics: Electronics,
+    splines: Splines,
+    calibs: PixelCalibs,
+    outputs: Outputs,
+    buffers: RowBuffers,
+    interpolate: bool,
+) -> int:
+    """Apply all corrections to all pixels, and return the number of ``outputs.runs``.
 
     Parameters
     ----------
     raw_counts : ndarray of shape (height, width), int32, ADU
-        As `payloads.isr.readout.Readout.counts`. It shares its memory with ``image``.
-    levels : ndarray of shape (n_amps, data_height), float32, ADU
-        Serial overscan levels of the imaging rows.
-    parallel : ndarray of shape (n_amps, data_width), float32
-        Parallel overscan level of every column.
-    placements
-        As in `payloads.isr.inputs.AmpLayout`.
-    amp_order : ndarray of shape (n_amps,), int64
-        The amps in their order along a row of the image, because continuous memory access is fast.
-    bands : ndarray of shape (n_bands, 2), int64
-        As in `AmpLayout`, if each band alone fills whole rows. Otherwise of shape (0, 2); the rows are then
-        interpolated and binned at the end.
-    amp_size : ndarray of shape (2,), int64
-        Width and height of an amp's imaging pixels.
-    amp_parameters : ndarray of shape (n_amps, 5), float32
-        For each amp: gain, variance per unit of signal, read noise variance, saturation level and suspect level.
-    decrosstalk : ndarray of shape (n_amps, n_amps or 2 n_amps), float32
-        As from `payloads.isr.overscan.make_decrosstalk_matrix`.
-    knots, pieces, piece_lookup, bins_per_unit
-        As in `payloads.isr.linearity.Linearity`.
-    bias, dark, flat
-        As from `payloads.isr.calib_rows.make_calib_rows`.
-    defect_bits : ndarray of shape (n, ceil(width / 8)), uint8
-        The defects, packed along the rows as by `numpy.packbits`. A single row applies to all rows.
-    calib_rows : ndarray of shape (height,), int64
-        Row of the calibs for each row of the image.
-    image, mask, variance, binned, flag_counts
-        Output.
-    runs : ndarray of shape (n, 3), int64
-        Output: runs of masked pixels that are too long to interpolate, left for `payloads.isr.steps.fill_long_runs`.
-    means, flagged
-        Output, as in `payloads.small_blocks.SmallBlocks`. They must be zero on entry.
+        As `payloads.isr.readout.Readout.counts`. It shares its memory with ``outputs.image``.
     buffers
         As from `make_buffers`.
-
-    Returns
-    -------
-    n_runs : int
+    interpolate
+        Whether to interpolate over masked pixels.
     """
-    n_amps = placements.shape[0]
-    amp_width, height = amp_size[0], amp_size[1]
-    n_bands, width = bands.shape[0], image.shape[1]
+    placements, amp_order, bands = geometry.placements, geometry.amp_order, geometry.bands
+    amp_width, height = geometry.amp_width, geometry.amp_height
+    levels, parallel = electronics.serial_levels, electronics.parallel_levels
+    amp_parameters, adc_max, decrosstalk = electronics.amp_parameters, electronics.adc_max, electronics.decrosstalk
+    knots, pieces = splines.knots, splines.pieces
+    piece_lookup, bins_per_unit = splines.piece_lookup, splines.bins_per_unit
+    bias, dark, dark_scale, flat = calibs.bias, calibs.dark, calibs.dark_scale, calibs.flat
+    defect_bits, calib_rows = calibs.defect_bits, calibs.rows
+    image, mask, variance, runs = outputs.image, outputs.mask, outputs.variance, outputs.runs
+    means, flagged, flag_counts = outputs.block_means, outputs.flagged_blocks, outputs.flag_counts
+    n_amps, n_bands, width = placements.shape[0], bands.shape[0], image.shape[1]
     signal, flags, corrected = buffers.signal, buffers.flags, buffers.corrected
     column_sums, column_flags = buffers.column_sums, buffers.column_flags
     flipped, flipped_flags = buffers.flipped, buffers.flipped_flags
@@ -346,15 +352,15 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
         for position in range(n_amps):
             amp = amp_order[position]
             y, x0 = _locate_row(placements[amp, 1], placements[amp, 3], height, readout_row), placements[amp, 0]
-            row = raw_counts[y, x0 : x0 + amp_width]
+            counts = raw_counts[y, x0 : x0 + amp_width]
             level, saturation, suspect = levels[amp, readout_row], amp_parameters[amp, 3], amp_parameters[amp, 4]
             if amp_width >= N_LANES:
-                max_count = convert_counts(row, level, amp_parameters[amp, 0], signal[amp])
+                max_count = convert_counts(counts, level, amp_parameters[amp, 0], signal[amp])
             else:
-                max_count = _subtract_level_and_apply_gain(row, level, amp_parameters[amp, 0], signal[amp])
+                max_count = _subtract_level_and_apply_gain(counts, level, amp_parameters[amp, 0], signal[amp])
             # Most rows have no bright pixel, and are read only once.
             is_bright = max_count >= adc_max or np.float32(max_count) - level >= min(saturation, suspect)
-            has_flags[amp] = is_bright and _flag_bright_pixels(row, level, saturation, suspect, adc_max, flags[amp])
+            has_flags[amp] = is_bright and _flag_bright_pixels(counts, level, saturation, suspect, adc_max, flags[amp])
             if has_flags[amp]:
                 flag_counts[amp, SAT_COLUMN] += _count_flags(flags[amp], SAT)
                 flag_counts[amp, SUSPECT_COLUMN] += _count_flags(flags[amp], SUSPECT)
@@ -437,28 +443,5 @@ def calibrate_rows(  # type: ignore[no-untyped-def] # noqa: ANN201
             _add_flags(column_flags[0], mask[y])
             if y % BLOCK_SIDE_PX == BLOCK_SIDE_PX - 1:
                 _flush_block_row(column_sums[0], column_flags[0], 1, means, flagged, y // BLOCK_SIDE_PX)
-    _bin_block_means(means, binned)
+    _bin_block_means(means, outputs.binned)
     return n_runs
-
-
-def calibrate(  # type: ignore[no-untyped-def] # noqa: ANN201
-    raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk, knots, pieces, piece_lookup, bins_per_unit,  # noqa: ANN001
-    bias, dark, dark_scale, defects, flat, calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs,  # noqa: ANN001
-    means=None, flagged=None, defect_bits=None,  # noqa: ANN001
-):  # fmt: skip
-    """Apply all corrections with `calibrate_rows`.
-
-    ``defects`` is nonzero at bad pixels, or has the shape (0, 0). It is not read if its ``defect_bits`` are given.
-    """
-    if defect_bits is None:
-        defect_bits = np.packbits(defects if defects.size else np.zeros((1, image.shape[1]), dtype=np.uint8), axis=1)
-        defect_bits.flags.writeable = False  # the same numba type as a calib's
-    buffers = make_buffers(placements, bands, decrosstalk, amp_width=int(amp_size[0]), width=image.shape[1])
-    if means is None or flagged is None:
-        shape = image.shape[0] // BLOCK_SIDE_PX, image.shape[1] // BLOCK_SIDE_PX
-        means, flagged = np.zeros(shape, np.float32), np.zeros(shape, np.uint8)
-    return calibrate_rows(
-        raw_counts, levels, parallel, placements, amp_order, bands, amp_size, amp_parameters, adc_max, decrosstalk,
-        knots, pieces, piece_lookup, bins_per_unit, bias, dark, dark_scale, defect_bits, flat,
-        calib_rows, interpolate, image, mask, variance, binned, flag_counts, runs, means, flagged, buffers,
-    )  # fmt: skip

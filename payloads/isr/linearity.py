@@ -1,7 +1,7 @@
 """Correct the non-linearity of amps with one Akima spline per amp.
 
 A *piece* is the cubic polynomial between two knots. Neighbouring pixels nearly always fall on the same piece or on the
-next one. So eight pixels at a time are evaluated on the piece of the lowest pixel, and then on each higher piece that one
+next one. So the pixels of a vector are evaluated on the piece of the lowest pixel, and then on each higher piece that one
 of them reaches. Pieces are looked up pixel by pixel only where one pixel is far below the others. `correct` is the numpy
 version, and `correct_row` the compiled one.
 """
@@ -11,21 +11,16 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
-from numba import types
-from numba.core import cgutils
-from numba.extending import intrinsic
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.vectors import N_LANES, is_any, load, maximum, store, where
 from rapid.errors import PayloadError
 
 N_BINS = 1024
 """Number of bins in the table that gives the approximate knot of a signal."""
 CHUNK_PX = 128
 """Number of pixels in a chunk. A row that cannot be corrected at once is corrected chunk by chunk."""
-VECTOR_WIDTH = 8
-"""Number of pixels in a vector register of the processor."""
 INFINITY_BITS = 0x7F800000
 """Bits of infinity in single precision, as an integer; those of a positive NaN are larger."""
 MAX_PIECES = 4
@@ -132,7 +127,9 @@ def correct(signal: NDArray[np.float32], linearity: Linearity) -> NDArray[np.flo
 
 
 @kernel(allocates=False)
-def _find_piece(value, knots, piece_lookup, bins_per_unit):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _find_piece(
+    value: np.float32, knots: NDArray[np.float32], piece_lookup: NDArray[np.int32], bins_per_unit: np.float32
+) -> Any:
     index = min(value * bins_per_unit, np.float32(N_BINS - 1))
     piece = np.int64(piece_lookup[np.int64(index)])
     while piece + 1 < knots.shape[0] and value >= knots[piece + 1]:
@@ -141,7 +138,7 @@ def _find_piece(value, knots, piece_lookup, bins_per_unit):  # type: ignore[no-u
 
 
 @kernel(allocates=False)
-def _find_minimum(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _find_minimum(bits: NDArray[np.int32]) -> Any:
     """Return the minimum of floats given as bits; negative ones count as 0.
 
     The bits of non-negative floats have the same order as the floats, and their minimum needs no special case for NaN.
@@ -152,69 +149,56 @@ def _find_minimum(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
     return minimum
 
 
-@intrinsic
-def _subtract_pieces(typingctx, signal, n, knots, pieces, first):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202, ARG001
-    """Subtract a spline from the first n pixels, a multiple of `VECTOR_WIDTH`; none is before piece ``first``."""
-    signature = types.void(signal, types.int64, knots, pieces, types.int64)
+@kernel(allocates=False, forceinline=True)
+def _read_piece(knots: NDArray[np.float32], pieces: NDArray[np.float32], index: int) -> tuple[Any, ...]:
+    """Return the knot and the coefficients of a piece."""
+    return knots[index], pieces[index, 0], pieces[index, 1], pieces[index, 2], pieces[index, 3]
 
-    def codegen(context, builder, signature, arguments):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-        signal, knots, pieces = (
-            context.make_array(signature.args[index])(context, builder, value=arguments[index]) for index in (0, 2, 3)
+
+@kernel(allocates=False, forceinline=True, fastmath={"contract"})
+def _evaluate_piece(values: Any, piece: tuple[Any, ...]) -> Any:
+    knot, c0, c1, c2, c3 = piece
+    above_knot = values - knot
+    return ((c3 * above_knot + c2) * above_knot + c1) * above_knot + c0
+
+
+@kernel(allocates=False, forceinline=True)
+def _correct_vector(
+    pixels: Any, knots: NDArray[np.float32], pieces: NDArray[np.float32], first: int, first_piece: tuple[Any, ...]
+) -> Any:
+    """Return a vector of pixels minus the spline. ``first_piece`` is the result of `_read_piece` for ``first``."""
+    values = maximum(pixels, 0.0)  # NaN, too, becomes 0
+    correction = _evaluate_piece(values, first_piece)
+    index = first + 1
+    while index < knots.shape[0] and is_any(values >= knots[index]):  # Most pixels are sky, and on the first piece.
+        correction = where(
+            values >= knots[index], _evaluate_piece(values, _read_piece(knots, pieces, index)), correction
         )
-        n, first = arguments[1], arguments[4]
-        int64_type, vector_type = ir.IntType(64), ir.VectorType(ir.FloatType(), VECTOR_WIDTH)
-        last = builder.sub(cgutils.unpack_tuple(builder, knots.shape)[0], int64_type(1))
-
-        def broadcast(start: Any, index: Any) -> Any:
-            """Return a vector with one number of an array in all lanes."""
-            number = builder.load(builder.gep(start, [index]))
-            lane = builder.insert_element(
-                ir.Constant(vector_type, ir.Undefined), number, ir.Constant(ir.IntType(32), 0)
-            )
-            return builder.shuffle_vector(
-                lane, lane, ir.Constant(ir.VectorType(ir.IntType(32), VECTOR_WIDTH), [0] * VECTOR_WIDTH)
-            )
-
-        def load_piece(piece: Any) -> list[Any]:
-            start = builder.mul(piece, int64_type(4))
-            return [
-                broadcast(knots.data, piece),
-                *(broadcast(pieces.data, builder.add(start, int64_type(n))) for n in (3, 2, 1, 0)),
-            ]
-
-        def evaluate_piece(value: Any, knot_and_coefficients: list[Any]) -> Any:
-            knot, total, *others = knot_and_coefficients
-            above_knot = builder.fsub(value, knot)
-            for other in others:
-                total = builder.fadd(builder.fmul(total, above_knot, flags=("contract",)), other, flags=("contract",))
-            return total
-
-        correction = cgutils.alloca_once(builder, vector_type)
-        first_piece = load_piece(first)
-        with cgutils.for_range(builder, builder.sdiv(n, int64_type(VECTOR_WIDTH)), intp=int64_type) as loop:
-            index = builder.mul(loop.index, int64_type(VECTOR_WIDTH))
-            target = builder.bitcast(builder.gep(signal.data, [index]), vector_type.as_pointer())
-            pixels = builder.load(target)
-            pixels.align = 4
-            zero = ir.Constant(vector_type, [0.0] * VECTOR_WIDTH)
-            value = builder.select(builder.fcmp_ordered(">", pixels, zero), pixels, zero)  # NaN, too, becomes 0
-            builder.store(evaluate_piece(value, first_piece), correction)
-            with cgutils.for_range(builder, builder.sub(last, first), intp=int64_type) as others:
-                piece = builder.add(builder.add(first, int64_type(1)), others.index)
-                is_beyond = builder.fcmp_ordered(">=", value, broadcast(knots.data, piece))
-                are_beyond = builder.bitcast(is_beyond, ir.IntType(VECTOR_WIDTH))
-                with builder.if_then(builder.icmp_unsigned("==", are_beyond, are_beyond.type(0)), likely=True):
-                    others.do_break()  # most pixels are sky, and on the first piece
-                piece_correction = evaluate_piece(value, load_piece(piece))
-                builder.store(builder.select(is_beyond, piece_correction, builder.load(correction)), correction)
-            builder.store(builder.fsub(pixels, builder.load(correction)), target).align = 4
-        return context.get_dummy_value()
-
-    return signature, codegen
+        index += 1
+    return pixels - correction
 
 
 @kernel(allocates=False)
-def _correct_pixels(signal, knots, pieces, piece_lookup, bins_per_unit):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _subtract_pieces(
+    signal: NDArray[np.float32], knots: NDArray[np.float32], pieces: NDArray[np.float32], first: int
+) -> None:
+    """Subtract a spline from at least `N_LANES` pixels, of which none is before the piece ``first``."""
+    first_piece, last = _read_piece(knots, pieces, first), signal.shape[0] - N_LANES
+    # The last vector may overlap the previous one, so it is read before that is corrected.
+    last_pixels = load(signal, last)
+    for x in range(0, last, N_LANES):
+        store(signal, x, _correct_vector(load(signal, x), knots, pieces, first, first_piece))
+    store(signal, last, _correct_vector(last_pixels, knots, pieces, first, first_piece))
+
+
+@kernel(allocates=False)
+def _correct_pixels(
+    signal: NDArray[np.float32],
+    knots: NDArray[np.float32],
+    pieces: NDArray[np.float32],
+    piece_lookup: NDArray[np.int32],
+    bins_per_unit: np.float32,
+) -> None:
     """Correct the pixels one by one, looking up the spline piece of each."""
     zero = np.float32(0)
     for x in range(signal.shape[0]):
@@ -228,10 +212,19 @@ def _correct_pixels(signal, knots, pieces, piece_lookup, bins_per_unit):  # type
 
 
 @kernel(allocates=False)
-def _correct_vectorised(signal, knots, pieces, piece_lookup, bins_per_unit, scratch):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    """Correct neighbouring pixels together, unless the minimum is many pieces below the middle pixel; return whether
-    they were corrected.
+def _correct_vectorised(
+    signal: NDArray[np.float32],
+    knots: NDArray[np.float32],
+    pieces: NDArray[np.float32],
+    piece_lookup: NDArray[np.int32],
+    bins_per_unit: np.float32,
+    scratch: NDArray[np.float32],
+) -> Any:
+    """Correct neighbouring pixels together, unless they are too few or the minimum is many pieces below the middle
+    pixel; return whether they were corrected.
     """
+    if signal.shape[0] < N_LANES:
+        return False
     bits = scratch.view(np.int32)
     bits[0] = _find_minimum(signal.view(np.int32))
     minimum = scratch[0]
@@ -240,21 +233,25 @@ def _correct_vectorised(signal, knots, pieces, piece_lookup, bins_per_unit, scra
     middle_piece = _find_piece(middle_value, knots, piece_lookup, bins_per_unit)
     if middle_piece - first >= MAX_PIECES:
         return False
-    n = signal.shape[0] // VECTOR_WIDTH * VECTOR_WIDTH
-    _subtract_pieces(signal, n, knots, pieces, first)  # type: ignore[call-arg] # numba supplies the typing context
-    if n < signal.shape[0]:
-        _correct_pixels(signal[n:], knots, pieces, piece_lookup, bins_per_unit)
+    _subtract_pieces(signal, knots, pieces, first)
     return True
 
 
 @kernel(allocates=False)
-def correct_row(signal, knots, pieces, piece_lookup, bins_per_unit, scratch):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def correct_row(
+    signal: NDArray[np.float32],
+    knots: NDArray[np.float32],
+    pieces: NDArray[np.float32],
+    piece_lookup: NDArray[np.int32],
+    bins_per_unit: np.float32,
+    scratch: NDArray[np.float32],
+) -> None:
     """Subtract one amp's spline from a row, in place.
 
     Parameters
     ----------
     signal : ndarray of shape (n,), float32
-    knots, pieces, nearby, bins_per_unit
+    knots, pieces, piece_lookup, bins_per_unit
         Those of the amp, as in `Linearity`.
     scratch : ndarray of shape (1,), float32
         Scratch space.

@@ -43,7 +43,9 @@ class OptionalWorkspace:
 
 
 @kernel
-def _undo_dark_and_flat(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _undo_dark_and_flat(
+    image: NDArray[np.float32], flat: NDArray[np.float32], dark: NDArray[np.float32], dark_scale: np.float32
+) -> None:
     """Undo flat and dark: multiply, then add. Arguments of shape (0, 0) are left out."""
     for y in range(image.shape[0]):
         for x in range(image.shape[1]):
@@ -54,7 +56,9 @@ def _undo_dark_and_flat(image, flat, dark, dark_scale):  # type: ignore[no-untyp
 
 
 @kernel
-def _apply_dark_and_flat(image, flat, dark, dark_scale):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _apply_dark_and_flat(
+    image: NDArray[np.float32], flat: NDArray[np.float32], dark: NDArray[np.float32], dark_scale: np.float32
+) -> None:
     """Subtract dark, divide by flat."""
     for y in range(image.shape[0]):
         for x in range(image.shape[1]):

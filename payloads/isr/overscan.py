@@ -4,6 +4,8 @@ The overscan of 64 rows is sorted at once (`payloads.isr.sorting`). Medians, qua
 directly from the sorted values.
 """
 
+from typing import Any
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -35,7 +37,7 @@ _clipped_moments = kernel(clipped_moments_of_histogram)
 
 
 @kernel(allocates=False, forceinline=True)
-def _quartile(column, first, last, quartile):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _quartile(column: NDArray[np.int32], first: int, last: int, quartile: int) -> Any:
     """Return a quartile (1, 2, 3) of ascending ``column[first:last]``, linearly interpolated as numpy does."""
     position = (last - first - 1) * quartile
     rank = position // 4
@@ -45,12 +47,12 @@ def _quartile(column, first, last, quartile):  # type: ignore[no-untyped-def] # 
 
 
 @kernel(allocates=False, forceinline=True)
-def _sigma_from_iqr(column, first, last):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sigma_from_iqr(column: NDArray[np.int32], first: int, last: int) -> Any:
     return SIGMA_PER_IQR * (_quartile(column, first, last, 3) - _quartile(column, first, last, 1))
 
 
 @kernel(allocates=False)
-def _clip_range(column, first, last, centre, max_distance):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _clip_range(column: NDArray[np.int32], first: int, last: int, centre: float, max_distance: float) -> Any:
     """Narrow ``first:last`` to the values of an ascending column that are within ``max_distance`` of ``centre``."""
     while first < last and abs(column[first] - centre) > max_distance:
         first += 1
@@ -89,7 +91,14 @@ def _measure_noise(serial: NDArray[np.int32], levels: NDArray[np.float32], y0: i
 
 
 @kernel
-def measure_serial_overscan(serial, network, y0, y1, levels, noise):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def measure_serial_overscan(
+    serial: NDArray[np.int32],
+    network: NDArray[np.int64],
+    y0: int,
+    y1: int,
+    levels: NDArray[np.float32],
+    noise: NDArray[np.float64],
+) -> None:
     """Measure every row's level and every amp's overscan noise; see `payloads.isr.steps.serial_levels`.
 
     Parameters
@@ -172,7 +181,12 @@ def make_decrosstalk_matrix(
 
 
 @kernel(allocates=False)
-def remove_crosstalk_from_row(decrosstalk, signal, levels, corrected):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def remove_crosstalk_from_row(
+    decrosstalk: NDArray[np.float32],
+    signal: NDArray[np.float32],
+    levels: NDArray[np.float32],
+    corrected: NDArray[np.float32],
+) -> None:
     """Remove crosstalk from one row of all amps.
 
     Parameters
@@ -201,7 +215,13 @@ def remove_crosstalk_from_row(decrosstalk, signal, levels, corrected):  # type: 
 
 
 @kernel
-def correct_parallel_rows(parallel, levels, gain, decrosstalk, rows):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def correct_parallel_rows(
+    parallel: NDArray[np.int32],
+    levels: NDArray[np.float32],
+    gain: NDArray[np.float32],
+    decrosstalk: NDArray[np.float32],
+    rows: NDArray[np.float32],
+) -> None:
     """Fill ``rows[amp, y, x]`` with the parallel overscan: levels subtracted, in the image's unit, without crosstalk.
 
     Parameters
@@ -228,7 +248,9 @@ def correct_parallel_rows(parallel, levels, gain, decrosstalk, rows):  # type: i
 
 
 @kernel(allocates=False)
-def _find_middle(bits, network, block, middle):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _find_middle(
+    bits: NDArray[np.int32], network: NDArray[np.int64], block: NDArray[np.int32], middle: NDArray[np.int32]
+) -> None:
     """Fill ``middle`` with the two middle values of each column.
 
     ``bits`` are floats viewed as integers. They are mapped to integers that sort in the same order as the floats.

@@ -89,7 +89,15 @@ def _geometry(layout: AmpLayout, amp: int) -> NDArray[np.int64]:
 
 
 @kernel(allocates=False)
-def _store_rows(rows, first_row, geometry, bzero, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _store_rows(
+    rows: NDArray[np.int32],
+    first_row: int,
+    geometry: NDArray[np.int64],
+    bzero: np.int32,
+    counts: NDArray[np.int32],
+    serial: NDArray[np.int32],
+    parallel: NDArray[np.int32],
+) -> None:
     """Copy rows of a segment into the image and overscan buffers, adding the FITS offset ``bzero``.
 
     The rows must be in one block of `Readout.serial`.
@@ -121,15 +129,33 @@ def _store_rows(rows, first_row, geometry, bzero, counts, serial, parallel):  # 
 
 
 @kernel(allocates=False)
-def _store_segment(pixels, geometry, counts, serial, parallel):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _store_segment(
+    pixels: NDArray[np.int32],
+    geometry: NDArray[np.int64],
+    counts: NDArray[np.int32],
+    serial: NDArray[np.int32],
+    parallel: NDArray[np.int32],
+) -> None:
     for y in range(0, pixels.shape[0], ROWS_PER_SORT):
         _store_rows(pixels[y : y + ROWS_PER_SORT], y, geometry, np.int32(0), counts, serial, parallel)
 
 
 @kernel(allocates=False)
-def _decode_rows(  # type: ignore[no-untyped-def] # noqa: ANN202
-    buffer, descriptors, heap, limit, byte_pix, block_size, geometry, bzero, rows, workspace, counts, serial, parallel,  # noqa: ANN001
-):  # fmt: skip
+def _decode_rows(
+    buffer: NDArray[np.uint8],
+    descriptors: NDArray[np.int64],
+    heap: int,
+    limit: int,
+    byte_pix: int,
+    block_size: int,
+    geometry: NDArray[np.int64],
+    bzero: np.int32,
+    rows: NDArray[np.int32],
+    workspace: rice.Workspace,
+    counts: NDArray[np.int32],
+    serial: NDArray[np.int32],
+    parallel: NDArray[np.int32],
+) -> Any:
     """Decode a segment with one tile per row; return status and row as `payloads.raw.rice.decode_rows` does."""
     n_rows = descriptors.shape[0]
     for first in range(0, n_rows, rows.shape[0]):

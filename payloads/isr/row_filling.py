@@ -1,6 +1,9 @@
 """Interpolate pixels without a value along their row; `payloads.isr.steps.interpolate_rows` does the same in numpy."""
 
+from typing import Any
+
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.isr.steps import INVALID_PIXEL_PLANES, MAX_INTERPOLATED_PX, NO_DATA_VARIANCE
 from payloads.kernel import kernel
@@ -11,7 +14,7 @@ CHUNK_PX = 64
 
 
 @kernel(allocates=False)
-def or_reduce(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def or_reduce(mask: NDArray[np.int32]) -> Any:
     """Return the bitwise OR of the mask values."""
     bits = np.int32(0)
     for x in range(mask.shape[0]):
@@ -20,7 +23,7 @@ def or_reduce(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
 
 
 @kernel(allocates=False)
-def _grow_saturated(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _grow_saturated(mask: NDArray[np.int32]) -> None:
     """Flag the neighbours of a row's saturated pixels."""
     was_saturated = False
     for begin in range(0, mask.shape[0], CHUNK_PX):
@@ -36,7 +39,16 @@ def _grow_saturated(mask):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN20
 
 
 @kernel(allocates=False)
-def _fill_run(image, variance, mask, first, end, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _fill_run(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    first: int,
+    end: int,
+    y: int,
+    long_runs: NDArray[np.int64],
+    n_long_runs: int,
+) -> Any:
     """Interpolate the pixels from ``first`` to ``end``, or append them to ``long_runs`` if they are too many.
 
     Return the new number of entries in ``long_runs``.
@@ -66,7 +78,15 @@ def _fill_run(image, variance, mask, first, end, y, long_runs, n_long_runs):  # 
 
 
 @kernel(allocates=False)
-def fill_columns(image, variance, mask, columns, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def fill_columns(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    columns: NDArray[np.int64],
+    y: int,
+    long_runs: NDArray[np.int64],
+    n_long_runs: int,
+) -> Any:
     """Interpolate the given columns of one row, whose other pixels must be valid. See `fill_row` for the rest.
 
     Parameters
@@ -85,7 +105,14 @@ def fill_columns(image, variance, mask, columns, y, long_runs, n_long_runs):  # 
 
 
 @kernel(allocates=False)
-def fill_row(image, variance, mask, y, long_runs, n_long_runs):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def fill_row(
+    image: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    y: int,
+    long_runs: NDArray[np.int64],
+    n_long_runs: int,
+) -> Any:
     """Interpolate one row's pixels without a value, and flag the neighbours of its saturated ones.
 
     Parameters

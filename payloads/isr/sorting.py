@@ -60,7 +60,7 @@ def _compare_and_swap(first_row: NDArray[Any], second_row: NDArray[Any]) -> None
 
 
 @kernel(allocates=False)
-def sort_columns(values, network):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def sort_columns(values: NDArray[Any], network: NDArray[np.int64]) -> None:
     """Sort every column in place, with the minimum in row 0.
 
     Parameters

@@ -15,7 +15,7 @@ Algorithm: R. White, "High performance compression of astronomical images" (1992
 byte order of the FITS standard 4.0, section 10.4.1; bit-exact with cfitsio.
 """
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -40,12 +40,21 @@ BAD_TABLE = 2
 
 
 @kernel(allocates=False)
-def _decode_codes(buffer, position, end, previous_pixel, fs, out, index, stop):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _decode_codes(
+    buffer: NDArray[np.uint8],
+    position: int,
+    end: int,
+    previous_pixel: np.uint32,
+    fs: int,
+    out: NDArray[np.int32],
+    index: int,
+    stop: int,
+) -> Any:
     """Decode codes one by one into ``out[index:stop]``; return the next position (-1 if damaged) and the last value."""
     while index < stop:
         if position >= end:
             return -1, previous_pixel
-        window = load_window(buffer, position >> 3) << np.uint64(position & 7)  # type: ignore[call-arg] # numba supplies the typing context
+        window = load_window(buffer, position >> 3) << np.uint64(position & 7)
         n_zeros = leading_zeros(window)
         if n_zeros + 1 + fs <= WINDOW_BITS:
             # The usual case: unary and binary part in one window.
@@ -78,7 +87,18 @@ def _decode_codes(buffer, position, end, previous_pixel, fs, out, index, stop): 
 
 
 @kernel(allocates=False)
-def _decode_block(buffer, position, end, previous_pixel, fs, fs_max, bits_per_pixel, out, index, stop):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _decode_block(
+    buffer: NDArray[np.uint8],
+    position: int,
+    end: int,
+    previous_pixel: np.uint32,
+    fs: int | np.int64,
+    fs_max: int,
+    bits_per_pixel: int,
+    out: NDArray[np.int32],
+    index: int,
+    stop: int,
+) -> Any:
     """Decode one block of any kind into ``out[index:stop]``; return the next position and the last value."""
     if fs < 0:
         # No differences in this block.
@@ -94,7 +114,7 @@ def _decode_block(buffer, position, end, previous_pixel, fs, fs_max, bits_per_pi
     while index < stop:
         if position + bits_per_pixel > end:
             return -1, previous_pixel
-        window = load_window(buffer, position >> 3) << np.uint64(position & 7)  # type: ignore[call-arg] # numba supplies the typing context
+        window = load_window(buffer, position >> 3) << np.uint64(position & 7)
         code = np.uint32(window >> np.uint64(64 - bits_per_pixel))
         position += bits_per_pixel
         previous_pixel = np.uint32(previous_pixel + ((code >> np.uint32(1)) ^ (np.uint32(0) - (code & np.uint32(1)))))
@@ -104,7 +124,7 @@ def _decode_block(buffer, position, end, previous_pixel, fs, fs_max, bits_per_pi
 
 
 @kernel(allocates=False)
-def _rice_parameters(byte_pix):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _rice_parameters(byte_pix: int) -> Any:
     """Return the bits of a block's header, the value of ``fs`` that marks an uncoded block, and the bits of a pixel."""
     if byte_pix == 4:
         return 5, 25, 32
@@ -114,7 +134,9 @@ def _rice_parameters(byte_pix):  # type: ignore[no-untyped-def] # noqa: ANN001, 
 
 
 @kernel(allocates=False)
-def decode_tile(buffer, start, length, out, byte_pix, block_size):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def decode_tile(
+    buffer: NDArray[np.uint8], start: int, length: int, out: NDArray[np.int32], byte_pix: int, block_size: int
+) -> Any:
     """Decode one tile, one code at a time.
 
     Parameters
@@ -138,7 +160,7 @@ def decode_tile(buffer, start, length, out, byte_pix, block_size):  # type: igno
         return BAD_STREAM
     end = (start + length) * 8
     # The first pixel is not coded.
-    previous_pixel = np.uint32(load_window(buffer, start) >> np.uint64(64 - bits_per_pixel))  # type: ignore[call-arg] # numba supplies the typing context
+    previous_pixel = np.uint32(load_window(buffer, start) >> np.uint64(64 - bits_per_pixel))
     position = start * 8 + bits_per_pixel
     n = out.shape[0]
     index = 0
@@ -170,7 +192,9 @@ def make_workspace(block_size: int) -> Workspace:
 
 
 @kernel(allocates=False)
-def locate_tile(buffer, descriptors, tile, heap_start, heap_end):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def locate_tile(
+    buffer: NDArray[np.uint8], descriptors: NDArray[np.int64], tile: int, heap_start: int, heap_end: int
+) -> Any:
     """Return position and length of a tile's stream in the buffer; the position is -1 if the stream is not in the heap.
 
     Parameters
@@ -193,7 +217,7 @@ def locate_tile(buffer, descriptors, tile, heap_start, heap_end):  # type: ignor
 
 
 @kernel(allocates=False)
-def _sign_extend(row, byte_pix):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sign_extend(row: NDArray[np.int32], byte_pix: int) -> None:
     if byte_pix == 2:
         for column in range(row.shape[0]):
             row[column] = np.int16(row[column])
@@ -228,7 +252,17 @@ def _decode_together(
 
 
 @kernel(allocates=False)
-def decode_tiles(buffer, descriptors, tile, heap_start, heap_end, out, byte_pix, block_size, workspace):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def decode_tiles(
+    buffer: NDArray[np.uint8],
+    descriptors: NDArray[np.int64],
+    tile: int,
+    heap_start: int,
+    heap_end: int,
+    out: NDArray[np.int32],
+    byte_pix: int,
+    block_size: int,
+    workspace: Workspace,
+) -> Any:
     """Decode tiles from ``tile`` on, as many as ``out`` has rows; see `decode_rows`.
 
     Parameters

@@ -4,7 +4,7 @@ A vector supports Python's arithmetic, bitwise and comparison operators, lane by
 which is converted to the vector's type. LLVM splits a vector into as many registers as the processor needs, so the same
 source serves every processor.
 
-Vectors exist only inside kernels. **Memory is accessed without bounds checks**, at an index from the array's first element.
+Vectors exist only inside kernels. `payloads.vectors.memory` explains how they are loaded and stored, and what is checked.
 
 Examples
 --------

@@ -7,6 +7,7 @@ from numba.core.errors import TypingError
 from payloads.aligned import empty_aligned_array
 from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
+from payloads.raw.bit_intrinsics import load_window
 from payloads.vectors import (
     N_LANES,
     add_lanes,
@@ -128,3 +129,49 @@ def test_a_row_is_streamed_to_any_alignment(n):
         plane[:] = -1
         stream_row(values, np.int32(7), plane[first : first + n])
         assert plane.tolist() == [-1] * first + list(range(7, 7 + n)) + [-1] * (80 - first - n)
+
+
+@kernel(boundscheck=True)
+def copy_vector(source, source_index, target, target_index):
+    store(target, target_index, load(source, source_index))
+
+
+@pytest.mark.parametrize(("source_index", "target_index"), [(5, 0), (-1, 0), (0, 5), (0, -1)])
+def test_a_vector_beyond_its_array_fails_the_bounds_check(source_index, target_index):
+    source, plane = np.arange(N_LANES + 4, dtype=np.float32), np.zeros(3 * N_LANES, np.float32)
+    target = plane[N_LANES : 2 * N_LANES + 4]
+    with pytest.raises(IndexError, match="out of bounds"):
+        copy_vector(source, source_index, target, target_index)
+    assert not plane.any()
+    copy_vector(source, 4, target, 4)
+    np.testing.assert_array_equal(target[4:], source[4:])
+
+
+@kernel(boundscheck=True)
+def read_words(buffer, offset, indices):
+    return load_window(buffer, offset), add_lanes(gather_words(buffer, load(indices, 0))[1])
+
+
+@pytest.mark.parametrize(("offset", "last_index"), [(13, 12), (12, 13)])
+def test_a_word_beyond_its_buffer_fails_the_bounds_check(offset, last_index):
+    buffer, indices = np.zeros(20, np.uint8), np.full(N_LANES, 12, np.uint32)
+    assert read_words(buffer, 12, indices) == (0, 0)
+    indices[-1] = last_index
+    with pytest.raises(IndexError, match="out of bounds"):
+        read_words(buffer, offset, indices)
+
+
+@kernel
+def add_first_vector(values):
+    return add_lanes(load(values, 0))
+
+
+def test_strided_arrays_are_refused_even_without_bounds_checks():
+    plane = np.ones((2 * N_LANES, 2 * N_LANES), np.int32)
+    for row in (plane[0, ::2], plane[0, ::-1], plane[:, 0]):
+        with pytest.raises(ValueError, match="contiguous row"):
+            add_first_vector(row)
+    with pytest.raises(TypeError, match="C-contiguous array"):
+        add_first_vector(plane[:, 1:])
+    with pytest.raises(ValueError, match="contiguous row"):
+        transpose(plane[:, ::2], np.empty((N_LANES, N_LANES), np.int32))

@@ -267,3 +267,11 @@ def test_sharp_stars_are_not_flagged_but_hot_pixels_beside_them_are(fwhm_px, sca
     )
     assert np.argwhere(mask).tolist() == [[row, 5] for row in range(5, 200, 40)]
     np.testing.assert_array_equal(image, before)
+
+
+@pytest.mark.parametrize("shape", [(40, 1), (40, 2), (1, 40), (2, 40), (1, 1), (40, 0)])
+def test_an_image_without_inner_pixels_has_no_hits(shape):
+    image, mask = np.full(shape, 100.0, np.float32), np.zeros(shape, np.int32)
+    image[::7] = 1e4
+    assert find_cosmic_rays(image, image.copy(), mask, pixel_scale_arcsec=PIXEL_SCALE_ARCSEC).n_pixels == 0
+    assert not mask.any()
