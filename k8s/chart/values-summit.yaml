@@ -2,7 +2,7 @@
 # Begin with `shadow: true`; see docs/howto/summit.md.
 
 # It must be built with ts_wep and donut_viz added, which k8s/stack.Dockerfile does not install.
-image: ghcr.io/rapid-analysis/rapid-stack:0.2.0
+image: ghcr.io/rapid-analysis/rapid-stack:0.3.0
 imagePullSecrets: [pull-secret]
 userId: 73006
 

@@ -16,9 +16,9 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "2dc2454f"
+EARLIER_COMMIT = "b122d50d"
 NEW, EARLIER, SLOW, BROKEN = (
-    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.2.0", EARLIER_COMMIT, "slow", "broken")
+    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.3.0", EARLIER_COMMIT, "slow", "broken")
 )
 VALKEY, PAUSE = "localhost/valkey:1", "localhost/pause:1"
 
