@@ -45,7 +45,7 @@ def _decode_codes(
     position: int,
     end: int,
     previous_pixel: np.uint32,
-    fs: int,
+    fs: int | np.int64,
     out: NDArray[np.int32],
     index: int,
     stop: int,
