@@ -45,7 +45,7 @@ def _decode_codes(
     position: int,
     end: int,
     previous_pixel: np.uint32,
-    fs: int | np.int64,
+    fs: int,
     out: NDArray[np.int32],
     index: int,
     stop: int,
@@ -92,7 +92,7 @@ def _decode_block(
     position: int,
     end: int,
     previous_pixel: np.uint32,
-    fs: int | np.int64,
+    fs: int,
     fs_max: int,
     bits_per_pixel: int,
     out: NDArray[np.int32],
@@ -169,7 +169,7 @@ def decode_tile(
         if position + fs_bits > end:
             return BAD_STREAM
         window = load_window(buffer, position >> 3) << np.uint64(position & 7)
-        fs = np.int64(window >> np.uint64(64 - fs_bits)) - 1
+        fs: Any = np.int64(window >> np.uint64(64 - fs_bits)) - 1
         position, previous_pixel = _decode_block(
             buffer, position + fs_bits, end, previous_pixel, fs, fs_max, bits_per_pixel, out, index, stop
         )
