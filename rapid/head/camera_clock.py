@@ -16,6 +16,7 @@ from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import chronological_key, exposure_id_to_day_obs, tai_to_utc
 from rapid.outside.arrival.models import RawVersion
+from rapid.stores.alerts.clock_error import MAX_TIME_ZONE_OFFSET_S
 from rapid.stores.results.models import ExposureSummary
 
 DEFAULT_MAX_AGE_S = 3600.0
@@ -23,9 +24,6 @@ DEFAULT_MAX_AGE_S = 3600.0
 
 CLOCK_TOLERANCE_S = 900.0
 """Difference between a header's time and the arrival that readout, transfer and a drifting clock can explain [s]."""
-
-MAX_TIME_ZONE_OFFSET_S = 15 * 3600.0
-"""Largest error of a clock that has the right date, but runs on local time [s]."""
 
 MAX_FILE_TIME_LEAD_S = 60.0
 """A modification time that is further in the future comes from a file server's wrong clock, and is not used [s]."""

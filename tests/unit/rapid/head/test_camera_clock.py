@@ -156,6 +156,12 @@ def test_an_old_night_is_archival(age, step, modified_at):
     assert site.alerts == {}
 
 
+def test_old_files_that_are_fed_in_one_by_one_are_no_wrong_clock():
+    site = Observatory()
+    site.copy([START - YEAR + timedelta(minutes=2 * index) for index in range(8)], gap_s=20.0)
+    assert site.alerts == {}
+
+
 def test_nothing_is_archival_without_an_age_limit():
     assert not any(Observatory(max_age_s=None).copy(list_times(START - YEAR)))
 
