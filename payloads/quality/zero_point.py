@@ -73,7 +73,9 @@ def load_reference_values(path: Path = PACKAGED_VALUES_PATH) -> ReferenceValues:
         Raised, naming the field, for a file that cannot be read or has another format.
     """
     try:
-        return ReferenceValues.model_validate(read_yaml(path.expanduser(), field="reference_values"))
+        return ReferenceValues.model_validate(
+            read_yaml(path.expanduser(), model=ReferenceValues, field="reference_values")
+        )
     except ValidationError as error:
         field, reason = describe_file_error(error, path, ReferenceValues)
         raise ConfigurationError(f"{path.name}: {field or 'reference_values'}", reason) from error

@@ -110,7 +110,9 @@ def _format_sections(learned: "Learned", target: str) -> Iterator[str]:
                 str(row.reference),
                 str(row.n_exposures),
                 str(row.last_day_obs),
-                "-" if row.clear_dimming_mag is None else f"{row.clear_dimming_mag:+z.2f} mag, from {row.n_clear}",
+                "-"
+                if row.clear_dimming_mag is None
+                else f"{row.clear_dimming_mag:+z.2f} mag from the reference, in {pluralize(row.n_clear, 'exposure')}",
             )
             for row in learned.fields
         ]

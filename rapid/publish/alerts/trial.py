@@ -29,7 +29,7 @@ def make_picture() -> bytes:
 def try_receiver(receiver: Receiver, *, camera: str, display_url: str, by: str) -> tuple[bool, list[str]]:
     """Send a test alert of the lowest severity that a receiver gets. Return whether it arrived, and the lines of a report."""
     severity = Severity.WARNING if receiver.threshold is Severity.NONE else receiver.threshold
-    action = "None is needed."
+    action = "No action is needed."
     condition = AlertCondition(
         key="test",
         rule="test",
