@@ -346,8 +346,9 @@ def test_rapid_up_gives_files_without_a_date_the_same_verdicts(tmp_path):
             os.utime(shutil.copy(path, tmp_path / "part"), (1.7e9, 1.7e9))
             (tmp_path / "part").rename(tmp_path / "raws" / path.name)
             wait_until(lambda count=count: len({summary.exposure for summary in results.summaries(camera)}) == count)
-            newest = max(results.summaries(camera), key=lambda summary: summary.exposure)
-            assert newest.verdict.model_dump(mode="json") == rows[path.name]["verdict"], path.name
+        ((day_obs, _),) = results.nights(camera)
+        verdicts = [verdict.model_dump(mode="json") for _, verdict in judge_stored_night(results, camera, day_obs)]
+    assert verdicts == [rows[path.name]["verdict"] for path in paths]
 
 
 def test_a_rejected_master_is_explained_in_one_note_without_a_log_line(tmp_path):
