@@ -58,7 +58,9 @@ def test_sqlite_searches_by_night_exposure_or_position(sqlite, asked):
     if asked == "newest exposures":  # it reads in the order of an index, and stops at its limit
         assert "USE TEMP B-TREE FOR ORDER BY" not in plan
     else:
-        assert all(re.search(r"day_obs=|exposure=|rowid=|dec_deg>", step) for step in reads), plan
+        # The observers' input of all nights is read, because a field's reference may be of any night.
+        observer_input = r"SEARCH (night_log|forgetting|exposure_exclusion) USING INDEX"
+        assert all(re.search(rf"day_obs=|exposure=|rowid=|dec_deg>|{observer_input}", step) for step in reads), plan
 
 
 @pytest.mark.parametrize("asked", TESTED_QUERIES)

@@ -291,7 +291,6 @@ def test_port_465_starts_with_tls(read):
         ("{webhook: 'http://a.example', template: {a: '{{ subject }}'}}", r"0.template: .*\$subject"),
         ('{webhook: "http://a.example", headers: {Key: "SECRET\\n"}}', "0: .*header Key"),
         ("{webhook: 'http://a.example', headers: 'Key: SECRET'}", "0.headers: must be a mapping"),
-        ("{webhook: 'http://a.example', headers: {Key:SECRET}}", "0.headers: .*space after the colon"),
         ("{webhook: 'http://a.example', headers: {Key: 73541}}", "0.headers: .*in quotes"),
         ("{webhook: 'http://a.example', 'http://b.example/SECRET': 1}", "0: .*space after each colon"),
         ("{pagerduty: 73541}", "0.pagerduty: .*in quotes"),
@@ -302,3 +301,9 @@ def test_a_mistake_in_a_receiver_is_named_without_its_secret(read, receiver, mes
         read(f"receivers: [{receiver}]")
     assert "SECRET" not in str(caught.value)
     assert "73541" not in str(caught.value)
+
+
+def test_a_missing_space_is_named_by_its_line_without_the_secret(read):
+    with pytest.raises(ConfigurationError, match=r"line 1: Key: needs a space after the colon") as caught:
+        read("receivers: [{webhook: 'http://a.example', headers: {Key:SECRET}}]")
+    assert "SECRET" not in str(caught.value)
