@@ -33,6 +33,7 @@ def decide_verdict(
         The delivered FWHM, not converted to the zenith.
     """
     checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
+    all_checks = checks
     # The effective exposure time includes the other losses, so a miss is listed only if they do not give the grade.
     others = find_worst(
         [
@@ -51,9 +52,18 @@ def decide_verdict(
     judgement = max([Judgement.CANNOT_TELL if unmeasured_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
     explanations = [find_explanation(check, causes) for check in failed_checks]
 
+    # The cause of a missed effective exposure time explains the grade too, also if that check is not listed.
+    deciding = [
+        find_explanation(check, causes)
+        for check in all_checks
+        if check.judgement.is_miss and check.judgement is judgement
+    ]
+
     def rank(cause: Cause) -> tuple[bool, bool, bool, float]:
         is_failure = cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}
-        explains_grade = cause in explanations or cause.grade is not None
+        explains_grade = (
+            cause in explanations or cause.grade is not None or (cause.is_significant and cause in deciding)
+        )
         order = list(CauseKind).index(cause.kind) if is_failure else -(cause.cost or 0.0)
         return not is_failure, not explains_grade, not cause.is_significant and not explains_grade, order
 
