@@ -16,6 +16,7 @@ from pydantic import Field
 
 from payloads.measured import MeasuredExposure
 from payloads.movie import encode
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.documents import FrozenModel
 
 MAX_FRAME_SIDE_PX = 720
@@ -70,7 +71,7 @@ def format_caption(summary: MeasuredExposure) -> str:
     """Return the caption of a frame."""
     fwhm = summary.metrics.get("psf_fwhm_arcsec_median")
     parts = [
-        f"{summary.day_obs} {summary.seq_num:06d}",
+        f"{summary.day_obs} {short_name_exposure(summary.exposure, summary.info)}",
         summary.image_type,
         summary.metadata.physical_filter or "",
         (summary.metadata.object_name or "")[:24],

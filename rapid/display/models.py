@@ -67,6 +67,8 @@ class ExposureRow(NoExtraFieldsModel):
     exposure_id: int
     day_obs: int
     seq_num: int
+    name: str = Field(default="", description="What people call it: its real sequence number, else its file name.")
+    short_name: str = Field(default="", description="Its name for narrow places; the UTC time for a long file name.")
     place: int = Field(default=0, description="Sort key by time, valid even if a counter or a clock was set back.")
     image_type: str
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
@@ -157,6 +159,7 @@ class LastImage(NoExtraFieldsModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = Field(default="", description="Its real sequence number, else a short file name or its UTC time.")
     word: str = Field(description="The grade in its headline, such as Good.")
     at: datetime = Field(description="Time at which it arrived, UTC.")
     late_at: datetime = Field(description="Time from which the next image is overdue, UTC.")

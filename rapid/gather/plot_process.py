@@ -5,6 +5,7 @@ contains the error and the process continues. It exits when its input is closed.
 """
 
 from rapid.base.runtime.process_start import begin_startup
+from rapid.definitions.exposure.names import short_name_exposure
 
 if __name__ == "__main__":
     begin_startup()
@@ -132,7 +133,7 @@ class PlotMaker:
     def _make_plots(
         self, camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
     ) -> Iterator[tuple[str, str, bytes]]:
-        exposure_name = f"{summary.day_obs} {summary.seq_num:06d}"
+        exposure_name = f"{summary.day_obs} {short_name_exposure(summary.exposure, summary.info)}"
         description = " ".join(str(summary.info.get(key) or "") for key in ("physical_filter", "object_name")).strip()
         detector_count_text = (
             f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""

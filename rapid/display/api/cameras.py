@@ -10,6 +10,7 @@ from pydantic import Field
 
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import list_cameras, load_camera
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.times import as_utc, exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES
@@ -37,6 +38,7 @@ class CameraState(NoExtraFieldsModel):
     exposure_id: int | None = None
     day_obs: int | None = None
     seq_num: int | None = None
+    short_name: str = Field(default="", description="Its real sequence number, else a short file name or its UTC time.")
     gathered_at: datetime | None = Field(default=None, description="Time of its newest summary, UTC.")
     last: LastImage | None = Field(default=None, description="The newest image, and when the next one is overdue.")
     picture: str | None = Field(default=None, description="Key of the newest mosaic under /products/.")
@@ -91,6 +93,7 @@ def make_camera_state(
         exposure_id=main_pipeline_summary.exposure,
         day_obs=exposure_id_to_day_obs(main_pipeline_summary.exposure),
         seq_num=main_pipeline_summary.seq_num,
+        short_name=short_name_exposure(main_pipeline_summary.exposure, main_pipeline_summary.info),
         gathered_at=main_pipeline_summary.gathered_at,
         last=describe_last_image(
             main_pipeline_summary.exposure,

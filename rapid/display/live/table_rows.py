@@ -12,6 +12,7 @@ from payloads.verdict.verdict import LimitedQuantity
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType, is_on_sky
+from rapid.definitions.exposure.names import name_exposure, short_name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import exposure_id_to_day_obs
@@ -98,6 +99,8 @@ def make_row(
         exposure_id=live_exposure.exposure_id,
         day_obs=exposure_id_to_day_obs(live_exposure.exposure_id),
         seq_num=live_exposure.exposure_id % 100_000,
+        name=name_exposure(live_exposure.exposure_id, header_values),
+        short_name=short_name_exposure(live_exposure.exposure_id, header_values),
         place=time_order,
         image_type=main_batch.image_type,
         is_sky=is_on_sky(main_batch.image_type, header_values),

@@ -12,6 +12,7 @@ class VerifiedItemView(NoExtraFieldsModel):
 
     exposure_id: int = Field(description="The exposure; for a build, its newest input.")
     seq_num: int
+    short_name: str = Field(default="", description="Its real sequence number, else a short file name or its UTC time.")
     pipeline: str
     kind: str = Field(description="bias, dark, flat, ptc, ...")
     is_master: bool = Field(description="True for a build of master calibs, False for a single exposure.")

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from payloads.verification.models import Outcome, Verification, worst_outcome
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.calibrations.models import (
     AmpTest,
@@ -34,6 +35,7 @@ def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None
     return VerifiedItemView(
         exposure_id=summary.exposure,
         seq_num=summary.seq_num,
+        short_name=short_name_exposure(summary.exposure, summary.info),
         pipeline=summary.pipeline,
         kind=kind,
         is_master=is_calib_build,

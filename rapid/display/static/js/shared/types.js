@@ -17,6 +17,8 @@
  * @property {number} exposure_id
  * @property {number} day_obs
  * @property {number} seq_num
+ * @property {string} name
+ * @property {string} short_name
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky
