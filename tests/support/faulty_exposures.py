@@ -20,7 +20,7 @@ from tests.support.small_field import small_lsstcam
 STARS_PER_DETECTOR = 60
 MIN_SHAKE_ARCSEC = 0.02
 """The minimum image motion of a telescope [arcsec]."""
-DARK_SKY_E_S = 21.0
+DARK_SKY_E_S = 35.0
 DARK_NIGHT_SUN_AND_MOON = {
     "moon_separation_deg": 90.0,
     "moon_illuminated_fraction": 0.3,

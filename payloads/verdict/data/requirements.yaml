@@ -82,6 +82,10 @@ requirements:
 
 # A dark sky at the zenith [electron/s per pixel], by camera and band.
 dark_sky_e_s:
-  # fiducialSkyBackground of obs_lsst (config/comCamSim), from SMTN-002 of 2024-03-06.
-  LSSTCam: {u: 0.9, g: 9.2, r: 19.6, i: 31.5, z: 47.3, y: 53.9}
-  LSSTComCam: {u: 0.9, g: 9.2, r: 19.6, i: 31.5, z: 47.3, y: 53.9}
+  # fiducialSkyBackground of obs_lsst (config/lsstCam, 2024-10-21). The darkest real visits of February to July 2026 have
+  # 33 in r, 41 in i and 78 in z.
+  LSSTCam: {u: 1.51, g: 15.45, r: 32.95, i: 52.94, z: 79.40, y: 90.57}
+  # In g, r and i, the darkest visits of Data Preview 1 (2024-11-08 to 2024-12-02); the other bands are as for LSSTCam.
+  LSSTComCam: {u: 1.51, g: 13.0, r: 25.2, i: 48.7, z: 79.40, y: 90.57}
+  # LATISS has no entry. Its moonless sky of 0.08 in r (RubinTV, 2023-01-31) gives a third of the read noise in 30 s, so a
+  # ratio to it would measure the error of the bias. Its exposures are compared with those of the same night.

@@ -70,8 +70,8 @@ def test_zero_point_and_pointing_error_are_recovered(tmp_path, field):
     assert metrics["pointing_offset_ra_arcsec"] == pytest.approx(21.0, abs=0.03)
     assert metrics["pointing_offset_dec_arcsec"] == pytest.approx(-13.0, abs=0.03)
     assert metrics["astrometry_rms_arcsec"] < 0.05
-    # 28.36 is the clear sky's: 0.36 mag less arrived.
-    assert metrics["transparency"] == pytest.approx(10 ** (-0.4 * 0.36), rel=0.01)
+    # 28.50 is the clear sky's: 0.50 mag less arrived.
+    assert metrics["transparency"] == pytest.approx(10 ** (-0.4 * 0.50), rel=0.01)
     stars = frame.tables["stars"]
     assert len(stars["ra_deg"]) == len(stars["x"]) == len(stars["kurtosis"])
 

@@ -36,7 +36,7 @@ def results(tmp_path):
 
 def store_exposure(results, *, fwhm=0.9, pipeline="quicklook", **metrics):
     """Store an exposure of round stars of one width; return its summary, not yet judged, and its detectors' results."""
-    numbers = SHAPE | {"psf_fwhm_arcsec": fwhm, "sky_level_e": 600.0} | metrics
+    numbers = SHAPE | {"psf_fwhm_arcsec": fwhm, "sky_level_e": 1000.0} | metrics
     rows = [make_result(SEQ_NUM, detector, metrics=dict(numbers)) for detector in SCIENCE]
     summary = make_summary(SEQ_NUM, pipeline=pipeline)
     summary = summary.model_copy(
@@ -127,7 +127,7 @@ def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, j
     summary, rows = store_exposure(results)
     queued = dict.fromkeys(SCIENCE[n_ready:], DetectorStatus(state=DetectorState.QUEUED))
     summary = summary.model_copy(update={"metrics": {}, "detectors": summary.detectors | queued})
-    blurred = {"n_psf_stars": 0, "n_sources": 90, "sky_level_e": 600.0}
+    blurred = {"n_psf_stars": 0, "n_sources": 90, "sky_level_e": 1000.0}
     ready_rows = [row.model_copy(update={"metrics": blurred}) for row in rows[:n_ready]]
     assert judge(summary, load_camera("LSSTCam"), ready_rows).judgement.value == judgement
 
@@ -149,7 +149,7 @@ def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, t
     assert judge(summary, load_camera("LSSTCam")).causes[0].variant == advice
 
 
-@pytest.mark.parametrize(("band", "dark_e_s", "ratio"), [("r", 19.6, 10.0), ("g", 9.2, 25.0)])
+@pytest.mark.parametrize(("band", "dark_e_s", "ratio"), [("r", 32.95, 10.0), ("g", 15.45, 25.0)])
 def test_a_full_moon_at_sixty_degrees_is_no_fault(results, band, dark_e_s, ratio):
     summary, rows = store_exposure(results, sky_level_e=30 * dark_e_s * ratio)
     summary.info |= {"band": band, "physical_filter": band}
@@ -196,7 +196,7 @@ def judge_camera_without_requirements(results, camera, **metrics):
     numbers = sorted(camera.science_ids)
     state = {number: DetectorStatus(state=DetectorState.FINISHED) for number in numbers}
     summary = summary.model_copy(update={"camera": camera.name, "detectors": state})
-    shape = SHAPE | {"sky_level_e": 600.0} | metrics
+    shape = SHAPE | {"sky_level_e": 1000.0} | metrics
     rows = [make_result(SEQ_NUM, number, camera=camera.name, metrics=dict(shape)) for number in numbers]
     return judge(summary, camera, rows)
 
