@@ -8,7 +8,7 @@ and call it. Third parties register theirs in the entry-point group ``rapid.payl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, ClassVar, Generic, Protocol, TypeVar, cast, runtime_checkable
+from typing import Any, ClassVar, Generic, Literal, Protocol, TypeVar, cast, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,6 +24,8 @@ from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
 
 __all__ = ["CalibPlane", "Calibs", "Frame", "NoCalibs", "Payload", "PayloadConfig", "ProductFile"]
+
+SkySearch = Literal["wait", "background", "never"]
 
 
 class PayloadConfig(FrozenModel):
@@ -220,6 +222,8 @@ class Frame:
     """The detector rows in image, mask and variance if ``isr`` has calibrated only strips of them; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)
     """Makes ``isr`` ignore its ``row_fraction``."""
+    sky_search: SkySearch = field(default="wait", kw_only=True)
+    """Whether the frame waits for a plate solver's search of the whole sky, only starts one, or does without it."""
     calibrate_again: "Callable[[Frame], None] | None" = field(default=None, kw_only=True, repr=False)
     """The function with which `use_all_rows` repeats the ISR. It is set together with `strips`."""
 

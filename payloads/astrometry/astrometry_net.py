@@ -16,16 +16,17 @@ import numpy as np
 
 from payloads.astrometry.matching import CoordinateArray
 from rapid.definitions.camera.models import Detector
+from rapid.definitions.exposure import fits_cards
 
 SOLVER_PROGRAM = "solve-field"
 MIN_STARS = 10
 MAX_STARS = 100
 CPU_LIMIT_S = 2
 TIMEOUT_S = 15.0
+LOW_PRIORITY_TIMEOUT_S = 120.0
 PIXEL_SCALE_TOLERANCE_FACTOR = 1.15
 """The true pixel scale is searched within this factor of the camera's."""
-MAX_SKIPPED_IMAGES = 32
-"""Maximum number of images for which the solver is not run after failures. Each consecutive failure doubles the number."""
+LOW_PRIORITY_NICENESS = 10
 
 
 @dataclass(frozen=True)
@@ -43,51 +44,44 @@ def is_solver_installed() -> bool:
     return shutil.which(SOLVER_PROGRAM) is not None
 
 
-class AstrometryNet:
-    """Runs the solver, with backoff after failures, because it always fails if no index files fit the field's size."""
-
-    def __init__(self) -> None:
-        self._n_failures = 0
-        self._n_to_skip = 0
-
-    def identify(
-        self, x_px: CoordinateArray, y_px: CoordinateArray, detector: Detector, *, pixel_arcsec: float | None
-    ) -> IdentifiedStars | None:
-        """Return the stars identified anywhere on the sky; None on failure, during backoff, or if it is not installed.
-
-        Parameters
-        ----------
-        x_px, y_px : ndarray of shape (n,)
-            Stars, brightest first.
-        pixel_arcsec
-            The approximate pixel scale; None tries all scales that the installed index files cover.
-        """
-        program = shutil.which(SOLVER_PROGRAM)
-        if program is None or len(x_px) < MIN_STARS:
-            return None
-        if self._n_to_skip:
-            self._n_to_skip -= 1
-            return None
-        with tempfile.TemporaryDirectory(prefix="rapid-solve-") as folder:
-            stars = _solve(program, Path(folder), x_px[:MAX_STARS], y_px[:MAX_STARS], detector, pixel_arcsec)
-        self._n_failures = self._n_failures + 1 if stars is None else 0
-        self._n_to_skip = min(2 ** min(self._n_failures, 8) // 2, MAX_SKIPPED_IMAGES + 1) - 1 if stars is None else 0
-        return stars
-
-
-def _solve(
-    program: str,
-    folder: Path,
-    x_px: CoordinateArray,
-    y_px: CoordinateArray,
-    detector: Detector,
-    pixel_arcsec: float | None,
+def identify_stars(
+    stars_px: CoordinateArray, detector: Detector, *, pixel_arcsec: float | None, has_low_priority: bool = False
 ) -> IdentifiedStars | None:
-    from astropy.io import fits
+    """Return the stars identified anywhere on the sky; None on failure, or if the solver is not installed.
 
-    # The solver's pixel coordinates start at 1.
-    columns = [fits.Column(name, "D", array=pixels + 1.0) for name, pixels in (("X", x_px), ("Y", y_px))]
-    fits.BinTableHDU.from_columns(columns).writeto(folder / "stars.xyls")
+    Parameters
+    ----------
+    stars_px : ndarray of shape (n, 2)
+        x and y of the stars, brightest first.
+    pixel_arcsec
+        The approximate pixel scale; None tries all scales that the installed index files cover.
+    has_low_priority
+        Whether the solver yields the processor to other work.
+    """
+    program = shutil.which(SOLVER_PROGRAM)
+    if program is None:
+        return None
+    with contextlib.suppress(OSError), tempfile.TemporaryDirectory(prefix="rapid-solve-") as name:
+        folder = Path(name)
+        (folder / "stars.xyls").write_bytes(_format_star_list(stars_px))
+        if _run(_make_command(program, folder, detector, pixel_arcsec), folder, has_low_priority=has_low_priority):
+            return _read_pairs(folder / "stars.corr")
+    return None
+
+
+def _format_star_list(stars_px: CoordinateArray) -> bytes:
+    """Return a FITS table of the stars. Importing astropy for this would slow the payloads down for half a second."""
+    rows = (stars_px + 1.0).astype(">f8").tobytes()  # the solver's pixel coordinates start at 1
+    primary: dict[str, fits_cards.CardValue] = {"SIMPLE": True, "BITPIX": 8, "NAXIS": 0, "EXTEND": True}
+    table: dict[str, fits_cards.CardValue] = {
+        "XTENSION": "BINTABLE", "BITPIX": 8, "NAXIS": 2, "NAXIS1": 16, "NAXIS2": len(stars_px), "PCOUNT": 0, "GCOUNT": 1,
+        "TFIELDS": 2, "TTYPE1": "X", "TFORM1": "D", "TTYPE2": "Y", "TFORM2": "D",
+    }  # fmt: skip
+    headers = (fits_cards.header((key, value, "") for key, value in cards.items()) for cards in (primary, table))
+    return b"".join((*headers, rows, bytes(-len(rows) % fits_cards.BLOCK_BYTES)))
+
+
+def _make_command(program: str, folder: Path, detector: Detector, pixel_arcsec: float | None) -> list[str]:
     options = {
         "--width": detector.width,
         "--height": detector.height,
@@ -100,23 +94,31 @@ def _solve(
         low, high = pixel_arcsec / PIXEL_SCALE_TOLERANCE_FACTOR, pixel_arcsec * PIXEL_SCALE_TOLERANCE_FACTOR
         options |= {"--scale-units": "arcsecperpix", "--scale-low": low, "--scale-high": high}
     flags = ["--no-plots", "--no-remove-lines", "--no-tweak"]
-    command = [program, *flags, *(str(argument) for option in options.items() for argument in option), "stars.xyls"]
+    return [program, *flags, *(str(argument) for option in options.items() for argument in option), "stars.xyls"]
+
+
+def _run(command: list[str], folder: Path, *, has_low_priority: bool) -> bool:
+    """Run the solver, and return whether it has found a solution."""
     devnull = subprocess.DEVNULL
-    try:
-        # A new process group, so that the solver's child processes can be killed with it.
-        with subprocess.Popen(  # noqa: S603 - only numbers are passed
-            command, cwd=folder, stdin=devnull, stdout=devnull, stderr=devnull, process_group=0
-        ) as solver:
-            try:
-                solver.wait(TIMEOUT_S)
-            except subprocess.TimeoutExpired:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(solver.pid, signal.SIGKILL)
-                return None
-        if not (folder / "stars.solved").exists():
-            return None
-        pairs = fits.getdata(folder / "stars.corr", 1, memmap=False)
-    except OSError:
-        return None
+    # A new process group, so that the solver's child processes can be killed with it.
+    with subprocess.Popen(  # noqa: S603 - only numbers are passed
+        command, cwd=folder, stdin=devnull, stdout=devnull, stderr=devnull, process_group=0
+    ) as solver:
+        if has_low_priority:
+            with contextlib.suppress(OSError):  # it has ended, or its priority is lower already
+                os.setpriority(os.PRIO_PGRP, solver.pid, LOW_PRIORITY_NICENESS)
+        try:
+            solver.wait(LOW_PRIORITY_TIMEOUT_S if has_low_priority else TIMEOUT_S)
+        except subprocess.TimeoutExpired:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(solver.pid, signal.SIGKILL)
+            return False
+    return (folder / "stars.solved").exists()
+
+
+def _read_pairs(path: Path) -> IdentifiedStars:
+    from astropy.io import fits
+
+    pairs = fits.getdata(path, 1, memmap=False)
     x, y, ra, dec = (np.array(pairs[name], np.float64) for name in ("field_x", "field_y", "index_ra", "index_dec"))
     return IdentifiedStars(x - 1.0, y - 1.0, ra, dec)

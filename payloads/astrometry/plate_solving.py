@@ -7,14 +7,14 @@ the measured stars are matched to the catalogue. If it has too few of them, the 
 
 import math
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.astrometry_net import AstrometryNet, is_solver_installed
+from payloads.astrometry.astrometry_net import is_solver_installed
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
@@ -27,15 +27,18 @@ from payloads.astrometry.matching import (
     solve_from_pairs,
 )
 from payloads.astrometry.orientation import Orientation, OrientationCache, fit_pointing, match_triangles
+from payloads.astrometry.sky_search import MORE_STARS_FACTOR, FindBrightest, SkySearcher, may_overlap
 from payloads.plugin import Frame
+from rapid.definitions.exposure.models import ExposureInfo
 
 StarsAround = Callable[[float, float, float], CatalogueStars]
-FindBrightest = Callable[[], tuple[CoordinateArray, CoordinateArray]]
 
 SEARCH_RADIUS_IN_FIELD_RADII = 1.5
 """The catalogue is searched within this many radii of the field, which allows a pointing error of about one radius."""
 TOLERANCE_PX = 3.0
 """Maximum distance between a star and its reference in the triangle search, before scale and distortion are fitted."""
+N_IMAGES_BETWEEN_SEARCHES = 10
+"""Number of images of a field for which the catalogue is not searched again after a failure."""
 
 
 class _Identification(NamedTuple):
@@ -44,6 +47,21 @@ class _Identification(NamedTuple):
     angles_deg: CoordinateArray
     indices: NDArray[np.intp]
     catalogue: CatalogueStars
+
+
+@dataclass
+class _FailedSearch:
+    """An image whose stars were not found in the catalogue, and the number of images that have been skipped since."""
+
+    info: ExposureInfo
+    n_stars: int
+    n_references: int
+    n_skipped: int = 0
+
+    def would_repeat(self, info: ExposureInfo, n_stars: int, n_references: int) -> bool:
+        """Return whether an image has no better chance: it shows the same field, and neither list has many more stars."""
+        has_more = n_stars >= MORE_STARS_FACTOR * self.n_stars or n_references > MORE_STARS_FACTOR * self.n_references
+        return self.n_skipped < N_IMAGES_BETWEEN_SEARCHES and not has_more and may_overlap(self.info, info)
 
 
 class PlateSolver:
@@ -57,8 +75,9 @@ class PlateSolver:
 
     def __init__(self, folder: Path | None, *, use_astrometry_net: bool, max_pointing_error_arcsec: float) -> None:
         self._orientation_cache = OrientationCache(folder)
-        self._astrometry_net = AstrometryNet() if use_astrometry_net else None
+        self._sky_searcher = SkySearcher() if use_astrometry_net else None
         self._radius_arcsec = max_pointing_error_arcsec
+        self._failed_search: _FailedSearch | None = None
 
     def solve(
         self,
@@ -129,10 +148,9 @@ class PlateSolver:
         """Identify the brightest stars with astrometry.net, unless the header has a plate solution."""
         camera, detector = frame.camera, frame.detector
         is_solved = frame.info.wcs is not None and ("A_ORDER" in frame.header or "PLTSOLVD" in frame.header)
-        if self._astrometry_net is None or is_solved or not is_solver_installed():
+        if self._sky_searcher is None or frame.sky_search == "never" or is_solved or not is_solver_installed():
             return None
-        pixel_arcsec = camera.pixel_scale_arcsec if camera.has_pixel_scale else None
-        if (stars := self._astrometry_net.identify(*find_brightest(), detector, pixel_arcsec=pixel_arcsec)) is None:
+        if (stars := self._sky_searcher.identify(frame, find_brightest)) is None:
             return None
         angles, n_stars = field_angles(camera, detector, stars.x_px, stars.y_px, distortion), len(stars.x_px)
         index_stars = CatalogueStars(stars.ra_deg, stars.dec_deg, np.full(n_stars, np.nan))
@@ -146,6 +164,9 @@ class PlateSolver:
         field_radius_arcsec = math.hypot(detector.width, detector.height) / 2 * camera.pixel_scale_arcsec
         radius_deg = (SEARCH_RADIUS_IN_FIELD_RADII * field_radius_arcsec + self._radius_arcsec) / 3600.0
         catalogue = stars_around(header_pointing.ra_deg, header_pointing.dec_deg, radius_deg)
+        if (failed := self._failed_search) and failed.would_repeat(frame.info, len(angles), len(catalogue)):
+            failed.n_skipped += 1
+            return None
         references = project(
             catalogue.ra_deg,
             catalogue.dec_deg,
@@ -154,4 +175,5 @@ class PlateSolver:
         )
         tolerance_arcsec = max(TOLERANCE_PX * camera.pixel_scale_arcsec, 1.5)
         pairs = match_triangles(3600.0 * angles, references, tolerance_arcsec=tolerance_arcsec)
+        self._failed_search = _FailedSearch(frame.info, len(angles), len(catalogue)) if pairs is None else None
         return None if pairs is None else _Identification(angles[pairs[0]], pairs[1], catalogue)

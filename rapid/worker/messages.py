@@ -30,6 +30,7 @@ class ChildSettings(NoExtraFieldsModel):
         default=None, description="File with an observatory's thresholds for verifying calibrations."
     )
     astrometry_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
+    searches_sky: bool = Field(default=True, description="Whether astrometry.net may solve fields in the background.")
     templates: Path | None = Field(default=None, description="Folder of templates for image subtraction.")
     camera: str | None = Field(default=None, description="Camera whose definition to load before the first job.")
     pipelines_to_preload: list[str] = Field(

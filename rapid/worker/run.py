@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import rapid
-from payloads.plugin import Calibs, Frame, NoCalibs, Payload
+from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -197,11 +197,14 @@ class PipelineRunner:
         Available pipelines; default: those of the installation.
     needs_all_rows
         Whether the caller uses the full images. If not, payloads that allow it process the image in strips of rows.
+    sky_search
+        See `payloads.plugin.Frame`.
     """
 
     calibs_for: Callable[[ExposureInfo], Calibs] | None = None
     registry: PipelineRegistry | None = None
     needs_all_rows: bool = False
+    sky_search: SkySearch = "wait"
     _payloads_by_config: dict[str, list[Payload]] = field(default_factory=dict)
     _resolved_hash_by_config: dict[str, str] = field(default_factory=dict)
     _recent_configs_by_pipeline: dict[str, list[str]] = field(default_factory=dict)
@@ -280,6 +283,7 @@ class PipelineRunner:
             )
             for exposure_id, loader in inputs
         ]
+        frame.sky_search = self.sky_search
         frame.input_ids = tuple(exposure_id for exposure_id, _ in inputs)
         timings["read_header_s"] = time.perf_counter() - start.wall_s
         versions: dict[str, str] = {}

@@ -119,6 +119,7 @@ async def judge_exposures(
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
         logs_only_errors=True,
+        searches_sky=False,  # a verdict would depend on whether the search had ended
     )
     steps: tuple[SummaryStep, ...] = (
         add_focus_sweep,

@@ -1,12 +1,15 @@
 """A small telescope's stars get their positions in any filter, at any rotation, and without a usable pointing."""
 
+import queue
 import re
 import shutil
 import subprocess
+import threading
 from datetime import date
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
+from types import SimpleNamespace
 from urllib.parse import parse_qs
 
 import numpy as np
@@ -15,6 +18,7 @@ from astropy.coordinates import FK5, SkyCoord
 from astropy.io import fits
 from astropy.wcs import WCS
 
+from payloads.astrometry.astrometry_net import IdentifiedStars
 from payloads.astrometry.catalogue import ReferenceCatalogue, write_catalogue
 from payloads.difference.detector_wcs import fit_detector_wcs, make_detector_wcs_from_header
 from rapid.cli.camera_new import infer_camera
@@ -142,6 +146,14 @@ def test_other_stars_match_nothing(telescope):
         assert (metrics["n_astrometry_stars"], metrics["zero_point_mag"]) == (None, None)
 
 
+def test_the_catalogue_is_not_searched_for_every_image_of_an_unmatched_field(telescope, monkeypatch):
+    calls = []
+    monkeypatch.setattr("payloads.astrometry.plate_solving.match_triangles", lambda *_, **__: calls.append(1))
+    for dec_deg, n_calls in ((DEC_DEG, 1), (DEC_DEG, 1), (DEC_DEG + 0.3, 2)):
+        telescope.take(make_wcs(angle_deg=37.0), DEC=dec_deg)
+        assert len(calls) == n_calls
+
+
 def test_a_pointing_of_the_date_is_precessed(tmp_path):
     of_date, telescope = SkyCoord(RA_DEG, DEC_DEG, unit="deg").transform_to(FK5(equinox="J2026.9")), Telescope(tmp_path)
     telescope.take(make_wcs(), RA=of_date.ra.deg, DEC=of_date.dec.deg, EQUINOX=2026.9)
@@ -187,6 +199,46 @@ def test_astrometry_net_solves_the_star_list(tmp_path, monkeypatch, pointing):
     assert (metrics["solved_ra_deg"], metrics["solved_dec_deg"]) == pytest.approx((RA_DEG, DEC_DEG), abs=1e-3)
     assert telescope.error_arcsec() < 3.0
     assert metrics["pointing_offset_dec_arcsec"] == pytest.approx(pointing["DEC"] and 30 * 3600, abs=5.0)
+
+
+@pytest.fixture
+def searches(monkeypatch):
+    """Replace astrometry.net with a solver that answers from the queue ``answers``, and list its star lists."""
+    searches = SimpleNamespace(star_lists=[], answers=queue.Queue())
+
+    def identify_stars(stars_px, *_, **__):
+        searches.star_lists.append(stars_px)
+        if (wcs := searches.answers.get(timeout=120)) is None:
+            return None
+        return IdentifiedStars(*stars_px.T, *wcs.all_pix2world(*stars_px.T, 0))
+
+    monkeypatch.setattr("payloads.astrometry.plate_solving.is_solver_installed", lambda: True)
+    monkeypatch.setattr("payloads.astrometry.sky_search.identify_stars", identify_stars)
+    return searches
+
+
+def test_a_search_in_the_background_solves_the_following_images(tmp_path, searches):
+    telescope = Telescope(tmp_path, use_astrometry_net=True)
+    telescope.runner.sky_search = "background"
+    for _ in range(2):
+        metrics = telescope.take(make_wcs(angle_deg=37.0))
+        assert metrics["psf_fwhm_arcsec"]
+        assert "solved_ra_deg" not in metrics
+    (search,) = (thread for thread in threading.enumerate() if thread.name == "sky search")
+    searches.answers.put(telescope.wcs)
+    search.join()
+    metrics = telescope.take(make_wcs(angle_deg=217.0, CRVAL2=DEC_DEG + 0.01))
+    assert (metrics["solved_ra_deg"], metrics["solved_dec_deg"]) == pytest.approx((RA_DEG, DEC_DEG + 0.01), abs=1e-4)
+    assert telescope.error_arcsec() < 1.0
+    assert len(searches.star_lists) == 1
+
+
+def test_a_field_without_a_solution_is_searched_once(tmp_path, searches):
+    telescope = Telescope(tmp_path, use_astrometry_net=True)
+    for dec_deg, n_searches in ((DEC_DEG, 1), (DEC_DEG + 0.01, 1), (DEC_DEG, 1), (DEC_DEG + 5.0, 2), (DEC_DEG, 2)):
+        searches.answers.put(None)
+        telescope.take(make_wcs(), DEC=dec_deg)
+        assert len(searches.star_lists) == n_searches
 
 
 class TapService(BaseHTTPRequestHandler):
