@@ -106,6 +106,27 @@ def mount_metrics(
     return {**metrics, **hexapod_rms}
 
 
+def hexapod_travel_metrics(
+    name: str, shifts_arcsec: NDArray[np.float64], focus_um: NDArray[np.float64]
+) -> dict[str, Metric]:
+    """Return how far a hexapod moved the image and the focus during an exposure; None without enough samples.
+
+    A hexapod follows a commanded move with small position errors, so only its positions show such a move.
+
+    Parameters
+    ----------
+    shifts_arcsec : ndarray of shape (4, n), float64
+        The image displacements from its positions, as in `HexapodSamples`.
+    focus_um : ndarray of shape (n,), float64
+        Its positions along the optical axis.
+    """
+    is_measured = len(focus_um) > 1
+    return {
+        f"mount_{name}_travel_arcsec": float(np.linalg.norm(np.ptp(shifts_arcsec, axis=1))) if is_measured else None,
+        f"mount_{name}_focus_travel_um": float(np.ptp(focus_um)) if is_measured else None,
+    }
+
+
 def add_fwhm_share(metrics: dict[str, Metric], summary: MeasuredExposure) -> dict[str, Metric]:
     """Add the mount's percentage of the squared FWHM to the metrics, if the FWHM is known."""
     psf_fwhm, motion_fwhm = (

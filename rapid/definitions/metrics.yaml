@@ -384,6 +384,11 @@ metrics:
   mount_azimuth_image_arcsec: {title: "Image motion, azimuth", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_az}, description: "RMS image motion caused by the azimuth axis."}
   mount_elevation_image_arcsec: {title: "Image motion, elevation", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_el}, description: "RMS image motion caused by the elevation axis."}
   mount_rotator_image_arcsec: {title: "Image motion, rotator", of_exposure: true, consdb: {whole_exposure: mount_motion_image_degradation_rot}, description: "RMS image motion caused by the rotator, averaged over the field."}
+  mount_camera_hexapod_travel_arcsec: {title: "Image shift, camera hexapod", of_exposure: true, description: "Distance by which the camera hexapod moved the image during the exposure."}
+  mount_m2_hexapod_travel_arcsec: {title: "Image shift, M2 hexapod", of_exposure: true, description: "Distance by which the hexapod of the secondary mirror moved the image during the exposure."}
+  mount_camera_hexapod_focus_travel_um: {title: "Focus shift, camera hexapod", decimals: 1, of_exposure: true, description: "Travel of the camera hexapod along the optical axis during the exposure."}
+  mount_m2_hexapod_focus_travel_um: {title: "Focus shift, M2 hexapod", decimals: 1, of_exposure: true, description: "Travel of the secondary mirror's hexapod along the optical axis during the exposure."}
+  active_optics_loop: {title: Active optics, of_exposure: true, description: "State of the loop of the active optics at the start of the exposure: closed, open or error."}
   mount_*_rms_arcsec: {title: "Mount motion, *", of_exposure: true, description: "Motion of an axis about its demanded position (RMS)."}
   mount_*_peak_arcsec: {title: "Mount motion, *, largest", of_exposure: true, description: "Maximum distance of an axis from its demanded position."}
 

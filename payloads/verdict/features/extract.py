@@ -45,6 +45,7 @@ from payloads.verdict.features.psf import (
     measure_sources,
 )
 from payloads.verdict.features.regions import find_regions
+from payloads.verdict.features.telescope_state import read_telescope_state
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.requirements import Requirements
 from rapid.definitions.camera.geometry import extent_mm
@@ -188,6 +189,7 @@ def extract_features(
         no_photometry_reason=flux.reason,
         background=background,
         regions=regions,
+        telescope=read_telescope_state(summary.info, metrics),
     )
 
 

@@ -297,6 +297,37 @@ class ExposureSetup(StoredRecord):
         return 0.4 * self.field_arcsec / 3600.0
 
 
+class Vignetting(StrEnum):
+    """How much of the beam the dome blocks."""
+
+    PARTIAL = "partial"
+    FULL = "full"
+
+
+class ActiveOptics(StrEnum):
+    """The state of the loop that corrects the optics. It is also open after an ``ERROR``."""
+
+    CLOSED = "closed"
+    OPEN = "open"
+    ERROR = "error"
+
+
+class TelescopeState(StoredRecord):
+    """What the header and the telemetry say about the telescope during the exposure. A value that they lack is None."""
+
+    vignetting: Vignetting | None = Field(default=None, description="The most at any time; None also without any.")
+    is_vignetted_throughout: bool = False
+    active_optics: ActiveOptics | None = Field(default=None, description="The state at the start of the exposure.")
+    azimuth_rms_arcsec: float | None = Field(default=None, description="Image motion from the axis's tracking error.")
+    elevation_rms_arcsec: float | None = None
+    rotator_rms_arcsec: float | None = Field(default=None, description="The same, averaged over the field.")
+    camera_hexapod_travel_arcsec: float | None = Field(
+        default=None, description="Distance by which the hexapod moved the image, whether commanded or not."
+    )
+    m2_hexapod_travel_arcsec: float | None = None
+    hexapod_focus_travel_um: float | None = Field(default=None, description="Largest travel of a hexapod in z.")
+
+
 class Features(StoredRecord):
     """The features of one exposure of the sky. A group that was not measured is None."""
 
@@ -311,6 +342,7 @@ class Features(StoredRecord):
     no_photometry_reason: str = ""
     background: Background | None = None
     regions: dict[RegionKind, Region] = {}
+    telescope: TelescopeState | None = Field(default=None, exclude_if=lambda state: state is None)
 
     @property
     def has_wrong_filter(self) -> bool:

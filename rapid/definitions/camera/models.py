@@ -139,6 +139,14 @@ class AimPoint(FrozenModel):
     y: float = Field(allow_inf_nan=False, description="Row [px].")
 
 
+class KnownFault(FrozenModel):
+    """A CCD or an amplifier that is known not to work. Its fault is not reported, and it is used whenever it works."""
+
+    detector: str = Field(description="Name of the CCD, e.g. R30_S12.")
+    amp: str | None = Field(default=None, description="Name of the amplifier; without it, the CCD is not read out.")
+    source: str = Field(default="", description="What is wrong, who has found it, and when.")
+
+
 class Camera(FrozenModel):
     """A camera and its detectors."""
 
@@ -186,6 +194,7 @@ class Camera(FrozenModel):
     aim_point: AimPoint | None = Field(
         default=None, description="Target position for offsets; by default the boresight."
     )
+    known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
     detectors: tuple[Detector, ...] = Field(min_length=1)
     variants: dict[str, tuple[Detector, ...]] = Field(
         default_factory=dict,
@@ -206,6 +215,12 @@ class Camera(FrozenModel):
     def science_ids(self) -> frozenset[int]:
         """Numbers of the science detectors."""
         return frozenset(d.id for d in self.detectors if d.purpose is DetectorPurpose.SCIENCE)
+
+    @cached_property
+    def known_dead_ids(self) -> frozenset[int]:
+        """Numbers of the detectors that are known not to be read out."""
+        names = {fault.detector for fault in self.known_faults if fault.amp is None}
+        return frozenset(detector.id for detector in self.detectors if detector.name in names)
 
     @property
     def night_turn(self) -> timedelta:

@@ -11,7 +11,7 @@ import urllib3
 from numpy.typing import NDArray
 from pydantic import BaseModel, Field, ValidationError
 
-from payloads.mount.metrics import AxisSamples, HexapodSamples, mount_metrics
+from payloads.mount.metrics import AxisSamples, HexapodSamples, hexapod_travel_metrics, mount_metrics
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plurals import pluralize
 from rapid.config import read_table
@@ -19,7 +19,7 @@ from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatistic
 from rapid.errors import RapidError, Retry
 from rapid.outside.telemetry.axis_rows import axis_fields, axis_samples
-from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, TelemetryConfig, TimeScale
+from rapid.outside.telemetry.models import AxisSeries, HexapodSeries, LoopSeries, TelemetryConfig, TimeScale
 from rapid.redaction import describe_server
 from rapid.stores.results.models import Scalar
 
@@ -162,8 +162,18 @@ class TelemetryReader:
         """Return the image displacements that a hexapod caused."""
         rows = self.samples(hexapod.measurement, hexapod.errors, begin, end, where=hexapod.where)
         rows = rows[:, np.isfinite(rows).all(axis=0)]
-        sensitivities = np.repeat([hexapod.arcsec_per_um, hexapod.arcsec_per_deg], 2)
-        return HexapodSamples(rows[0], rows[1:] * sensitivities[:, None])
+        return HexapodSamples(rows[0], rows[1:] * np.array(hexapod.sensitivities)[:, None])
+
+    def hexapod_travel(self, name: str, hexapod: HexapodSeries, begin: datetime, end: datetime) -> dict[str, Scalar]:
+        """Return the metrics of how far a hexapod moved."""
+        rows = self.samples(hexapod.measurement, hexapod.positions, begin, end, where=hexapod.where)
+        _, x, y, z, u, v = rows[:, np.isfinite(rows).all(axis=0)]
+        return hexapod_travel_metrics(name, np.array([x, y, u, v]) * np.array(hexapod.sensitivities)[:, None], z)
+
+    def loop_state(self, loop: LoopSeries, moment: datetime) -> str | None:
+        """Return the state of the active optics at a moment; None if it has not been announced for a day."""
+        series = SeriesStatistic(measurement=loop.measurement, field=loop.field, last_s=86_400, statistic="last")
+        return loop.describe(self.statistics(series, [moment])[0])
 
     def read(self, axis: AxisSeries, begin: datetime, end: datetime) -> AxisSamples:
         """Return the samples of an axis during an exposure. Raises `TelemetryError` if they do not cover it yet."""
@@ -249,6 +259,10 @@ def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime
         metrics = mount_metrics(series, field_radius_deg=config.field_radius_deg, hexapods=hexapods)
     except ValueError as error:
         raise TelemetryError(f"the mount's motion cannot be measured: {error}") from error
+    for name, hexapod in config.hexapods.items():
+        metrics |= reader.hexapod_travel(name, hexapod, begin, end)
+    if config.active_optics is not None:
+        metrics["active_optics_loop"] = reader.loop_state(config.active_optics, begin)
     return MountTelemetry(series, hexapods, metrics)
 
 

@@ -42,15 +42,39 @@ class AxisSeries(FrozenModel):
 
 
 class HexapodSeries(FrozenModel):
-    """The position errors of a hexapod, and their effect on the image."""
+    """The positions and position errors of a hexapod, and their effect on the image."""
 
     measurement: str = Field(default="lsst.sal.MTHexapod.application", min_length=1, max_length=200)
     where: SampleFilter = Field(default_factory=dict, description="Tags or fields that select this hexapod.")
     errors: tuple[str, str, str, str] = Field(
         default=("error0", "error1", "error3", "error4"), description="Fields with the errors in x, y [um], u, v [deg]."
     )
+    positions: tuple[str, str, str, str, str] = Field(
+        default=("position0", "position1", "position2", "position3", "position4"),
+        description="Fields with the positions in x, y, z [um], u, v [deg].",
+    )
     arcsec_per_um: float = Field(ge=0, description="Image motion per decentre.")
     arcsec_per_deg: float = Field(ge=0, description="Image motion per tilt.")
+
+    @property
+    def sensitivities(self) -> tuple[float, float, float, float]:
+        """The image motion [arcsec] per unit of x, y, u and v."""
+        return self.arcsec_per_um, self.arcsec_per_um, self.arcsec_per_deg, self.arcsec_per_deg
+
+
+class LoopSeries(FrozenModel):
+    """The events that give the state of the active optics. The defaults are those of ``ClosedLoopState`` in ts_xml."""
+
+    measurement: str = Field(default="lsst.sal.MTAOS.logevent_closedLoopState", min_length=1, max_length=200)
+    field: str = Field(default="state", min_length=1, max_length=200)
+    closed: tuple[int, ...] = Field(default=(2, 3, 4, 5), description="States in which the loop is running.")
+    error: tuple[int, ...] = Field(default=(6,), description="States in which it has stopped because of an error.")
+
+    def describe(self, state: object) -> str | None:
+        """Return ``closed``, ``open`` or ``error``; None without a state."""
+        if state is None:
+            return None
+        return "closed" if state in self.closed else "error" if state in self.error else "open"
 
 
 def _auxtel_axis(topic: str, field: str) -> AxisSeries:
@@ -64,6 +88,7 @@ _AUXTEL_DEFAULTS: dict[str, Any] = {
     "rotator": _auxtel_axis("mount_Nasmyth_Encoders", "nasmyth2CalculatedAngle"),
     "camera_hexapod": None,
     "m2_hexapod": None,
+    "active_optics": None,
     "field_radius_deg": 280.0 / 3600.0,
     "bad_motion_arcsec": 0.4,
 }
@@ -102,6 +127,7 @@ class TelemetryConfig(FrozenModel):
     m2_hexapod: HexapodSeries | None = HexapodSeries(
         where={"salIndex": 2}, arcsec_per_um=1.13 * 0.02, arcsec_per_deg=37.26 * 0.02 * 3600.0
     )
+    active_optics: LoopSeries | None = LoopSeries()
     time_scale: TimeScale = Field(default=TimeScale.UTC, description="Time scale of the samples.")
     field_radius_deg: float = Field(default=1.75, gt=0, le=90)
     bad_motion_arcsec: float = Field(default=0.10, gt=0, description="RMS image motion that analyses report as bad.")
@@ -132,5 +158,5 @@ class TelemetryConfig(FrozenModel):
         if defaults is None:
             if not {"azimuth", "elevation"} <= self.model_fields_set:
                 return None
-            defaults = dict.fromkeys(("rotator", "camera_hexapod", "m2_hexapod"))
+            defaults = dict.fromkeys(("rotator", "camera_hexapod", "m2_hexapod", "active_optics"))
         return self.model_copy(update={name: defaults[name] for name in defaults.keys() - self.model_fields_set})
