@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from payloads.focus.defocus import focus_offset_um
 from payloads.focus.pairs import FocusSide, focus_side
+from payloads.focus.points import FocuserUnit
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import MeasuredExposure, Metric, as_finite_float
 from rapid.definitions.camera.headers import FocusKey
@@ -51,8 +52,8 @@ class SweepPoints(NoExtraFieldsModel):
         """Return the metrics of the exposure that ends the sweep.
 
         They are ``n_sweep_points`` and, if the points have a minimum, ``best_focus_mm``, ``best_focus_error_mm``,
-        ``best_fwhm_arcsec`` and whether best focus is outside the sweep. ``focus_note`` says why there is no best focus,
-        or that its error is assumed.
+        ``best_fwhm_arcsec`` and ``best_focus_outside_sweep``, which is true unless the minimum is bracketed.
+        ``focus_note`` says why there is no best focus, or that its error is assumed.
         """
         n_points = len(self.exposures)
         metrics: dict[str, Metric] = {"n_sweep_points": n_points}
@@ -70,9 +71,9 @@ class SweepPoints(NoExtraFieldsModel):
             )
         return metrics | {
             "best_focus_mm": fit.best_focus_mm,
-            "best_focus_error_mm": fit.best_focus_error_mm,
+            "best_focus_error_mm": fit.total_error_mm,
             "best_fwhm_arcsec": fit.best_fwhm_arcsec,
-            "best_focus_outside_sweep": bool(fit.is_outside_sweep),
+            "best_focus_outside_sweep": not fit.is_bracketed,
         }
 
 
@@ -83,9 +84,10 @@ def convert_to_focuser_unit(metrics: Mapping[str, Metric], focuser: FocusKey | N
     omitted_names = (
         {"best_focus_mm", "best_focus_error_mm"} if focuser.unit == "step" and not focuser.step_um else set()
     )
+    error = (as_finite_float(metrics["best_focus_error_mm"]) or 0.0) / focuser.unit_mm
     return {name: value for name, value in metrics.items() if name not in omitted_names} | {
         "best_focus_position": (as_finite_float(metrics["best_focus_mm"]) or 0.0) / focuser.unit_mm,
-        "best_focus_position_error": (as_finite_float(metrics["best_focus_error_mm"]) or 0.0) / focuser.unit_mm,
+        "best_focus_position_error": FocuserUnit(focuser.unit_name).round_error(error),
         "focuser_unit": focuser.unit_name,
     }
 
@@ -97,8 +99,8 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
     -------
     focus
         ``best_focus_mm``, ``best_focus_error_mm``, ``best_fwhm_arcsec``, ``best_fwhm_error_arcsec``, ``n_points`` (used in
-        the fit), ``n_exposures``, ``fractional_scatter`` of the points about the curve, ``is_outside_sweep``,
-        ``is_error_assumed`` (true if there are only three points, which do not give a scatter).
+        the fit), ``n_exposures``, ``fractional_scatter`` of the points about the curve, ``is_outside_sweep``
+        (true unless the minimum is bracketed), ``is_error_assumed`` (true if there are only three points, which do not give a scatter).
 
     Raises
     ------
@@ -114,13 +116,13 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
         raise PayloadError(str(error)) from error
     return {
         "best_focus_mm": fit.best_focus_mm,
-        "best_focus_error_mm": fit.best_focus_error_mm,
+        "best_focus_error_mm": fit.total_error_mm,
         "best_fwhm_arcsec": fit.best_fwhm_arcsec,
         "best_fwhm_error_arcsec": fit.best_fwhm_error_arcsec,
         "n_points": int(fit.used.sum()),
         "n_exposures": len(summaries),
         "fractional_scatter": fit.fractional_scatter,
-        "is_outside_sweep": bool(fit.is_outside_sweep),
+        "is_outside_sweep": not fit.is_bracketed,
         "is_error_assumed": fit.is_error_assumed,
     }
 

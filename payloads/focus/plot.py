@@ -70,17 +70,17 @@ def plot_focus_sweep(
         axes.plot(z[is_outlier] * 1000.0, fwhm[is_outlier], "x", color=MUTED_COLOUR, ms=9, mew=2, label="outlier")
         axes.legend(frameon=False, labelcolor=FOREGROUND_COLOUR, loc="lower left")
     if is_best_focus_shown:
-        best_um, error_um = fit.best_focus_mm * 1000.0, fit.best_focus_error_mm * 1000.0
+        best_um, error_um = fit.best_focus_mm * 1000.0, fit.total_error_mm * 1000.0
         axes.axvline(best_um, color=RESULT_COLOUR, lw=1.5, zorder=1)
         axes.axvspan(best_um - error_um, best_um + error_um, color=RESULT_COLOUR, alpha=0.25, lw=0, zorder=0)
     axes.set_ylim(bottom=0.0)
     axes.set_xlabel("focus position [µm]", color=FOREGROUND_COLOUR)
     axes.set_ylabel("FWHM [″]", color=FOREGROUND_COLOUR)
-    result = f"best focus {fit.best_focus_mm * 1000.0:+.1f} ± {fit.best_focus_error_mm * 1000.0:.1f} µm"
+    result = f"best focus {fit.best_focus_mm * 1000.0:+.1f} ± {fit.total_error_mm * 1000.0:.1f} µm"
     if fit.best_fwhm_arcsec is not None:
         result += f"     {fit.best_fwhm_arcsec:.2f}″"
-    if fit.is_outside_sweep:
-        result += "     OUTSIDE THE SWEEP"
+    if not fit.is_bracketed:
+        result += "     NOT BRACKETED"
     axes.set_title(title, color=FOREGROUND_COLOUR, loc="left", fontsize=11, pad=26)
     axes.text(0.0, 1.02, result, transform=axes.transAxes, color=RESULT_COLOUR, fontsize=12, weight="bold", va="bottom")
     axes.tick_params(colors=FOREGROUND_COLOUR)

@@ -30,6 +30,15 @@ MIN_CURVATURE_SIGMA = 2.0
 """The curve must bend upwards by this many standard errors; otherwise there is no significant minimum."""
 MIN_CURVATURE = 1e-6
 """Minimum rise of FWHM^2 from the middle to the end of the sweep, as a fraction. It guards against rounding errors."""
+N_ASSUMED_DOF = 2
+"""Weight of `ASSUMED_SCATTER` beside the measured scatter, in degrees of freedom. A few points often line up by chance."""
+MIN_RISE_SIGMA = 2.0
+"""The minimum is bracketed if the FWHM rises on both sides of it by this many times the scatter."""
+FLAT_BOTTOM_DEPTHS = 0.14
+"""Distance from best focus within which the FWHM grows by less than 1 %, in depths of focus.
+
+Aberrations make real curves lopsided, so that different measures of the stars' size disagree by about that much.
+"""
 
 
 @dataclass(frozen=True)
@@ -56,6 +65,12 @@ class FocusFit:
         Best focus is outside the measured positions: its direction is reliable, its value is not.
     is_error_assumed
         The errors follow from `ASSUMED_SCATTER`, because three points without errors do not give the scatter.
+    is_bracketed
+        The FWHM was measured to rise significantly on both sides of best focus. Otherwise it must not be advised.
+    total_error_mm
+        The uncertainty to report. It allows for a scatter that is underestimated and for a curve that is lopsided.
+    depth_mm
+        The depth of focus: the distance from best focus at which the FWHM has grown by a factor of √2.
     """
 
     best_focus_mm: float
@@ -71,6 +86,9 @@ class FocusFit:
     used: NDArray[np.bool_]
     is_outside_sweep: bool
     is_error_assumed: bool = False
+    is_bracketed: bool = False
+    total_error_mm: float = 0.0
+    depth_mm: float = 0.0
 
     def fwhm_at(self, z_mm: ArrayLike) -> NDArray[np.float64]:
         """Return the curve [arcsec]; 0 where it is below zero."""
@@ -209,9 +227,27 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     scatter = math.sqrt(float(((fwhm[used] / curve - 1.0) ** 2).sum()) / n_dof) if n_dof else None
     positions = z_all[used]
     best = origin + z0 * half_range_mm
+    error_mm = math.sqrt(float(z0_gradient @ covariance @ z0_gradient)) * half_range_mm
+    likely_scatter = math.sqrt(
+        (n_dof * (scatter or 0.0) ** 2 + N_ASSUMED_DOF * ASSUMED_SCATTER**2) / (n_dof + N_ASSUMED_DOF)
+    )
+    likely_error_mm = error_mm
+    if error_all is None:
+        error_per_scatter_mm = math.sqrt(float(z0_gradient @ solution.covariance @ z0_gradient)) * half_range_mm
+        likely_error_mm = max(error_mm, likely_scatter * error_per_scatter_mm)
+    smallest = float(fwhm[used].min())
+    depth_mm = max(best_fwhm or 0.0, 0.5 * smallest) / math.sqrt(a) * half_range_mm
+    is_higher = fwhm[used] >= smallest * (1.0 + MIN_RISE_SIGMA * likely_scatter)
+    sharpest = positions[np.argmin(fwhm[used])]
     return FocusFit(
         best_focus_mm=best,
-        best_focus_error_mm=math.sqrt(float(z0_gradient @ covariance @ z0_gradient)) * half_range_mm,
+        best_focus_error_mm=error_mm,
+        is_bracketed=bool(
+            (is_higher & (positions < min(best, sharpest))).any()
+            and (is_higher & (positions > max(best, sharpest))).any()
+        ),
+        total_error_mm=math.hypot(likely_error_mm, FLAT_BOTTOM_DEPTHS * depth_mm),
+        depth_mm=depth_mm,
         best_fwhm_arcsec=best_fwhm,
         best_fwhm_error_arcsec=None
         if best_fwhm is None

@@ -51,6 +51,9 @@ class Role(Enum):
     DECLARED = auto()
     """It is intended, and excuses the causes of its group."""
 
+    SWEEP = auto()
+    """It is intended, and replaces the causes of its group with their actions. It keeps their grade."""
+
     SPECIFIC = auto()
     """It has evidence of its own."""
 
@@ -204,16 +207,26 @@ class CauseKind(StrEnum):
                           "Run a focus sweep, unless the defocus is deliberate.", BAD),
          "steady": Message("Steady defocus: stars are {diameter} across in all exposures of this target",
                            "Is it deliberate? If so, grade this exposure Good. If not, run a focus sweep.", Judgement.USABLE),
-         "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved",
-                            "Return the focuser to its last position, or run a focus sweep."),
+         "focuser": Message("Out of focus: the FWHM has grown by {growth} since the focuser moved to {current}",
+                            "Return the focuser to {position}."),
+         "focuser_rings": Message("Out of focus: stars are discs or rings {diameter} across, with the focuser at {current}",
+                                  "Set the focuser to {position}, unless the defocus is deliberate.", BAD),
+         "expected": Message("Out of focus: the FWHM has grown by {growth}, and best focus is expected at {expected}",
+                             "Set the focuser to {position}."),
          "flatter": Message("Probably out of focus: stars are {growth} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
          "flat": Message("Probably out of focus: stars have flat tops and a FWHM of {fwhm}",
                          "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
-        "Deliberate defocus", "The header, a limit on the FWHM or an observer says that the defocus is intended.",
-        {"steady": Message("Deliberate defocus: stars are {diameter} across")},
+        "Deliberate defocus", "The defocus is a part of a focus sweep, or the header, a limit on the FWHM or an observer "
+        "says that it is intended.",
+        {"steady": Message("Deliberate defocus: stars are {diameter} across"),
+         "sweep": Message("Focus sweep at {current}: {result}", explains=(TIME,), role=Role.SWEEP),
+         "sweep_open": Message("Focus sweep at {current}: {result}", "If the sweep has ended, extend it to {side} positions.",
+                               explains=(TIME,), role=Role.SWEEP),
+         "sweep_best": Message("Focus sweep at {current}: {result}", "Set the focuser to {position}.",
+                               explains=(TIME,), role=Role.SWEEP)},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=WIDTH, role=Role.DECLARED)
     TILT = "tilt", CauseSpec(
         "Camera tilt", "The focus changes from one side of the field to the other.",

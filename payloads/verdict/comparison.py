@@ -8,6 +8,7 @@ from datetime import timedelta
 from functools import cached_property
 from typing import NamedTuple
 
+from payloads.focus.night import NightFocus
 from payloads.verdict.baselines import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
@@ -22,6 +23,7 @@ from payloads.verdict.baselines import (
 from payloads.verdict.expected_background import ExpectedBackground, find_best_lasting, predict_background
 from payloads.verdict.extinction import find_clear_sky_level, has_fainter_stars, is_damaged, measure_extinction
 from payloads.verdict.features.models import BlurBudget, Estimate, Features, Region, RegionKind
+from payloads.verdict.focus_points import read_focus_points
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.requirements import LimitedQuantity, Requirement, RequirementContext, Requirements
 from payloads.verdict.star_shapes import is_out_of_focus, read_star_size
@@ -286,6 +288,11 @@ class BaselineComparison:
             (read_star_size(record) or size) < size / BAD_FWHM_RATIO for record in series if not record.has_doubtful_psf
         )
         return equal if len(equal) >= MIN_BASELINE_EXPOSURES and not was_sharp else []
+
+    @cached_property
+    def focus(self) -> NightFocus:
+        """The focuser's positions and the sweeps of this night, up to this exposure."""
+        return NightFocus(read_focus_points([*self.select_earlier(self.history.tonight), self.features]))
 
     @cached_property
     def is_defocus_declared(self) -> bool:

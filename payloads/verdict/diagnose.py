@@ -24,14 +24,29 @@ def diagnose(comparison: BaselineComparison) -> list[Cause]:
         if kind in SIGNATURE_TESTS and (signature := SIGNATURE_TESTS[kind](comparison)) is not None
     ]
     findings.sort(key=_rank_specificity)
+    sweep = next((finding for finding in findings if finding.is_focus_sweep), None)
     causes: list[Cause] = []
-    for finding in findings:
+    for finding in (finding for finding in findings if finding is not sweep):
         index = _find_replacement(finding, causes)
         if index is None:
             causes.append(finding)
         elif _read_role(causes[index]) is not Role.DECLARED and not voids_measurements(causes[index]):
             causes[index] = causes[index].model_copy(update={"grade": find_worst((causes[index].grade, finding.grade))})
-    return causes
+    return causes if sweep is None or any(map(voids_measurements, causes)) else _attribute_to_sweep(causes, sweep)
+
+
+def _attribute_to_sweep(causes: list[Cause], sweep: Cause) -> list[Cause]:
+    """Return the causes with a focus sweep in place of those that widen stars, whose grade and loss it takes over."""
+    # Astigmatism elongates defocused stars, so an elongation without further evidence belongs to the sweep too.
+    replaced = [
+        cause for cause in causes if cause.kind.spec.group is sweep.kind.spec.group or cause.kind is CauseKind.MOTION
+    ]
+    grade = find_worst(cause.grade for cause in replaced)
+    cost = max((cause.cost for cause in replaced if cause.cost is not None), default=None)
+    return [
+        sweep.model_copy(update={"grade": grade, "cost": cost}),
+        *(cause for cause in causes if cause not in replaced),
+    ]
 
 
 def voids_measurements(cause: Cause) -> bool:

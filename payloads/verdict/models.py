@@ -4,7 +4,7 @@ from typing import Any
 
 from pydantic import Field
 
-from payloads.verdict.causes import CauseKind
+from payloads.verdict.causes import CauseKind, Role
 from payloads.verdict.grades import Judgement
 from rapid.documents import FrozenModel
 
@@ -58,6 +58,12 @@ class Cause(FrozenModel):
         """Return whether an exposure can miss a requirement because of this cause."""
         message = self.kind.spec.messages.get(self.variant)
         return requirement in self.kind.spec.explains or (message is not None and requirement in message.explains)
+
+    @property
+    def is_focus_sweep(self) -> bool:
+        """Whether it says that the exposure is a part of a focus sweep."""
+        message = self.kind.spec.messages.get(self.variant)
+        return message is not None and message.role is Role.SWEEP
 
     @property
     def is_actionable(self) -> bool:

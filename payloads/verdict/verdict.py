@@ -127,6 +127,11 @@ class Verdict(FrozenModel):
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
 
     @property
+    def is_in_sweep(self) -> bool:
+        """Whether the exposure was recognised as a part of a focus sweep."""
+        return any(cause.is_focus_sweep for cause in self.causes)
+
+    @property
     def qualifier(self) -> str:
         """The note in parentheses after the grade, such as ``provisional``; empty if there is none."""
         if self.is_provisional and self.judgement is not Judgement.CANNOT_TELL:

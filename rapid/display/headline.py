@@ -257,7 +257,11 @@ def _describe_missed_requirement(check: Check) -> MissedRequirement:
 
 
 def make_sweep_headline(
-    headline: Headline, metrics: Mapping[str, Any], header_values: Mapping[str, Any] | None = None
+    headline: Headline,
+    metrics: Mapping[str, Any],
+    header_values: Mapping[str, Any] | None = None,
+    *,
+    size_unit: str = "″",
 ) -> Headline:
     """Return the headline of an exposure in a focus sweep. For the last exposure, it gives the best focus.
 
@@ -269,6 +273,8 @@ def make_sweep_headline(
         The summary's metrics, including those of `payloads.focus.exposures.SweepPoints.metrics`.
     header_values
         The exposure's metadata. If it says that more exposures of the sweep will follow, no focus change is advised.
+    size_unit
+        The text after a FWHM.
     """
     group_index, group_size = (
         as_finite_float((header_values or {}).get(name)) for name in ("group_index", "group_size")
@@ -286,19 +292,21 @@ def make_sweep_headline(
         return (
             headline.model_copy(update={"also": [*headline.also, f"No best focus yet: {note}."]}) if note else headline
         )
-    position, uncertainty = f"{best_focus_mm or 0.0:+.3f} mm", f"{best_focus_error_mm or 0.0:.3f} mm"
+    position, uncertainty = f"{best_focus_mm or 0.0:+.3f} mm", f"{max(best_focus_error_mm or 0.0, 0.001):.3f} mm"
     if unit:
-        position, uncertainty = (
-            f"{metrics[name]:.0f} {unit}" for name in ("best_focus_position", "best_focus_position_error")
-        )
+        position = f"{metrics['best_focus_position']:.0f} {unit}"
+        uncertainty = f"{max(metrics['best_focus_position_error'], 1):.0f} {unit}"
     position = position.replace("-", "−")
     fwhm, n_points = as_finite_float(metrics.get("best_fwhm_arcsec")), as_finite_float(metrics.get("n_sweep_points"))
     n_points_note = f" From {n_points:.0f} exposures." if n_points else ""
     if metrics.get("best_focus_outside_sweep"):
-        title, reason = "Focus not reached", f"Best focus is outside the sweep, near {position}.{n_points_note}"
-        advice = f"Run another sweep, centred nearer to {position}."
+        title, reason = (
+            "Focus not reached",
+            f"The minimum is at the end of or outside the sweep, near {position}.{n_points_note}",
+        )
+        advice = f"Run a wider sweep, centred nearer to {position}."
     else:
-        fwhm_note = f"; the FWHM there is {fwhm:.2f}″" if fwhm else ""
+        fwhm_note = f"; the FWHM there is {fwhm:.2f}{size_unit}" if fwhm else ""
         title, reason = f"Best focus {position}", f"± {uncertainty}{fwhm_note}.{n_points_note}"
         advice = f"Set the focus to {position}."
     if HeadlineStatus.BAD in {headline.mark, headline.so_far}:

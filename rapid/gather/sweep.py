@@ -21,6 +21,7 @@ from rapid.errors import PayloadError
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
+from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -60,7 +61,12 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
     metrics = points.metrics()
     is_fitted = "best_focus_mm" in metrics
     if is_fitted:
-        metrics = convert_to_focuser_unit(metrics, load_camera(summary.camera).headers.focus)
+        focuser = load_camera(summary.camera).headers.focus
+        if focuser is not None and metrics["best_focus_outside_sweep"]:
+            # Scripts move a focuser to an absolute position, so an extrapolated one must not be on offer.
+            summary.metrics |= {"n_sweep_points": len(points.exposures), "focus_note": "the minimum is not bracketed"}
+            return
+        metrics = convert_to_focuser_unit(metrics, focuser)
     summary.metrics |= metrics
     if is_fitted:
         if sweep[-1] is not summary:
@@ -69,6 +75,25 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         key = summary_key(summary, kind=SWEEP_POINTS_PRODUCT, extension="json")
         products.put(key, points.model_dump_json().encode(), content_type="application/json")
         summary.products[SWEEP_POINTS_PRODUCT] = key
+
+
+def add_recognised_sweep(summary: ExposureSummary, results: ResultsStore) -> None:
+    """Add the metrics of best focus if the verdict has recognised a sweep that no header announces."""
+    if summary.verdict is None or not summary.verdict.is_in_sweep or summary.image_type == ImageType.FOCUS.value:
+        return
+    camera = load_camera(summary.camera)
+    night = FocusStore(results, camera, summary.run).read_night(summary.day_obs)
+    sweep, focuser = night.sweep_by_exposure.get(summary.exposure), camera.headers.focus
+    if sweep is not None and (best := sweep.best) is not None:
+        unit_mm = focuser.unit_mm if focuser else 1.0
+        metrics: dict[str, Metric] = {
+            "n_sweep_points": len(sweep.points),
+            "best_focus_mm": best.best_focus_mm * unit_mm,
+            "best_focus_error_mm": best.total_error_mm * unit_mm,
+            "best_fwhm_arcsec": sweep.best_size,
+            "best_focus_outside_sweep": False,
+        }
+        summary.metrics |= convert_to_focuser_unit(metrics, focuser)
 
 
 def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:

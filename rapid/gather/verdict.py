@@ -8,6 +8,7 @@ import structlog
 
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 from rapid.errors import RapidError, Retry
+from rapid.gather.sweep import add_recognised_sweep
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary
@@ -40,6 +41,7 @@ def add_verdict(
             summary, results, found=detector_results, requirements=requirements, measured=verdict_metrics
         )
         summary.metrics |= verdict_metrics
+        add_recognised_sweep(summary, results)
     except Exception as error:
         if isinstance(error, RapidError) and error.retry is Retry.LATER:
             raise

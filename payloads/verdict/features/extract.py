@@ -90,6 +90,8 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         if monitor_seeing and zenith_factor and monitor_seeing > 0
         else None,
         focus_position_mm=header.focus_z_mm,
+        focuser_unit=camera.headers.focus and (camera.headers.focus.unit_name, camera.headers.focus.unit_mm),
+        temperature_c=as_finite_float(summary.info.get("temperature_c")),
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows),

@@ -252,6 +252,12 @@ class ExposureSetup(StoredRecord):
         default=None, description="FWHM from the seeing monitor, at this airmass and band."
     )
     focus_position_mm: float | None = None
+    focuser_unit: tuple[str, float] | None = Field(
+        default=None, exclude_if=lambda unit: unit is None, description="Name and size [mm] of the focuser's unit."
+    )
+    temperature_c: float | None = Field(
+        default=None, exclude_if=lambda value: value is None, description="Of the air or the focuser."
+    )
     pixel_arcsec: float
     unbinned_pixel_arcsec: float | None = Field(default=None, description="The scale in the camera definition.")
     gain: float | None = Field(default=None, description="Median gain that was applied [electron/ADU].")

@@ -5,13 +5,18 @@ import statistics
 from dataclasses import replace
 from operator import attrgetter
 
+from payloads.focus.advice import MIN_WRONG_MOVE_GROWTH, FocusAction, advise
+from payloads.focus.learning import learn_focus_model
+from payloads.focus.night import NightFocus
+from payloads.focus.sweep import MIN_SWEEP_POINTS
 from payloads.verdict.baselines import MAX_GOOD_FWHM_RATIO, BaselineQuantity, learn_series_baseline
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.effective_time import measure_time_factors
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import Psf, RegionKind
-from payloads.verdict.formatting import format_arcsec
+from payloads.verdict.focus_points import read_focus_points, read_focuser_unit
+from payloads.verdict.formatting import format_arcsec, format_percent
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.blur_measures import (
@@ -45,12 +50,14 @@ FIT_DISTURBING_REGIONS = frozenset({RegionKind.SHADOW, RegionKind.GLOW, RegionKi
 
 @register_signature_test(CauseKind.FOCUS)
 def find_defocus(comparison: BaselineComparison) -> Finding | None:
-    """Find defocus from the fit of the optics, from rings, or from a change of the stars that seeing cannot cause."""
+    """Find defocus from the fit of the optics, the focuser's position, rings, or a change that seeing cannot cause."""
     if comparison.setup.is_defocused:
         return None
     rings, flat_tops, fitted = _find_rings(comparison), _find_flat_tops(comparison), _find_fitted_defocus(comparison)
     if fitted is not None:
         return fitted
+    if (wrong_position := _find_wrong_position(comparison, rings)) is not None:
+        return wrong_position
     if (rings or flat_tops) and comparison.equally_defocused_series:
         return _describe_size(comparison, variant="steady")
     return rings or flat_tops or _find_new_defocus(comparison)
@@ -109,7 +116,7 @@ def _describe_size(comparison: BaselineComparison, *, variant: str) -> Finding |
 
 
 def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
-    """Find wider stars after a move of the focuser, or stars that are both wider and flatter.
+    """Find stars that are both wider and flatter.
 
     Worse seeing also widens stars, but does not flatten their profile.
     """
@@ -118,8 +125,6 @@ def _find_new_defocus(comparison: BaselineComparison) -> Finding | None:
         return None
     if is_seeing_confirmed(comparison):
         return None
-    if growth.is_significant and growth.excess > 0 and _has_focuser_moved(comparison):
-        return replace(make_growth_finding(comparison, growth), variant="focuser")
     kurtosis = _measure_flattening(comparison, psf)
     if kurtosis is None:
         return None
@@ -194,21 +199,62 @@ def _estimate_loss_from_kurtosis(kurtosis: float, usual: float) -> float:
     return 1.0 - math.sqrt(max(1.0 + (kurtosis - usual) / usual_excess_kurtosis, 0.25))
 
 
-def _has_focuser_moved(comparison: BaselineComparison) -> bool:
-    """Return whether a manual focuser has left its recent position. An automatic one always moves, and is ignored."""
-    positions = [
-        record.setup.focus_position_mm
-        for record in comparison.select_earlier(comparison.comparable_exposures_tonight)[-10:]
-    ]
-    usual_position, setup = statistics.mode(positions) if positions else None, comparison.setup
-    is_manual = (
-        not setup.has_hexapod and usual_position is not None and 2 * positions.count(usual_position) > len(positions)
+def _find_wrong_position(comparison: BaselineComparison, rings: Finding | None) -> Finding | None:
+    """Find wide stars while the focuser is away from a better position, which the night's exposures have shown."""
+    if comparison.setup.has_hexapod or not comparison.focus.ends_with(comparison.features.exposure_id):
+        return None
+    unit = read_focuser_unit(comparison.setup)
+    advice = advise(comparison.focus, learn_focus_model([comparison.focus]), unit)
+    if advice.action is not FocusAction.MOVE or advice.position is None or advice.current_position is None:
+        return None
+    values = {
+        "position": unit.format(advice.position),
+        "expected": unit.format(advice.position, advice.error),
+        "current": unit.format(advice.current_position),
+    }
+    evidence = Evidence(what="Best position of the focuser", value=values["expected"])
+    if rings is not None:
+        return replace(
+            rings, variant="focuser_rings", values=rings.values | values, evidence=(*rings.evidence, evidence)
+        )
+    if advice.growth is None or not (advice.is_after_wrong_move or advice.growth >= MIN_WRONG_MOVE_GROWTH):
+        return None
+    return Finding(
+        variant="focuser" if advice.is_after_wrong_move else "expected",
+        values=values | {"growth": format_percent(advice.growth - 1.0)},
+        evidence=(make_evidence("FWHM relative to that in focus", advice.growth), evidence),
+        loss=1.0 - 1.0 / advice.growth**2,
     )
-    return is_manual and setup.focus_position_mm not in {None, usual_position}
 
 
 @register_signature_test(CauseKind.DELIBERATE_DEFOCUS)
 def find_deliberate_defocus(comparison: BaselineComparison) -> Finding | None:
-    """Find a defocus that the header, the site's limit on the FWHM or an observer has declared."""
+    """Find a focus sweep, or a defocus that the header, the site's limit on the FWHM or an observer has declared."""
+    if (sweep := _find_sweep(comparison)) is not None:
+        return sweep
     is_declared = is_out_of_focus(comparison.features) and comparison.is_defocus_declared
     return _describe_size(comparison, variant="steady") if is_declared and not comparison.setup.is_defocused else None
+
+
+def _find_sweep(comparison: BaselineComparison) -> Finding | None:
+    """Find that the exposure is a part of a focus sweep. Only the last exposure of the sweep has an action."""
+    features, setup = comparison.features, comparison.setup
+    if setup.focus_position_mm is None or (setup.is_defocused and setup.focuser_unit is None):
+        return None  # A labelled sweep of a hexapod has its result in the metrics, where the observatory's scripts read it.
+    later = [record for record in comparison.history.tonight if record.exposure_id > features.exposure_id]
+    earlier = comparison.select_earlier(comparison.history.tonight)
+    night = NightFocus(read_focus_points([*earlier, features, *later], setup)) if later else comparison.focus
+    if (sweep := night.sweep_by_exposure.get(features.exposure_id)) is None:
+        return None
+    unit, best = read_focuser_unit(setup), sweep.best
+    point = next(point for point in sweep.points if point.exposure_id == features.exposure_id)
+    values = {"current": unit.format(point.position), "side": sweep.open_side, "result": "no best focus yet"}
+    if best is not None:
+        values["result"] = f"best focus is at {unit.format(best.best_focus_mm, best.total_error_mm)}"
+        values["position"] = unit.format(best.best_focus_mm)
+    has_action = point is sweep.points[-1] and len(sweep.points) >= MIN_SWEEP_POINTS
+    return Finding(
+        variant="sweep" if not has_action else "sweep_open" if best is None else "sweep_best",
+        values=values,
+        evidence=(make_evidence("Exposures in the sweep", len(sweep.points), digits=0),),
+    )

@@ -31,7 +31,7 @@ def find_focus_drift(comparison: BaselineComparison) -> Finding | None:
         record.exposure_id
         for record in comparison.select_earlier(comparison.history.tonight)
         if record.setup.is_defocused
-    ]
+    ] + [sweep.points[-1].exposure_id for sweep in comparison.focus.sweeps]
     points = [
         (record.setup.begin, delivered, zenith)
         for record in (*comparison.select_earlier(comparison.comparable_exposures_tonight), comparison.features)

@@ -4,6 +4,7 @@
 translators, and use the preset ``rubin``, which leaves all keys as they are.
 """
 
+import re
 from typing import Any, Literal
 
 from pydantic import Field, field_validator, model_validator
@@ -81,11 +82,51 @@ UNKNOWN_STEP_UM = 1.0
 """Size of a focuser step that focus fits and plots assume if the definition gives none [um]."""
 
 
-class FocusKey(HeaderKey):
-    """Header keys with the position of the focuser."""
+POSITION_PLACEHOLDER = "{position}"
 
+
+class FocusKey(HeaderKey):
+    """Header keys with the position of the focuser, or the place of that position in the file name."""
+
+    keys: tuple[str, ...] = Field(default=(), description="Keys in order of preference.")
+    file_name: str | None = Field(
+        default=None,
+        description="A part of the file name around the position, such as `_F{position}_`, for raws without the keys. "
+        "`*` stands for any text.",
+    )
+    temperature: HeaderKey | None = Field(
+        default=None,
+        description="Temperature that the focus follows [°C]; by default `AIRTEMP`, `FOCTEMP` or the like.",
+    )
     unit: Literal["mm", "um", "step"] = "mm"
     step_um: float | None = Field(default=None, gt=0, description="Size of a focuser's step [um], for the unit `step`.")
+
+    @model_validator(mode="after")
+    def _check_source(self) -> "FocusKey":
+        if not self.keys and self.file_name is None:
+            raise ValueError("give the keys of the position, or a file_name such as 'focus_{position}'")
+        if self.file_name is not None and self.file_name.count(POSITION_PLACEHOLDER) != 1:
+            raise ValueError(f"file_name must have {POSITION_PLACEHOLDER} once, as in 'focus_{POSITION_PLACEHOLDER}'")
+        return self
+
+    def read_file_name(self, file_name: str) -> float | None:
+        """Return the position in a file name; None if the name does not match.
+
+        Examples
+        --------
+        >>> key = FocusKey(file_name="m*_{position}.fit")
+        >>> [key.read_file_name(name) for name in ("M13_R_570.FITS", "m13_-1.25.fit", "bias_3.fit")]
+        [570.0, -1.25, None]
+        """
+        if self.file_name is None:
+            return None
+        before, after = (
+            ".*?".join(map(re.escape, part.split("*"))) for part in self.file_name.split(POSITION_PLACEHOLDER)
+        )
+        # A hyphen after a letter or a digit separates words, and is no minus sign.
+        number = r"((?<![^\W_])[-+])?(?<!\d)(\d+(?:\.\d+)?)(?!\d)"
+        match = re.search(f"{before}{number}{after}", file_name, re.IGNORECASE)
+        return None if match is None else float((match[1] or "") + match[2])
 
     @property
     def unit_name(self) -> str:
@@ -132,7 +173,7 @@ class HeaderKeys(FrozenModel):
     )
     exposure_time_s: HeaderKey | None = None
     object_name: HeaderKey | None = None
-    focus: FocusKey | None = Field(default=None, description="Position of the focuser, for focus sweeps.")
+    focus: FocusKey | None = Field(default=None, description="Position of the focuser, for focus sweeps and advice.")
     defocus: HeaderKey | None = Field(
         default=None, description="A defocus that the observer has requested, as an offset in any unit or as a flag."
     )

@@ -77,8 +77,9 @@ def make_row(
     )
     if summary is not None and (summary.n_finished or not summary.n_expected):
         headline = make_verdict_headline(summary.verdict, missing_notes)
-        if main_batch.image_type == ImageType.FOCUS.value:
-            headline = make_sweep_headline(headline, summary.metrics, summary.info)
+        if main_batch.image_type == ImageType.FOCUS.value and not (summary.verdict and summary.verdict.is_in_sweep):
+            size_unit = "″" if camera is None or camera.has_pixel_scale else " px"
+            headline = make_sweep_headline(headline, summary.metrics, summary.info, size_unit=size_unit)
     else:
         has_ended = state in {ExposureState.FAILED, ExposureState.COMPLETE}
         headline = make_progress_headline(

@@ -58,6 +58,8 @@ class AlertExposure:
         False for old data that is only processed now. Its alerts notify nobody.
     cause_group, cause_groups
         The group of its main cause (see `find_main_group`), and the groups of all its causes.
+    is_in_sweep
+        Whether its verdict has recognised it as a part of a focus sweep.
     examined_detectors
         The detectors on which a dead amplifier would have been detected.
     """
@@ -76,6 +78,7 @@ class AlertExposure:
     is_provisional: bool = False
     cause_group: str | None = ""
     cause_groups: frozenset[str] = frozenset()
+    is_in_sweep: bool = False
     dead_amps: frozenset[str] = frozenset()
     examined_detectors: frozenset[int] = frozenset()
 
@@ -113,6 +116,7 @@ class AlertExposure:
             is_provisional=is_provisional,
             cause_group=find_main_group(verdict) if verdict else "",
             cause_groups=frozenset(find_group(cause.kind.value) for cause in causes),
+            is_in_sweep=verdict is not None and verdict.is_in_sweep,
             dead_amps=dead_amps,
             examined_detectors=frozenset(finished_detectors if can_detect_dead_amps else ()),
         )
@@ -125,7 +129,7 @@ class AlertExposure:
     @property
     def is_defocused(self) -> bool:
         """Whether it is out of focus on purpose."""
-        return self.image_type in {ImageType.FOCUS, ImageType.CWFS}
+        return self.is_in_sweep or self.image_type in {ImageType.FOCUS, ImageType.CWFS}
 
     @property
     def duration_s(self) -> float:

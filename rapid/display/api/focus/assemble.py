@@ -4,14 +4,16 @@ These results were computed when each exposure's detector results were combined 
 and the astigmatism are fitted here, with the functions of `payloads.focus`, which takes milliseconds.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.focus.astigmatism import fit_astigmatism
+from payloads.focus.recognition import Sweep
 from payloads.focus.sweep import MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import as_finite_float
 from rapid.definitions.camera.headers import UNKNOWN_STEP_UM
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.display.api.focus.models import (
     Astigmatism,
     DefocusedExposure,
@@ -34,13 +36,29 @@ MAX_NOLL = 66
 """Largest Noll index that is read; pipelines fit far fewer terms."""
 
 
-def make_focus_night(day_obs: int, summaries: Iterable[ExposureSummary]) -> FocusNight:
-    """Return a night's focus and wavefront, newest first."""
+def make_focus_night(
+    day_obs: int, summaries: Iterable[ExposureSummary], recognised: Iterable[Sweep] = (), *, unit_mm: float = 1.0
+) -> FocusNight:
+    """Return a night's focus and wavefront, newest first.
+
+    Parameters
+    ----------
+    recognised, unit_mm
+        The sweeps that were recognised among the exposures, and the size of the unit of their positions.
+    """
     sorted_summaries = sorted(summaries, key=lambda summary: (summary.exposure, summary.pipeline))
     sweeps = [
         _make_sweep(group, members)
         for group, members in _group_exposures(sorted_summaries, ImageType.FOCUS, "psf_fwhm_arcsec_median")
     ]
+    by_exposure = {summary.exposure: summary for summary in sorted_summaries}
+    sweeps += [
+        _make_recognised_sweep(sweep, by_exposure, unit_mm)
+        for sweep in recognised
+        # The summaries of labelled sweeps have their results already.
+        if not sweep.points[0].is_labelled and sweep.points[0].exposure_id in by_exposure
+    ]
+    sweeps.sort(key=lambda sweep: sweep.points[0].exposure_id)
     pairs = [
         _make_pair(group, members)
         for group, members in _group_exposures(sorted_summaries, ImageType.CWFS, "donut_diameter_px_median")
@@ -129,22 +147,46 @@ def _group_exposures(
     return [(group, [members[exposure] for exposure in sorted(members)]) for group, members in groups.items()]
 
 
+def _make_sweep_point(summary: ExposureSummary) -> SweepPoint:
+    return SweepPoint(
+        exposure_id=summary.exposure,
+        seq_num=summary.seq_num,
+        short_name=short_name_exposure(summary.exposure, summary.info),
+        begin=summary.info.get("begin"),
+        z_mm=summary.metadata.focus_z_mm,
+        fwhm_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median")),
+        fwhm_scatter_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_scatter")),
+        e1=as_finite_float(summary.metrics.get("psf_e1_median")),
+        e2=as_finite_float(summary.metrics.get("psf_e2_median")),
+        n_finished=summary.n_finished,
+        n_expected=summary.n_expected,
+    )
+
+
+def _make_recognised_sweep(sweep: Sweep, summaries: Mapping[int, ExposureSummary], unit_mm: float) -> FocusSweep:
+    best, first = sweep.best, summaries[sweep.points[0].exposure_id]
+    used = {point for point, is_used in zip(sweep.fitted_points, best.used, strict=True) if is_used} if best else set()
+    view = FocusSweep(
+        group_id=str(first.exposure),
+        physical_filter=first.metadata.physical_filter or None,
+        object_name=first.metadata.object_name or None,
+        points=[
+            _make_sweep_point(summary).model_copy(update={"fwhm_arcsec": point.size, "is_used": point in used})
+            for point in sweep.points
+            if (summary := summaries.get(point.exposure_id)) is not None
+        ],
+    )
+    if best is None:
+        view.note = f"the minimum is not bracketed: extend the sweep to {sweep.open_side} positions"
+        return view
+    view.best_focus_mm, view.best_focus_error_mm = best.best_focus_mm * unit_mm, best.total_error_mm * unit_mm
+    view.best_fwhm_arcsec = sweep.best_size
+    view.curve = [(z * unit_mm, fwhm) for z, fwhm in _sample_curve(best, [point.position for point in sweep.points])]
+    return view
+
+
 def _make_sweep(group: str, summaries: list[ExposureSummary]) -> FocusSweep:
-    points = [
-        SweepPoint(
-            exposure_id=summary.exposure,
-            seq_num=summary.seq_num,
-            begin=summary.info.get("begin"),
-            z_mm=summary.metadata.focus_z_mm,
-            fwhm_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median")),
-            fwhm_scatter_arcsec=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_scatter")),
-            e1=as_finite_float(summary.metrics.get("psf_e1_median")),
-            e2=as_finite_float(summary.metrics.get("psf_e2_median")),
-            n_finished=summary.n_finished,
-            n_expected=summary.n_expected,
-        )
-        for summary in summaries
-    ]
+    points = [_make_sweep_point(summary) for summary in summaries]
     # Each exposure's summary has a fit of the sweep so far. Use the newest fit, which has the most points.
     fitted_summary = next(
         (candidate for candidate in reversed(summaries) if _best_focus_mm(candidate)[0] is not None), None
@@ -284,12 +326,13 @@ def _make_history(
 ) -> list[FocusMeasurement]:
     points = []
     for sweep in sweeps:
-        if sweep.best_focus_mm is not None:
+        if sweep.best_focus_mm is not None and not sweep.is_outside_sweep:
             error = sweep.best_focus_error_mm
             points.append(
                 FocusMeasurement(
                     exposure_id=sweep.points[-1].exposure_id,
                     seq_num=sweep.points[-1].seq_num,
+                    short_name=sweep.points[-1].short_name,
                     begin=sweep.points[-1].begin,
                     kind="sweep",
                     focus_offset_um=1000.0 * sweep.best_focus_mm,

@@ -5,6 +5,7 @@ from datetime import datetime
 from pydantic import Field
 
 from rapid.documents import NoExtraFieldsModel
+from rapid.stores.results.focus import FocusAdvice
 
 
 class SweepPoint(NoExtraFieldsModel):
@@ -12,6 +13,7 @@ class SweepPoint(NoExtraFieldsModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = ""
     begin: datetime | None = Field(default=None, description="Start of the exposure, TAI.")
     z_mm: float | None = Field(default=None, description="FOCUSZ; None if missing in the header.")
     fwhm_arcsec: float | None = Field(default=None, description="Median over the detectors.")
@@ -46,7 +48,7 @@ class FocusSweep(NoExtraFieldsModel):
     best_focus_error_mm: float | None = None
     best_fwhm_arcsec: float | None = None
     is_outside_sweep: bool = Field(
-        default=False, description="Best focus is outside the measured positions, so only its direction is reliable."
+        default=False, description="The minimum is not bracketed, so only the direction of best focus is reliable."
     )
     note: str | None = Field(
         default=None, description="Why there is no best focus, or how its uncertainty was estimated."
@@ -144,10 +146,41 @@ class FocusMeasurement(NoExtraFieldsModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = ""
     begin: datetime | None = None
     kind: str = Field(description="sweep, pair or wavefront.")
     focus_offset_um: float = Field(description="Offset of the best focus from the commanded position.")
     error_um: float | None = None
+
+
+class FocuserExposure(NoExtraFieldsModel):
+    """An exposure with its position of the focuser, in the focuser's unit."""
+
+    exposure_id: int
+    short_name: str
+    position: float
+    fwhm_arcsec: float = Field(description="For rings without a FWHM, its equivalent from their diameter.")
+    temperature_c: float | None
+    physical_filter: str
+    is_in_sweep: bool
+
+
+class InFocusPosition(NoExtraFieldsModel):
+    """A position that was in focus, in the focuser's unit."""
+
+    exposure_id: int
+    position: float
+    error: float | None = Field(description="None if it is that of a sharp exposure, and not the result of a sweep.")
+    temperature_c: float | None
+    physical_filter: str
+
+
+class FocuserView(NoExtraFieldsModel):
+    """The focuser during a night, and the advice after its last exposure."""
+
+    advice: FocusAdvice
+    exposures: list[FocuserExposure] = Field(description="Oldest first.")
+    in_focus: list[InFocusPosition]
 
 
 class FocusNight(NoExtraFieldsModel):
@@ -158,3 +191,5 @@ class FocusNight(NoExtraFieldsModel):
     pairs: list[DonutPair]
     wavefronts: list[WavefrontView]
     history: list[FocusMeasurement] = Field(description="All focus measurements, oldest first.")
+    focuser: FocuserView | None = Field(default=None, description="None for a hexapod, or without any position.")
+    note: str | None = Field(default=None, description="Why a camera without a hexapod has no `focuser`.")

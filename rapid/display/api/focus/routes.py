@@ -2,11 +2,12 @@
 
 import asyncio
 import json
-from typing import Any
+from typing import Annotated, Any
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Query
 
 from rapid.display.api.focus.assemble import has_wavefront, make_focus_night, make_wavefront_detail
+from rapid.display.api.focus.focuser import make_focuser_view
 from rapid.display.api.focus.models import FocusNight, WavefrontDetail
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.expired_products import find_expired, prune_records
@@ -14,19 +15,53 @@ from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.errors import NotFoundError
 from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.focus import FocusAdvice, FocusStore
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 
 def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsStore, run: str) -> APIRouter:
     """Return the routes of focus and wavefront."""
     router = APIRouter(tags=["focus"], responses=COMMON_ERROR_RESPONSES)
-    camera = reader.camera.name
+    camera, store = reader.camera.name, FocusStore(results, reader.camera, run)
+    unit_mm = reader.camera.headers.focus.unit_mm if reader.camera.headers.focus else 1.0
+
+    def read_night(day_obs: int, summaries: list[ExposureSummary]) -> FocusNight:
+        if reader.camera.has_hexapod:  # A survey's night has many features, which are read only if it has such a sweep.
+            has_sweep = any(summary.verdict and summary.verdict.is_in_sweep for summary in summaries)
+            return make_focus_night(day_obs, summaries, store.read_night(day_obs).sweeps if has_sweep else ())
+        state = store.read_state(day_obs)
+        night = make_focus_night(day_obs, summaries, state.night.sweeps, unit_mm=unit_mm)
+        if state.night.points:
+            by_exposure = {summary.exposure: summary for summary in summaries}
+            night.focuser = make_focuser_view(state, store.advise(state), by_exposure)
+        elif reader.camera.headers.focus is None:
+            night.note = (
+                "For advice on the focus, name the focuser's position in headers.focus of the camera's definition."
+            )
+        else:
+            night.note = "The advice appears with the first exposure that has a position of the focuser."
+        return night
+
+    @router.get("/api/focus", summary="Where to set the focuser")
+    async def focus_advice(
+        physical_filter: Annotated[
+            str | None, Query(alias="filter", max_length=160, description="Default: that of the newest exposure.")
+        ] = None,
+        temperature: Annotated[
+            float | None, Query(ge=-100, le=100, description="In °C. Default: that of the newest exposure.")
+        ] = None,
+    ) -> FocusAdvice:
+        """Return the advice for the next exposure, in the focuser's own unit, as `rapid focus --json` prints it."""
+        return await reader.query_results(
+            lambda: store.advise(physical_filter=physical_filter, temperature_c=temperature)
+        )
 
     @router.get("/api/focus/{day_obs}", summary="Focus and wavefront of a night")
     async def focus(day_obs: DayObs) -> FocusNight:
-        """Return sweeps, donut pairs, wavefronts and the history of the focus offset; empty if there are none."""
+        """Return the focuser, sweeps, donut pairs, wavefronts and the history of the focus; empty if there are none."""
         summaries = await read_night_summaries(reader, day_obs)
-        night = await asyncio.to_thread(make_focus_night, day_obs, summaries)
+        night = await reader.query_results(lambda: read_night(day_obs, summaries))
         expired = await find_expired(products, (sweep.plot for sweep in night.sweeps))
         sweeps = [sweep.model_copy(update={"plot": None}) if sweep.plot in expired else sweep for sweep in night.sweeps]
         return night.model_copy(update={"sweeps": sweeps})

@@ -129,8 +129,7 @@ def test_the_focus_page_gives_sizes_in_pixels_without_a_pixel_scale(
 
 def test_a_night_without_focus_says_so(open_page, url):
     page = open_and_wait(open_page, f"{url}/focus/20261119")
-    expect(page.locator("#pairs")).to_contain_text("No donuts this night")
-    expect(page.locator("#sweep")).to_have_attribute("aria-label", re.compile("No focus sweep"))
+    expect(page.locator("main .panel:visible")).to_have_text([re.compile("No focus sweep this night")])
 
 
 # ---- calibrations --------------------------------------------------------------------------------
@@ -359,7 +358,7 @@ def test_an_empty_store_has_empty_pages(open_page, make_stage, serve):
     stage = make_stage("LATISS")
     address = serve(stage.settings)
     for path, message_part in (
-        ("/focus", "No donuts this night"),
+        ("/focus", "No focus sweep this night"),
         ("/calibrations", "No calibration exposures this night"),
         ("/cluster", "No worker is running"),
         ("/log", "There is no night yet."),

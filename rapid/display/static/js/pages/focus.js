@@ -1,9 +1,10 @@
-// Focus and wavefront: sweeps with their best focus, donut pairs, Zernikes corner by corner, the night's history.
+// Focus and wavefront: the focuser, sweeps, donut pairs, Zernikes and their history. A panel without data is hidden.
 
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
+import { FocuserPanels } from "../widgets/focuser.js";
 import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
 import { sizeUnit } from "../shared/sizes.js";
@@ -25,7 +26,13 @@ const asBest = (um) => um && (data.focuser ? um / 1000 / unitMm : um);
 
 const visit = (id) => go(`/exposure/${id}`);
 const sweepPlot = new Plot($("#sweep"), { name: "FWHM through focus", x: positionAxis, y: { title: "FWHM", unit: sizeUnit(), decimals: 2 }, onPick: visit });
-const shapePlot = new Plot($("#shape"), { name: "Ellipticity through focus", x: positionAxis, y: { title: "Ellipticity", unit: "", decimals: 4 }, onPick: visit, zeroLine: true });
+const focuserPanels = new FocuserPanels(positionAxis);
+if (data.focuser) {
+  // A focuser cannot correct astigmatism, so the sweep gets the room of the ellipticity.
+  $("#sweep-panel .twins").replaceWith($("#sweep").parentElement);
+  setText($("#sweep-legend"), "open: not used in the fit");
+}
+const shapePlot = $("#shape") && new Plot($("#shape"), { name: "Ellipticity through focus", x: positionAxis, y: { title: "Ellipticity", unit: "", decimals: 4 }, onPick: visit, zeroLine: true });
 const historyPlot = new Plot($("#history"), { name: "Focus over the night", x: { title: "UTC", time: true }, y: bestAxis, onPick: visit, zeroLine: !data.focuser });
 const nollTicks = () => wavefront?.noll.map((j) => ({ at: j, text: String(j) })).filter((_, at) => wavefront.noll.length <= 14 || at % 2 === 0) ?? [];
 const zernikePlot = new Plot($("#zernikes"), { name: "Zernikes", x: { title: "Noll index", decimals: 0, ticks: nollTicks }, y: { title: "Deviation from the optical design", unit: "µm", decimals: 3 }, zeroLine: true });
@@ -44,19 +51,13 @@ function choose(select, entries, chosen, label) {
 function showSweep() {
   tellUnknown("sweep", sweepAt, night.sweeps.map((one) => one.group_id));
   const sweep = night.sweeps.find((one) => one.group_id === sweepAt) ?? night.sweeps[0];
-  choose($("#sweep-choice"), night.sweeps.map((one) => ({ id: one.group_id, text: `${seq(one.points[0].seq_num)}–${seq(one.points.at(-1).seq_num)} ${one.physical_filter ?? ""}` })), sweep?.group_id, "no sweep");
+  choose($("#sweep-choice"), night.sweeps.map((one) => ({ id: one.group_id, text: `${one.points[0].short_name}–${one.points.at(-1).short_name} ${one.physical_filter ?? ""}` })), sweep?.group_id, "no sweep");
   $("#sweep-plot").hidden = !sweep?.plot;
   if (sweep?.plot) $("#sweep-plot").href = productUrl(sweep.plot);
   const hue = colours();
-  if (!sweep) {
-    const empty = "No focus sweep this night";
-    sweepPlot.show({ series: [], empty });
-    shapePlot.show({ series: [], empty });
-    $("#sweep-facts").replaceChildren();
-    return;
-  }
-  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: `Seq ${seq(point.seq_num)}`, tip: [`${point.n_finished} of ${pluralize(point.n_expected, "CCD")}`, ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["outlier, not used in the fit"] : [])] }));
-  const best = asPosition(sweep.best_focus_mm);
+  if (!sweep) return;
+  const points = sweep.points.map((point) => ({ ...point, x: asPosition(point.z_mm), pick: point.exposure_id, title: point.short_name, tip: [...(point.n_expected > 1 ? [`${point.n_finished} of ${pluralize(point.n_expected, "CCD")}`] : []), ...(point.fwhm_arcsec !== null && sweep.curve.length && !point.is_used ? ["not used in the fit"] : [])] }));
+  const best = sweep.is_outside_sweep ? null : asPosition(sweep.best_focus_mm);
   const [bestUm, errorUm] = [sweep.best_focus_mm, sweep.best_focus_error_mm].map((mm) => mm && 1000 * mm);
   sweepPlot.show({
     series: [
@@ -66,18 +67,17 @@ function showSweep() {
     marks: best === null ? [] : [{ x: best, wide: asPosition(sweep.best_focus_error_mm), colour: hue.orange, inside: true, label: "best" }],
     empty: "No point measured yet",
   });
-  shapePlot.show({
-    series: [["e1", "dot", hue.green], ["e2", "diamond", hue.pink]].map(([key, shape, colour]) => ({ name: key, shape, colour, joined: true, points: points.filter((p) => p[key] !== null && p.x !== null).sort((a, b) => a.x - b.x).map((p) => ({ ...p, y: p[key], title: `${key}, seq ${seq(p.seq_num)}` })) })),
+  shapePlot?.show({
+    series: [["e1", "dot", hue.green], ["e2", "diamond", hue.pink]].map(([key, shape, colour]) => ({ name: key, shape, colour, joined: true, points: points.filter((p) => p[key] !== null && p.x !== null).sort((a, b) => a.x - b.x).map((p) => ({ ...p, y: p[key], title: `${key}, ${p.short_name}` })) })),
     marks: best === null ? [] : [{ x: best, colour: hue.orange, dashed: true }],
     empty: "No ellipticity measured yet",
   });
   const astigmatism = sweep.astigmatism;
-  const slope = (at) => (astigmatism ? withError(astigmatism.slope_arcsec2_per_mm[at], astigmatism.slope_error_arcsec2_per_mm[at], 3, `${sizeUnit()}²/mm`) : DASH);
+  const slope = (at) => withError(astigmatism.slope_arcsec2_per_mm[at], astigmatism.slope_error_arcsec2_per_mm[at], 3, `${sizeUnit()}²/mm`);
   $("#sweep-facts").replaceChildren(
-    fact("Best focus", data.focuser ? withError(asBest(bestUm), asBest(errorUm), bestAxis.decimals, bestAxis.unit) : withError(sweep.best_focus_mm, sweep.best_focus_error_mm, 4, "mm"), sweep.is_outside_sweep ? "▲ outside the sweep: only the direction is reliable" : sweep.note ?? (data.focuser ? "position of the focuser" : "commanded focus position"), sweep.is_outside_sweep ? "warn" : null),
-    fact("Best FWHM", withError(sweep.best_fwhm_arcsec, null, 2, sizeUnit()), pluralize(sweep.points.length, "exposure")),
-    fact("Astigmatism 0/90°", slope(0), "slope of the PSF elongation through focus"),
-    fact("Astigmatism 45°", slope(1), "slope of the PSF elongation through focus"));
+    fact("Best focus", best === null ? "Not found" : data.focuser ? withError(asBest(bestUm), Math.ceil(asBest(errorUm) * 10 ** bestAxis.decimals - 1e-6) / 10 ** bestAxis.decimals, bestAxis.decimals, bestAxis.unit) : withError(sweep.best_focus_mm, sweep.best_focus_error_mm, 4, "mm"), sweep.is_outside_sweep ? "▲ the minimum is not bracketed" : sweep.note ?? (data.focuser ? "position of the focuser" : "commanded focus position"), sweep.is_outside_sweep ? "warn" : null),
+    ...(best === null ? [] : [fact("Best FWHM", withError(sweep.best_fwhm_arcsec, null, 2, sizeUnit()), pluralize(sweep.points.length, "exposure"))]),
+    ...(astigmatism && shapePlot ? ["0/90°", "45°"].map((angle, at) => fact(`Astigmatism ${angle}`, slope(at), "slope of the PSF elongation through focus")) : []));
 }
 
 function showPairs() {
@@ -92,7 +92,7 @@ function showPairs() {
   const heads = [["Seq"], ["Start (UTC)"], ["Filter"], ["Commanded defocus [mm]", 1], ["Diameter [px]", 1], ["Measured − commanded defocus [µm]", 1], ["Donuts per CCD", 1], ["Focus offset [µm]", 1], [""]];
   $("#pairs").replaceChildren(
     el("thead", {}, el("tr", {}, heads.map(([title, isNumber]) => (title ? el("th", { scope: "col", class: isNumber ? "num" : "" }, title) : el("td"))))),
-    el("tbody", {}, rows.length ? rows : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, "No donuts this night"))));
+    el("tbody", {}, rows));
   setText($("#n-pairs"), String(night.pairs.length));
 }
 
@@ -105,12 +105,8 @@ async function showWavefront() {
   const hue = colours();
   const front = wavefront;
   $("#front-plots").replaceChildren(...Object.entries(FRONT_PLOTS).filter(([kind]) => front?.plots[kind]).map(([kind, title]) => el("a", { href: productUrl(front.plots[kind]), target: "_blank" }, `${title} ⤢`)), ...(chosen ? [el("a", { href: `/exposure/${chosen.exposure_id}` }, "exposure")] : []));
-  if (!front) {
-    zernikePlot.show({ series: [], empty: "No wavefront was measured this night" });
-    $("#front-facts").replaceChildren();
-    $("#sites").replaceChildren(el("tr", {}, el("td", { class: "dim" }, "No wavefront was measured this night")));
-    return;
-  }
+  $("#sites-panel").hidden = !front?.sites.length;
+  if (!front) return;
   const shapes = [["dot", hue.blue], ["square", hue.orange], ["diamond", hue.green], ["ring", hue.pink]];
   const few = front.sites.length <= 4;
   const spread = few ? 0.1 : 0;
@@ -144,10 +140,10 @@ function showSites(front) {
 
 function showHistory() {
   const hue = colours();
-  const kinds = [["sweep", "dot", hue.blue, "focus sweep"], ["pair", "diamond", hue.orange, "donut pair"], ["wavefront", "square", hue.green, "wavefront"]];
+  const kinds = [["sweep", "dot", hue.blue, "focus sweep"], ["pair", "diamond", hue.orange, "donut pair"], ["wavefront", "square", hue.green, "wavefront"]].filter(([kind]) => night.history.some((point) => point.kind === kind));
   const at = (point) => taiMs(point.begin);
   historyPlot.show({
-    series: kinds.map(([kind, shape, colour, name]) => ({ name, shape, colour, points: night.history.filter((point) => point.kind === kind).map((point) => ({ x: at(point), y: asBest(point.focus_offset_um), e: asBest(point.error_um), pick: point.exposure_id, title: `${name}, seq ${seq(point.seq_num)}` })) })),
+    series: kinds.map(([kind, shape, colour, name]) => ({ name, shape, colour, points: night.history.filter((point) => point.kind === kind).map((point) => ({ x: at(point), y: asBest(point.focus_offset_um), e: asBest(point.error_um), pick: point.exposure_id, title: `${name}, ${point.short_name || seq(point.seq_num)}` })) })),
     empty: "No focus sweep or donuts this night",
   });
   $("#history-legend").replaceChildren(...kinds.map(([, shape, colour, name]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));
@@ -160,7 +156,25 @@ function showHistory() {
   $("#aberration-legend").replaceChildren(...terms.map(([, name, shape, colour]) => el("span", {}, el("i", { class: shape, style: `--hue: ${colour}` }), name)));
 }
 
+/** Show the panels that have data, and let the last one fill its row. */
+function choosePanels() {
+  const hasData = {
+    sweep: night.sweeps.length,
+    front: night.wavefronts.length,
+    history: night.history.length > 1,
+    aberrations: night.wavefronts.filter((one) => one.noll.length).length > 1,
+    pairs: night.pairs.length,
+    empty: !(night.focuser || night.sweeps.length || night.wavefronts.length || night.pairs.length),
+  };
+  for (const [name, isShown] of Object.entries(hasData)) $(`#${name}-panel`).hidden = !isShown;
+  const halves = [...document.querySelectorAll("[data-half]:not([hidden])")];
+  halves.forEach((panel, at) => panel.classList.toggle("wide", at === halves.length - 1 && at % 2 === 0));
+  setText($("#nothing"), `No focus sweep this night. ${night.note ?? ""}`);
+}
+
 function showAll() {
+  focuserPanels.show(night.focuser ?? null);
+  choosePanels();
   showSweep();
   showPairs();
   showHistory();
@@ -199,8 +213,8 @@ const live = startLive({
   anew: load,
   on: {
     exposures: (message) => {
-      // Only these summaries can change the page: focus or donut exposures, or summaries with a wavefront.
-      const ours = message.exposures.some((one) => one.products && (["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
+      // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
+      const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.headline.reason.startsWith("Focus sweep") || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
       if (ours) live.later();
     },
   },

@@ -1,0 +1,244 @@
+"""Advise a position of the focuser, from the sweeps and the ordinary exposures of a night.
+
+The night is followed exposure by exposure. A sweep establishes the best position. So does a move after which the stars
+are no wider than before it: comparing with the exposures just before the move keeps a slow change of the seeing out of
+the decision. After a move that widens the stars, the earlier position stays the best one for as long as they stay wide.
+"""
+
+import math
+import statistics
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from enum import StrEnum
+from itertools import pairwise
+
+from payloads.focus.learning import SHARP_RATIO, FocusModel
+from payloads.focus.night import NightFocus
+from payloads.focus.points import FocuserUnit, FocusPoint
+from payloads.focus.recognition import Sweep
+
+MIN_WRONG_MOVE_GROWTH, MIN_DISTANT_GROWTH = 1.25, 1.5
+"""Growth of the FWHM that is attributed to a move; the second applies after a pause, or in another field."""
+MAX_COMPARABLE_INTERVAL = timedelta(minutes=30)
+N_COMPARED = 3
+"""Number of exposures whose median FWHM is used. One faulty exposure does not change it."""
+MIN_HARMFUL_DEPTHS, MIN_WORTHWHILE_DEPTHS = 0.5, 0.3
+"""Distances from best focus, in depths of focus, that widen stars by 12 % and by 4 %."""
+N_RECENT, MIN_JUMP_TO_STEP = 10, 3.0
+"""If a focuser moves before most of its recent exposures, only a move this many times as large can be a wrong one."""
+
+
+class FocusAction(StrEnum):
+    """What to do with the focuser."""
+
+    STAY = "stay"
+    MOVE = "move"
+    SWEEP = "sweep"
+    """Best focus is not known, or the stars have widened for an unknown reason. A sweep would tell."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Advice:
+    """The advice after the newest exposure. Positions are in the focuser's unit.
+
+    Attributes
+    ----------
+    position, error
+        The best position that is known, and its uncertainty. Only a sweep gives an uncertainty.
+    growth
+        The newest FWHM relative to that in focus.
+    """
+
+    action: FocusAction
+    message: str
+    position: float | None = None
+    error: float | None = None
+    current_position: float | None = None
+    growth: float | None = None
+    is_after_wrong_move: bool = False
+
+
+@dataclass(frozen=True)
+class _Reference:
+    """A position that was in focus, with the conditions and the FWHM of that time. ``error`` comes from a sweep."""
+
+    point: FocusPoint
+    error: float | None = None
+
+
+@dataclass(frozen=True)
+class _Prediction:
+    position: float
+    error: float | None
+    reference: _Reference
+    is_extrapolated: bool
+
+
+@dataclass
+class _FilterHistory:
+    """The exposures of one filter that no wrong move has spoiled, and whether such a move is in effect now."""
+
+    accepted: list[FocusPoint] = field(default_factory=list)
+    is_wrong: bool = False
+
+    @property
+    def size(self) -> float:
+        return statistics.median(point.size or 0.0 for point in self.accepted[-N_COMPARED:])
+
+
+def _without_elongation(point: FocusPoint) -> FocusPoint:
+    """Return an ordinary exposure with the size that a gust of wind leaves as it is."""
+    return replace(point, fwhm=point.round_fwhm) if point.round_fwhm else point
+
+
+class _Follower:
+    """Follows a night, and keeps the newest good position of each filter."""
+
+    def __init__(self, night: NightFocus, model: FocusModel) -> None:
+        self._model = model
+        self._references: dict[str, _Reference] = {}
+        self.histories: dict[str, _FilterHistory] = {}
+        for point in night.points:
+            if (sweep := night.sweep_by_exposure.get(point.exposure_id)) is None:
+                self._add_exposure(_without_elongation(point))
+            elif point is sweep.points[-1]:
+                self._add_sweep(sweep)
+
+    def predict(self, physical_filter: str, temperature_c: float | None) -> _Prediction | None:
+        """Return best focus from the newest reference that can be converted to a filter; None without one."""
+        for reference in sorted(self._references.values(), key=lambda item: item.point.exposure_id, reverse=True):
+            known, slope = reference.point, self._model.slope
+            if (offset := self._model.find_offset(known.physical_filter, physical_filter)) is None:
+                continue
+            position, errors = known.position + offset[0], [offset[1]]
+            is_extrapolated = known.physical_filter != physical_filter
+            if slope is not None and temperature_c is not None and known.temperature_c is not None:
+                change_c = temperature_c - known.temperature_c
+                position, errors, is_extrapolated = (
+                    position + slope.value * change_c,
+                    [*errors, slope.error * change_c],
+                    True,
+                )
+            error = None if reference.error is None else math.hypot(reference.error, *errors)
+            return _Prediction(position, error, reference, is_extrapolated)
+        return None
+
+    def _add_sweep(self, sweep: Sweep) -> None:
+        if (best := sweep.best) is None:
+            return
+        point = replace(
+            sweep.points[-1],
+            position=best.best_focus_mm,
+            fwhm=sweep.best_size,
+            ring_diameter=None,
+            temperature_c=sweep.temperature_c,
+        )
+        self._references[point.physical_filter] = _Reference(point, best.total_error_mm)
+        self.histories[point.physical_filter] = _FilterHistory([point])
+
+    def _add_exposure(self, point: FocusPoint) -> None:
+        if point.size is None:
+            return
+        history = self.histories.setdefault(point.physical_filter, _FilterHistory())
+        expected = self.predict(point.physical_filter, point.temperature_c)
+        has_moved = not history.accepted or point.position != history.accepted[-1].position
+        history.is_wrong = has_moved and expected is not None and self._is_wrong(point, history, expected)
+        if history.is_wrong:
+            return
+        history.accepted.append(point)
+        is_new = has_moved or expected is None
+        if is_new and point.ring_diameter is None and (expected is None or self._replaces(point, expected)):
+            self._references[point.physical_filter] = _Reference(point)
+
+    def _is_near(self, point: FocusPoint, expected: _Prediction) -> bool:
+        return abs(point.position - expected.position) <= MIN_HARMFUL_DEPTHS * (self._model.depth or 0.0)
+
+    def _is_wrong(self, point: FocusPoint, history: _FilterHistory, expected: _Prediction) -> bool:
+        """Return whether the move to an exposure's position has widened the stars."""
+        if not history.accepted or self._is_near(point, expected):
+            return False
+        growth, last = (point.size or 0.0) / history.size, history.accepted[-1]
+        recent = history.accepted[-N_RECENT:]
+        steps = [abs(second.position - first.position) for first, second in pairwise(recent)]
+        if steps and abs(point.position - last.position) < MIN_JUMP_TO_STEP * statistics.median_low(steps):
+            return False
+        if history.is_wrong:
+            return growth >= SHARP_RATIO
+        is_comparable = point.follows(last, within=MAX_COMPARABLE_INTERVAL)
+        return growth >= (MIN_WRONG_MOVE_GROWTH if is_comparable else MIN_DISTANT_GROWTH)
+
+    def _replaces(self, point: FocusPoint, expected: _Prediction) -> bool:
+        """Return whether a harmless move shows best focus better than the prediction does."""
+        if expected.error is not None and self._is_near(point, expected):
+            return False
+        known = expected.reference.point
+        is_measured = expected.error is not None or known.physical_filter != point.physical_filter
+        is_sharp = (point.size or 0.0) <= SHARP_RATIO * (known.size or 0.0)
+        return is_sharp or not (is_measured and expected.is_extrapolated)
+
+
+def advise(
+    night: NightFocus,
+    model: FocusModel,
+    unit: FocuserUnit,
+    *,
+    physical_filter: str | None = None,
+    temperature_c: float | None = None,
+) -> Advice:
+    """Return the advice for the next exposure; by default for the filter and the temperature of the newest one."""
+    if not night.points:
+        return Advice(action=FocusAction.SWEEP, message="No exposure of this night has a position of the focuser.")
+    newest, follower = _without_elongation(night.points[-1]), _Follower(night, model)
+    physical_filter = newest.physical_filter if physical_filter is None else physical_filter
+    temperature_c = newest.temperature_c if temperature_c is None else temperature_c
+    unknown = Advice(action=FocusAction.SWEEP, message="", current_position=newest.position)
+    is_same_filter = physical_filter == newest.physical_filter
+    sweep = night.sweep_by_exposure.get(newest.exposure_id)
+    if sweep is not None and sweep.best is None and is_same_filter:
+        return replace(unknown, message=f"The sweep has no best focus yet. Extend it to {sweep.open_side} positions.")
+    if (expected := follower.predict(physical_filter, temperature_c)) is None:
+        in_filter = f" in {physical_filter}" if physical_filter else ""
+        return replace(unknown, message=f"No exposure{in_filter} is known to be in focus. Run a focus sweep.")
+    history = follower.histories.get(physical_filter, _FilterHistory())
+    is_measured = is_same_filter and sweep is None and newest.size is not None
+    is_wrong, good_size = history.is_wrong and is_measured, expected.reference.point.size
+    growth = (newest.size or 0.0) / (history.size if is_wrong else good_size or 1.0) if is_measured else None
+    advice = replace(
+        unknown, position=expected.position, error=expected.error, growth=growth, is_after_wrong_move=is_wrong
+    )
+    basis = _describe_basis(expected, physical_filter, temperature_c, model, unit)
+    tolerance = max(MIN_WORTHWHILE_DEPTHS * (model.depth or 0.0), expected.error or 0.0, unit.resolution / 2)
+    if is_wrong or abs(newest.position - expected.position) > tolerance:
+        return replace(
+            advice, action=FocusAction.MOVE, message=f"Set the focuser to {unit.format(expected.position)}. {basis}"
+        )
+    recent_sizes = [point.size or 0.0 for point in history.accepted[-2:]]
+    if is_measured and (newest.ring_diameter or min(recent_sizes) >= MIN_WRONG_MOVE_GROWTH * (good_size or math.inf)):
+        message = (
+            f"The FWHM has grown by {100 * ((growth or 1.0) - 1.0):.0f} %, from seeing or focus. Run a focus sweep."
+        )
+        return replace(advice, message=message)
+    return replace(
+        advice, action=FocusAction.STAY, message=f"Leave the focuser at {unit.format(newest.position)}. {basis}"
+    )
+
+
+def _describe_basis(
+    expected: _Prediction, physical_filter: str, temperature_c: float | None, model: FocusModel, unit: FocuserUnit
+) -> str:
+    """Return the sentences that say what a position rests on."""
+    known = expected.reference.point
+    when = f" at {known.begin:%H:%M} UTC" if known.begin else ""
+    position = unit.format(known.position, expected.reference.error)
+    sentences = [
+        f"The sweep{when} gave {position}."
+        if expected.reference.error is not None
+        else f"No position is known to be better than {position}, which was used{when}."
+    ]
+    if model.slope and temperature_c is not None and known.temperature_c is not None:
+        change_c = round(temperature_c - known.temperature_c, 1)
+        if change_c:
+            sentences.append(f"It is now {abs(change_c)} °C {'warmer' if change_c > 0 else 'colder'}.")
+    if known.physical_filter != physical_filter:
+        sentences.append(f"The offset from {known.physical_filter or 'no filter'} is included.")
+    return " ".join(sentences)

@@ -1,0 +1,34 @@
+"""The focuser's positions during one night, divided into sweeps and ordinary exposures."""
+
+from collections.abc import Sequence
+from functools import cached_property
+
+from payloads.focus.points import FocusPoint
+from payloads.focus.recognition import Sweep, find_sweeps
+
+
+class NightFocus:
+    """The exposures of one night that have a position of the focuser, oldest first."""
+
+    def __init__(self, points: Sequence[FocusPoint]) -> None:
+        self.points = points
+
+    @cached_property
+    def sweeps(self) -> list[Sweep]:
+        """The sweeps, oldest first."""
+        return find_sweeps(self.points)
+
+    @cached_property
+    def sweep_by_exposure(self) -> dict[int, Sweep]:
+        """The sweep of each exposure that belongs to one."""
+        return {point.exposure_id: sweep for sweep in self.sweeps for point in sweep.points}
+
+    @cached_property
+    def ordinary_points(self) -> list[FocusPoint]:
+        """The exposures outside the sweeps."""
+        return [point for point in self.points if point.exposure_id not in self.sweep_by_exposure]
+
+    def ends_with(self, exposure_id: int) -> bool:
+        """Return whether an exposure is the newest one, and an ordinary one."""
+        is_newest = bool(self.points) and self.points[-1].exposure_id == exposure_id
+        return is_newest and exposure_id not in self.sweep_by_exposure

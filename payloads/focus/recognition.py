@@ -1,0 +1,248 @@
+"""Recognise focus sweeps among ordinary exposures, and find their best focus.
+
+A sweep is a quick series of exposures of one field in one filter, between which the focuser moves, and in which the size
+of the stars follows these moves. Other reasons for moving a focuser fail one of these conditions:
+
+* A refocus, or a wrong move and its correction, has fewer than three different positions.
+* A filter offset comes with a change of the filter.
+* Temperature compensation leaves the size of the stars as it is, and its moves follow the temperature.
+"""
+
+import statistics
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import cached_property, lru_cache
+from itertools import groupby, pairwise
+
+from payloads.focus.points import FocusPoint
+from payloads.focus.sweep import MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
+from rapid.errors import PayloadError
+
+MAX_INTERVAL, MAX_LABELLED_INTERVAL = timedelta(minutes=5), timedelta(minutes=30)
+"""Maximum time between the starts of two exposures of a sweep, without and with a label."""
+MAX_EXPOSURE_TIME_RATIO = 2.0
+"""Focusing takes exposures of one length, which usually differs from that of the science exposures around it."""
+MAX_EXPOSURES_PER_POSITION, MAX_POSITIONS = 3, 60
+"""Autofocus programs average up to three exposures at a position. With more, the observer has stayed there."""
+MAX_STEP_RANGE, MAX_NEXT_STEP_RATIO = 10.0, 3.5
+"""Maximum ratio of the largest step of a sweep to its smallest, and, to separate it from other moves, of adjacent steps."""
+MIN_JUMP_RATIO = 1.9
+"""Minimum size of the move to the start of a sweep, or back from its end, in units of the adjacent step."""
+MIN_STEP_EFFECT = 1.15
+"""Ratio of two star sizes that the seeing seldom causes between successive exposures."""
+MIN_SIZE_RANGE, UNAMBIGUOUS_SIZE_RANGE = 1.4, 2.0
+"""Ratio of the largest to the smallest stars that a sweep needs, and that no change of the seeing within it explains."""
+MIN_GENTLE_POSITIONS = 5
+"""Number of positions from which a well-fitting curve proves a sweep even if its single steps have little effect."""
+MAX_GENTLE_SCATTER = 0.07
+"""Maximum fractional scatter about such a curve."""
+MIN_COMPENSATION_CORRELATION = 0.95
+"""Correlation of the position with the temperature from which the moves are attributed to temperature compensation."""
+
+Stop = Sequence[FocusPoint]
+"""Successive exposures at one position."""
+
+
+@dataclass(frozen=True)
+class Sweep:
+    """The exposures of a focus sweep, oldest first."""
+
+    points: tuple[FocusPoint, ...]
+
+    @cached_property
+    def fitted_points(self) -> tuple[FocusPoint, ...]:
+        """The points of the curve. Diameters of rings are less comparable, and count only if FWHMs do not suffice."""
+        with_fwhm = tuple(point for point in self.points if point.fwhm)
+        fit = _fit(with_fwhm)
+        return with_fwhm if fit and fit.is_bracketed else tuple(point for point in self.points if point.size)
+
+    @property
+    def fit(self) -> FocusFit | None:
+        """The curve through the points, in the focuser's unit; None if they show no minimum."""
+        return _fit(self.fitted_points)
+
+    @property
+    def best(self) -> FocusFit | None:
+        """The curve, if its minimum is bracketed. Only then is its best focus advised."""
+        return self.fit if self.fit and self.fit.is_bracketed else None
+
+    @property
+    def best_size(self) -> float | None:
+        """The size of stars at best focus. The curve's own minimum is poorly constrained by a coarse sweep."""
+        smallest = min((point.size for point in self.points if point.size), default=None)
+        fitted = self.best and self.best.best_fwhm_arcsec
+        return smallest and min(max(fitted or 0.0, smallest / MIN_STEP_EFFECT), smallest * MIN_STEP_EFFECT)
+
+    @property
+    def temperature_c(self) -> float | None:
+        """The median temperature."""
+        temperatures = [point.temperature_c for point in self.points if point.temperature_c is not None]
+        return statistics.median(temperatures) if temperatures else None
+
+    @property
+    def open_side(self) -> str:
+        """Where a sweep without a best focus must be extended: to ``higher``, ``lower`` or ``more distant`` positions."""
+        measured = sorted((point.position, point.size) for point in self.points if point.size)
+        if len(measured) < 2 or _ratio(measured[0][1], measured[-1][1]) < MIN_STEP_EFFECT:
+            return "more distant"
+        return "higher" if measured[-1][1] < measured[0][1] else "lower"
+
+
+@lru_cache(maxsize=256)  # Every later verdict of the night finds the same sweeps again.
+def _fit(points: tuple[FocusPoint, ...]) -> FocusFit | None:
+    try:
+        return fit_focus_sweep([point.position for point in points], [point.size or 0.0 for point in points])
+    except PayloadError:
+        return None
+
+
+def find_sweeps(points: Sequence[FocusPoint]) -> list[Sweep]:
+    """Return the sweeps among the exposures of one night. Both are oldest first."""
+    sweeps = []
+    for series in _split_into_series(points):
+        if series[0].is_labelled:
+            sweeps.append(Sweep(tuple(series)))
+            continue
+        stops = [list(stop) for _, stop in groupby(series, key=lambda point: point.position)]
+        sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain)]
+    return sweeps
+
+
+def _find_in_chain(stops: Sequence[Stop]) -> list[Sweep]:
+    """Return the sweeps in a run of short stops.
+
+    A pass in one direction that brackets best focus is a sweep of its own, so that later corrections do not join its fit.
+    """
+    moves, start = _list_moves(stops), 0
+    for _, same_direction in groupby(moves, key=lambda move: move > 0):
+        end = start + len(list(same_direction))
+        sweeps = _find_by_step_size(stops[start : end + 1])
+        if any(sweep.best for sweep in sweeps):
+            return [*_find_by_step_size(stops[:start]), *sweeps, *_find_in_chain(stops[end + 1 :])]
+        start = end
+    return _find_by_step_size(stops)
+
+
+def _find_by_step_size(stops: Sequence[Stop]) -> list[Sweep]:
+    whole = _trim_jumps(stops)
+    steps = [abs(move) for move in _list_moves(whole)]
+    if len(steps) < MIN_SWEEP_POINTS - 1:
+        return []
+    if max(steps) <= MAX_STEP_RANGE * min(steps) and _is_sweep(whole):
+        return [_make_sweep(whole)]
+    return [_make_sweep(part) for part in _split_by_step_size(stops) if _is_sweep(part)]
+
+
+def _split_into_series(points: Sequence[FocusPoint]) -> list[list[FocusPoint]]:
+    series: list[list[FocusPoint]] = []
+    for point in points:
+        if not series or not _continues(series[-1][-1], point):
+            series.append([])
+        series[-1].append(point)
+    return series
+
+
+def _continues(earlier: FocusPoint, point: FocusPoint) -> bool:
+    if (point.physical_filter, point.is_labelled) != (earlier.physical_filter, earlier.is_labelled):
+        return False
+    if point.is_labelled:
+        return point.follows(earlier, within=MAX_LABELLED_INTERVAL)
+    time_ratio = _ratio(point.exposure_time_s or 1.0, earlier.exposure_time_s or 1.0)
+    return time_ratio <= MAX_EXPOSURE_TIME_RATIO and point.follows(earlier, within=MAX_INTERVAL)
+
+
+def _find_chains(stops: Sequence[Stop]) -> Iterator[Sequence[Stop]]:
+    """Yield the runs of short stops. A long stop after them may begin with the last exposures of a sweep."""
+    chain: list[Stop] = []
+    for stop in stops:
+        if len(stop) <= MAX_EXPOSURES_PER_POSITION:
+            chain.append(stop)
+        elif chain:
+            yield [*chain, stop]
+            chain = []
+    if chain:
+        yield chain
+
+
+def _list_moves(stops: Sequence[Stop]) -> list[float]:
+    return [second[0].position - first[0].position for first, second in pairwise(stops)]
+
+
+def _ratio(first: float, second: float) -> float:
+    return max(first, second) / min(first, second)
+
+
+def _trim_jumps(stops: Sequence[Stop]) -> Sequence[Stop]:
+    """Return the stops without the position from which the focuser jumped to the start, and the one it returned to."""
+    moves = _list_moves(stops)
+    if len(moves) < 2:
+        return stops
+    starts_with_jump, ends_with_jump = (
+        jump * step < 0 and abs(jump) >= MIN_JUMP_RATIO * abs(step) for jump, step in (moves[:2], moves[:-3:-1])
+    )
+    return stops[starts_with_jump : len(stops) - ends_with_jump]
+
+
+def _split_by_step_size(stops: Sequence[Stop]) -> Iterator[Sequence[Stop]]:
+    """Yield the runs of similar steps, which separates a sweep from the temperature compensation around it."""
+    steps = [abs(move) for move in _list_moves(stops)]
+    breaks = [index + 1 for index, pair in enumerate(pairwise(steps)) if _ratio(*pair) > MAX_NEXT_STEP_RATIO]
+    for start, end in pairwise([0, *breaks, len(steps)]):
+        yield _trim_jumps(stops[start : end + 1])
+
+
+def _make_sweep(stops: Sequence[Stop]) -> Sweep:
+    """Return the sweep of some stops. Additional exposures at its last position are ordinary ones."""
+    n_per_position = statistics.median_low(len(stop) for stop in stops[:-1])
+    return Sweep((*(point for stop in stops[:-1] for point in stop), *stops[-1][:n_per_position]))
+
+
+def _measure_size(stop: Stop) -> float | None:
+    sizes = [point.size for point in stop[:MAX_EXPOSURES_PER_POSITION] if point.size]
+    return statistics.median(sizes) if sizes else None
+
+
+def _is_sweep(stops: Sequence[Stop]) -> bool:
+    measured = [(stop[0].position, size) for stop in stops if (size := _measure_size(stop))]
+    if len(stops) > MAX_POSITIONS or len(measured) < 2 or not _has_enough_positions(stops):
+        return False
+    sizes = [size for _, size in sorted(measured)]
+    size_range = max(sizes) / min(sizes)
+    if size_range < MIN_SIZE_RANGE or not _has_one_minimum(sizes):
+        return False
+    if size_range < UNAMBIGUOUS_SIZE_RANGE and _follows_temperature(stops):
+        return False
+    effects = [_ratio(first, second) >= MIN_STEP_EFFECT for (_, first), (_, second) in pairwise(measured)]
+    if 2 * sum(effects) > len(effects) or (size_range >= UNAMBIGUOUS_SIZE_RANGE and _is_monotonic(sizes)):
+        return True
+    best = _make_sweep(stops).best if len(measured) >= MIN_GENTLE_POSITIONS else None
+    is_rising_on_both_sides = min(sizes[0], sizes[-1]) >= MIN_STEP_EFFECT * min(sizes)
+    return best is not None and is_rising_on_both_sides and (best.fractional_scatter or 0.0) <= MAX_GENTLE_SCATTER
+
+
+def _has_enough_positions(stops: Sequence[Stop]) -> bool:
+    """Return whether the focuser has made two steps in one direction, or has visited four clearly different positions."""
+    moves, positions = _list_moves(stops), sorted(stop[0].position for stop in stops)
+    min_distance = (positions[-1] - positions[0]) / MAX_STEP_RANGE
+    n_different = 1 + sum(second - first >= min_distance for first, second in pairwise(positions))
+    return n_different > MIN_SWEEP_POINTS or any(first * second > 0 for first, second in pairwise(moves))
+
+
+def _is_monotonic(sizes: list[float]) -> bool:
+    return len(sizes) > MIN_SWEEP_POINTS and sizes in (sorted(sizes), sorted(sizes, reverse=True))
+
+
+def _has_one_minimum(sizes: Sequence[float]) -> bool:
+    """Return whether sizes, in order of position, fall and then rise. Every sixth step may be disturbed."""
+    lowest = sizes.index(min(sizes))
+    outwards = [*pairwise(sizes[lowest::-1]), *pairwise(sizes[lowest:])]
+    return sum(inner >= MIN_STEP_EFFECT * outer for inner, outer in outwards) <= len(sizes) // 6
+
+
+def _follows_temperature(stops: Sequence[Stop]) -> bool:
+    pairs = [(stop[0].position, value) for stop in stops if (value := stop[0].temperature_c) is not None]
+    if len(pairs) < len(stops) or len({temperature for _, temperature in pairs}) < len(stops):
+        return False
+    correlation = statistics.correlation([position for position, _ in pairs], [value for _, value in pairs])
+    return abs(correlation) >= MIN_COMPENSATION_CORRELATION

@@ -1,0 +1,52 @@
+"""Read what the features of exposures tell about the focus, in the form that `payloads.focus` uses."""
+
+from collections.abc import Sequence
+
+from payloads.focus.points import FocuserUnit, FocusPoint
+from payloads.verdict.features.models import ExposureSetup, Features
+from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
+from rapid.definitions.exposure.models import ImageType
+
+
+def read_focuser_unit(setup: ExposureSetup) -> FocuserUnit:
+    """Return the unit of an exposure's focuser."""
+    return FocuserUnit(setup.focuser_unit[0]) if setup.focuser_unit else FocuserUnit()
+
+
+def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None = None) -> list[FocusPoint]:
+    """Return the points of the exposures that have a position of the focuser, without donuts and deliberate defocus.
+
+    Parameters
+    ----------
+    records
+        Oldest first.
+    setup
+        It gives the focuser's unit to records that have none; by default that of the last record.
+    """
+    points: list[FocusPoint] = []
+    previous: ExposureSetup | None = None
+    field = 0
+    for record in records:
+        own = record.setup
+        if own.focus_position_mm is None or own.is_deliberately_defocused or own.image_type == ImageType.CWFS:
+            continue
+        field += previous is not None and not own.has_same_pointing(previous)
+        previous, psf = own, None if has_trails(record) or has_doubles(record) else record.psf
+        _, unit_mm = own.focuser_unit or (setup or records[-1].setup).focuser_unit or ("mm", 1.0)
+        points.append(
+            FocusPoint(
+                exposure_id=record.exposure_id,
+                position=round(own.focus_position_mm / unit_mm, 6),
+                fwhm=psf.fwhm_arcsec.value if psf else None,
+                round_fwhm=psf.budget.undiagnosed_fwhm if psf and psf.budget and psf.budget.motion else None,
+                ring_diameter=record.sources.ring_diameter_arcsec if record.sources and has_rings(record) else None,
+                begin=own.begin,
+                exposure_time_s=own.exposure_time_s,
+                temperature_c=own.temperature_c,
+                physical_filter=own.physical_filter,
+                readout_mode=own.readout_mode,
+                field=field,
+                is_labelled=own.image_type == ImageType.FOCUS,
+            )
+        )
+    return points

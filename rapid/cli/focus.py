@@ -1,0 +1,61 @@
+"""`rapid focus`: advise the position of the focuser."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores
+
+if TYPE_CHECKING:
+    from rapid.stores.results.focus import FocusAdvice, LearnedTerm
+
+
+def focus(
+    physical_filter: Annotated[
+        str | None, typer.Option("--filter", help="Filter of the next exposure; by default that of the newest one.")
+    ] = None,
+    temperature: Annotated[
+        float | None,
+        typer.Option(metavar="CELSIUS", help="Present temperature; by default that of the newest exposure."),
+    ] = None,
+    as_json: AsJson = False,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+) -> None:
+    """Advise where to set the focuser, in its own unit. This command moves nothing.
+
+    Example: rapid focus --filter R --json
+    """
+    from rapid.stores.results.focus import FocusStore
+
+    if temperature is not None and not -100.0 <= temperature <= 100.0:
+        raise typer.BadParameter("give degrees Celsius, from -100 to 100", param_hint="--temperature")
+    with Stores(camera, data=data) as stores:
+        store = FocusStore(stores.results, stores.camera)
+        advice = store.advise(physical_filter=physical_filter, temperature_c=temperature)
+    if as_json:
+        print_json(advice)
+    else:
+        print("\n".join(map(one_line, _format_lines(advice))))
+
+
+def _format_lines(advice: "FocusAdvice") -> Iterator[str]:
+    yield advice.message
+    if advice.exposure_id is not None:
+        when = f" on {advice.begin:%Y-%m-%d at %H:%M} UTC" if advice.begin else ""
+        name = advice.file_name or advice.exposure_id
+        yield f"Newest exposure: {name}{when}, with the focuser at {advice.current_position} {advice.unit}."
+    if advice.temperature_slope:
+        yield f"Temperature slope: {_format_term(advice.temperature_slope, f'{advice.unit} per °C')}."
+    for name, offset in advice.filter_offsets.items():
+        filters = f"{name or 'no filter'} from {advice.reference_filter or 'no filter'}"
+        yield f"Offset of {filters}: {_format_term(offset, advice.unit)}."
+
+
+def _format_term(term: "LearnedTerm", unit: str) -> str:
+    basis = "sweeps" if term.source == "sweeps" else "positions with sharp exposures"
+    return f"{term.value:+g} ± {term.error:g} {unit}, from {term.n_positions} {basis}"

@@ -1,0 +1,195 @@
+"""Sweeps are recognised without a label, and ordinary exposures give the position to return to."""
+
+import math
+
+import numpy as np
+import pytest
+
+from payloads.focus.advice import advise
+from payloads.focus.learning import learn_focus_model
+from payloads.focus.night import NightFocus
+from payloads.focus.points import FocuserUnit
+from payloads.focus.sweep import fit_focus_sweep
+from payloads.verdict.focus_points import read_focus_points
+from payloads.verdict.judge import judge_records
+from tests.support.features import judge_last, make_features
+
+BEST, DEPTH, SEEING, SLOPE = 5000, 100.0, 2.5, -40.0
+OFFSETS = {"R": 0, "B": 150}
+
+
+class Telescope:
+    """A telescope whose best focus follows the temperature and the filter, with 3 % of noise in the seeing."""
+
+    def __init__(self, seed=0):
+        self.records, self.rng = [], np.random.default_rng(seed)
+        self.temperature_c, self.filter, self.seeing = 10.0, "R", SEEING
+
+    @property
+    def best(self):
+        return round(BEST + SLOPE * (self.temperature_c - 10.0) + OFFSETS[self.filter])
+
+    def expose(self, *positions, **setup):
+        for position in positions:
+            seeing = self.seeing * self.rng.normal(1.0, 0.03)
+            focuser = {"focus_position_mm": position / 1000, "focuser_unit": ("steps", 1e-3)}
+            conditions = {"temperature_c": self.temperature_c, "physical_filter": self.filter}
+            fwhm = math.hypot(seeing, SEEING * (position - self.best) / DEPTH)
+            self.records.append(make_features(len(self.records), fwhm=fwhm, setup=focuser | conditions | setup))
+        return self
+
+    def sweep(self, offsets=(-230, -150, -70, 10, 90, 170, 250)):
+        return self.expose(*(self.best + offset for offset in offsets))
+
+    def compensate(self, n):
+        for _ in range(n):
+            self.temperature_c = round(self.temperature_c - 0.1, 1)
+            self.expose(self.best)
+        return self
+
+    @property
+    def night(self):
+        return NightFocus(read_focus_points(self.records))
+
+    @property
+    def model(self):
+        return learn_focus_model([self.night])
+
+    def advise(self, **conditions):
+        return advise(self.night, self.model, FocuserUnit("steps"), **conditions)
+
+    def list_sweeps(self):
+        return [(sweep.points[0].exposure_id % 1000 - 1, len(sweep.points)) for sweep in self.night.sweeps]
+
+
+def test_a_sweep_is_found_between_ordinary_exposures():
+    assert Telescope().expose(*[BEST] * 5).sweep().expose(*[BEST] * 5).list_sweeps() == [(5, 7)]
+
+
+def test_a_sweep_is_separated_from_temperature_compensation():
+    assert Telescope().compensate(8).sweep().compensate(8).list_sweeps() == [(8, 7)]
+
+
+@pytest.mark.parametrize(
+    "offsets",
+    [
+        pytest.param([-200, -200, -100, -100, 0, 0, 100, 100, 200, 200], id="two exposures at each position"),
+        pytest.param([300, 200, 100, 0, -100, -200], id="inwards"),
+        pytest.param([-100, -75, -50, -25, 0, 25, 50, 75, 100], id="small steps"),
+        pytest.param([-300, -100, 200, 50, -20], id="by hand"),
+    ],
+)
+def test_any_kind_of_sweep_gives_the_best_focus(offsets):
+    (sweep,) = Telescope().sweep(offsets).night.sweeps
+    assert abs(sweep.best.best_focus_mm - BEST) < 2 * sweep.best.total_error_mm < DEPTH / 2
+
+
+def test_an_exposure_after_a_sweep_is_an_ordinary_one():
+    telescope = Telescope().sweep().expose(BEST + 250)
+    assert telescope.list_sweeps() == [(0, 7)]
+    verdict = judge_last(telescope.records)
+    assert (verdict.main_cause, verdict.is_in_sweep) == ("focus", False)
+    assert int(verdict.advice.split()[-2]) == pytest.approx(BEST, abs=10)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_temperature_compensation_is_no_sweep_and_is_not_blamed_for_the_seeing(seed):
+    telescope = Telescope(seed).compensate(seed * 3 + 1)
+    for telescope.seeing in (3.0, 3.7, 4.6, 4.6):
+        telescope.compensate(1)
+    assert telescope.list_sweeps() == []
+    assert "focuser" not in judge_last(telescope.records).text
+
+
+def test_filter_offsets_and_a_refocus_are_no_sweep():
+    telescope = Telescope()
+    for telescope.filter in "RBRBRB":
+        telescope.expose(telescope.best)
+    assert telescope.list_sweeps() == []
+    assert Telescope().expose(BEST + 200, BEST + 200, BEST, BEST).list_sweeps() == []
+    assert Telescope().expose(BEST, BEST + 300, BEST + 10).list_sweeps() == []
+
+
+def test_a_sweep_keeps_the_grades_but_advises_only_when_the_minimum_is_bracketed():
+    telescope = Telescope().expose(*[BEST] * 4).sweep((-400, -300, -200, -100, 0, 100, 200))
+    verdicts = list(judge_records(telescope.records))[4:]
+    assert [verdict.is_in_sweep for verdict in verdicts] == [False, False, *[True] * 5]
+    assert {verdict.advice for verdict in verdicts[2:5]} == {"If the sweep has ended, extend it to higher positions."}
+    assert int(verdicts[-1].advice.split()[-2]) == pytest.approx(BEST, abs=10)
+    in_hindsight = list(judge_records(telescope.records, with_hindsight=True))[4:]
+    assert [verdict.judgement for verdict in in_hindsight] == ["bad", "bad", "bad", "usable", "good", "usable", "bad"]
+    assert all(verdict.is_in_sweep for verdict in in_hindsight)
+    assert [bool(verdict.advice) for verdict in in_hindsight] == [*[False] * 6, True]
+
+
+def test_a_sweep_does_not_hide_another_fault():
+    records = Telescope().expose(*[BEST] * 4).sweep((-200, -100, 0)).records
+    records[-1] = make_features(6, dimming=2.0, setup=records[-1].setup.model_dump())
+    verdict = judge_last(records)
+    assert (verdict.is_in_sweep, verdict.judgement, verdict.main_cause) == (True, "bad", "clouds")
+
+
+@pytest.mark.parametrize("n", [3, 4, 5, 7])
+def test_the_reported_error_covers_the_truth_even_if_the_seeing_scatters_more_than_assumed(n):
+    rng, z = np.random.default_rng(n), np.linspace(-2.0, 2.4, n)
+    fits = [fit_focus_sweep(z, np.hypot(1.0, z) * rng.normal(1.0, 0.07, n)) for _ in range(30)]
+    assert np.mean([abs(fit.best_focus_mm) < 2 * fit.total_error_mm for fit in fits]) >= 0.95
+
+
+def test_a_wrong_move_is_blamed_for_as_long_as_it_lasts():
+    telescope = Telescope().expose(*[BEST] * 4, *[BEST + 120] * 14, BEST)
+    verdicts = list(judge_records(telescope.records))
+    assert {verdict.advice for verdict in verdicts[4:-1]} == {"Return the focuser to 5000 steps."}
+    assert (verdicts[-1].advice, telescope.advise().action) == ("", "stay")
+
+
+def test_a_wrong_move_is_found_during_temperature_compensation():
+    telescope = Telescope().compensate(8)
+    good = telescope.best
+    advice = telescope.expose(good + 150, good + 154, good + 158).advise()
+    assert (advice.action, advice.position) == ("move", pytest.approx(good, abs=5))
+
+
+def test_a_good_move_is_not_blamed_when_the_seeing_worsens_later():
+    telescope = Telescope().expose(*[BEST + 60] * 4, *[BEST] * 4)
+    telescope.seeing = 4.5
+    advice = telescope.expose(BEST, BEST).advise()
+    assert (advice.action, advice.position) == ("sweep", BEST)
+    assert "focuser" not in judge_last(telescope.records).text
+
+
+def test_three_sweeps_give_the_temperature_slope_and_another_filter_its_offset():
+    telescope, slopes = Telescope(), []
+    for telescope.temperature_c in (10.0, 7.0, 4.0):
+        slopes.append(telescope.sweep().expose(telescope.best).model.slope)
+    assert slopes[:2] == [None, None]
+    assert abs(slopes[2].value - SLOPE) < 2 * slopes[2].error < 10
+    assert telescope.advise(physical_filter="B").position is None
+    telescope.filter = "B"
+    assert telescope.sweep().model.offsets["B"].value == pytest.approx(OFFSETS["B"], abs=15)
+    old_position, telescope.filter, telescope.temperature_c = telescope.best - OFFSETS["B"], "R", 1.0
+    advice = telescope.expose(old_position).advise()
+    assert (advice.action, advice.position) == ("move", pytest.approx(telescope.best, abs=20))
+    assert judge_last(telescope.records).advice == f"Set the focuser to {advice.position:.0f} steps."
+
+
+def test_sharp_exposures_give_the_slope_and_the_offset_without_any_sweep():
+    telescope = Telescope()
+    for telescope.temperature_c, telescope.filter in zip(np.linspace(10.0, 3.0, 8), "RBRBRBRB", strict=True):
+        telescope.expose(*[telescope.best + round(telescope.rng.normal(0, 8))] * 4)
+    model = telescope.model
+    assert (model.slope.value, model.slope.source) == (pytest.approx(SLOPE, abs=4), "exposures")
+    assert model.offsets["B"].value == pytest.approx(OFFSETS["B"], abs=20)
+
+
+def test_nothing_is_learned_from_a_focuser_that_stands_still():
+    telescope = Telescope()
+    for telescope.temperature_c, telescope.filter in zip(np.linspace(10.0, 8.0, 12), "RB" * 6, strict=True):
+        telescope.expose(BEST + 75)
+    assert (telescope.model.slope, telescope.model.offsets) == (None, {})
+
+
+def test_an_offset_is_not_learned_from_sweeps_at_different_temperatures():
+    telescope = Telescope().sweep()
+    telescope.temperature_c, telescope.filter = 5.0, "B"
+    assert (telescope.sweep().model.slope, telescope.model.offsets) == (None, {})
