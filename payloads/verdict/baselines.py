@@ -15,13 +15,15 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import cached_property
-from itertools import groupby, pairwise
+from itertools import chain, groupby, islice, pairwise
+from operator import sub
 from typing import NamedTuple
 
 from pydantic import Field
 
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord, Units
 from payloads.verdict.features.units import convert_features, find_factors
+from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.star_shapes import is_out_of_focus
 from rapid.definitions.camera.readout import Optics
 
@@ -161,11 +163,45 @@ class BaselineQuantity(Enum):
     STARLESS = QuantitySpec(_make_region_loss_reader(RegionKind.STARLESS), 0.0, 0.055, 0.015, 0.15)
 
 
+class _Digest(NamedTuple):
+    """What the baselines need of an exposure. ``values`` has the quantities by name; None where they must not be used."""
+
+    configuration: tuple[str, str]
+    units: Units
+    is_comparable: bool
+    has_doubtful_psf: bool
+    values: dict[str, float | None]
+
+
+_SPECS = {quantity.name: quantity.value for quantity in BaselineQuantity}
+
+
+@cache_by_identity
+def _digest(record: Features) -> _Digest:
+    is_defocused = is_out_of_focus(record)
+    return _Digest(
+        configuration=record.setup.configuration,
+        units=record.setup.units,
+        is_comparable=not (record.setup.is_defocused or record.has_wrong_filter),
+        has_doubtful_psf=record.has_doubtful_psf,
+        values={
+            name: None if spec.is_log_fwhm and is_defocused else spec.read(record) for name, spec in _SPECS.items()
+        },
+    )
+
+
+def _convert_records(records: Sequence[Features], units: Units) -> Sequence[Features]:
+    """Return the records in other units. Usually these are their own."""
+    return [record if _digest(record).units == units else convert_features(record, units) for record in records]
+
+
 class NightBaselines(StoredRecord):
     """The baselines of one night for one filter and readout mode, as stored for later nights.
 
     ``configuration`` is the pair of filter and readout mode. ``clear_dimming`` is the offset of the night's clearest
     exposures from the predicted zero point [mag]. ``ignored`` are the night's exposures that were left out.
+    ``dark_sky_e_s`` is the level for its ``band`` to which the sky's excess refers, and ``clock_epoch`` is that of its last
+    exposure. ``is_imported`` marks baselines that a user has copied from imported measurements.
     """
 
     day_obs: int
@@ -175,6 +211,10 @@ class NightBaselines(StoredRecord):
     faulty_amplifiers: tuple[str, ...] = ()
     units: Units | None = None
     ignored: tuple[int, ...] = ()
+    band: str | None = None
+    dark_sky_e_s: float | None = None
+    clock_epoch: int = 0
+    is_imported: bool = False
 
     def in_units(self, units: Units) -> "NightBaselines":
         """Return the baselines as they would have been learned with another pixel scale and gain."""
@@ -231,22 +271,33 @@ class ExposureHistory:
         )
 
     @cached_property
-    def comparable(self) -> list[tuple[tuple[str, str], Features]]:
-        """The exposures of this night that baselines are learned from, each with its filter and readout mode."""
-        return [(record.setup.configuration, record) for record in select_comparable(self.tonight, None)]
+    def comparable(self) -> list[_Digest]:
+        """The exposures of this night that baselines are learned from."""
+        return [digest for digest in map(_digest, self.tonight) if digest.is_comparable]
 
     @cached_property
     def configurations(self) -> set[tuple[str, str]]:
         """All pairs of a filter and a readout mode."""
-        return {configuration for configuration, _ in self.comparable} | {night.configuration for night in self.nights}
+        return {digest.configuration for digest in self.comparable} | {night.configuration for night in self.nights}
 
     def in_units(self, units: Units) -> "ExposureHistory":
         """Return the history as it would have been measured with another pixel scale and gain."""
         tonight, same_field, accepted = (
-            [convert_features(record, units) for record in records]
-            for records in (self.tonight, self.same_field, self.accepted)
+            _convert_records(records, units) for records in (self.tonight, self.same_field, self.accepted)
         )
-        return ExposureHistory(tonight, [night.in_units(units) for night in self.nights], same_field, accepted)
+        nights = [night if night.units == units else night.in_units(units) for night in self.nights]
+        return ExposureHistory(tonight, nights, same_field, accepted)
+
+    def summarise_tonight(self, name: str, configurations: frozenset[tuple[str, str]]) -> Baseline | None:
+        """Return the median and the scatter of a quantity in this night's exposures of some configurations."""
+        if (key := (name, configurations)) not in self._summaries:
+            digests = [digest for digest in self.comparable if digest.configuration in configurations]
+            self._summaries[key] = _summarise(name, digests)
+        return self._summaries[key]
+
+    @cached_property
+    def _summaries(self) -> dict[tuple[str, frozenset[tuple[str, str]]], Baseline | None]:
+        return {}
 
 
 def select_comparable(records: Iterable[Features], configuration: tuple[str, str] | None) -> list[Features]:
@@ -254,29 +305,35 @@ def select_comparable(records: Iterable[Features], configuration: tuple[str, str
     return [
         record
         for record in records
-        if configuration in {None, record.setup.configuration}
-        and not (record.setup.is_defocused or record.has_wrong_filter)
+        if (digest := _digest(record)).is_comparable
+        and (configuration is None or configuration == digest.configuration)
     ]
 
 
 def summarise_night(records: Sequence[Features], configuration: tuple[str, str]) -> NightBaselines:
     """Return the baselines of one configuration from the records of a night."""
-    comparable = select_comparable(records, configuration)
-    units = comparable[-1].setup.units if comparable else Units()
-    comparable = [convert_features(record, units) for record in comparable]
-    quantities = {
-        quantity.name: baseline for quantity in BaselineQuantity if (baseline := _summarise(quantity, comparable))
-    }
+    selected = select_comparable(records, configuration)
+    units = selected[-1].setup.units if selected else Units()
+    comparable = _convert_records(selected, units)
+    digests = list(map(_digest, comparable))
     photometry = (record.photometry for record in comparable)
+    dark_skies = (
+        record.background.dark_level_e / record.setup.exposure_time_s
+        for record in reversed(comparable)
+        if record.background and record.background.dark_level_e and record.setup.exposure_time_s
+    )
     return NightBaselines(
         day_obs=records[0].day_obs,
         configuration=configuration,
-        quantities=quantities,
+        quantities={name: baseline for name in _SPECS if (baseline := _summarise(name, digests))},
         clear_dimming=find_clear_level(
             [item.dimming_mag for item in photometry if item and item.system == CATALOGUE_SYSTEM]
         ),
         faulty_amplifiers=find_usually_faulty(records),
         units=units,
+        band=selected[-1].setup.band if selected else None,
+        dark_sky_e_s=next(dark_skies, None),
+        clock_epoch=records[-1].clock_epoch,
     )
 
 
@@ -326,7 +383,9 @@ def find_clear_level(dimming_mag: Sequence[Estimate], *, latest: Estimate | None
         ordered[0],
     )
     clear = [value for value in ordered if brightest <= value <= brightest + width]
-    return Baseline(value=statistics.median(clear), scatter=statistics.pstdev(clear), n=len(clear))
+    mean = statistics.fmean(clear)
+    scatter = math.dist(clear, [mean] * len(clear)) / math.sqrt(len(clear))
+    return Baseline(value=statistics.median(clear), scatter=scatter, n=len(clear))
 
 
 def _is_outweighed(series: Sequence[float], bright: float, width: float) -> bool:
@@ -371,9 +430,10 @@ def _combine_nights(
     quantity: BaselineQuantity, history: ExposureHistory, is_selected: Callable[[tuple[str, str]], bool]
 ) -> Baseline | None:
     """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
-    tonight = [record for configuration, record in history.comparable if is_selected(configuration)]
-    earlier = [night.quantities.get(quantity.name) for night in history.nights if is_selected(night.configuration)]
-    nights = list(filter(None, [*earlier, _summarise(quantity, tonight)]))[-N_RECENT_NIGHTS - 1 :]
+    name, selected = quantity.name, frozenset(filter(is_selected, history.configurations))
+    earlier = (night.quantities.get(name) for night in reversed(history.nights) if night.configuration in selected)
+    newest_first = filter(None, chain([history.summarise_tonight(name, selected)], earlier))
+    nights = list(islice(newest_first, N_RECENT_NIGHTS + 1))[::-1]
     samples = [night for night in nights for _ in range(min(night.n, MAX_NIGHT_WEIGHT))]
     if not samples:
         return None
@@ -384,8 +444,7 @@ def _combine_nights(
 
 def learn_tonight_baseline(quantity: BaselineQuantity, features: Features, history: ExposureHistory) -> Baseline | None:
     """Return the baseline from this night alone. For the night's first exposures, recent nights are used too."""
-    configuration = features.setup.configuration
-    tonight = _summarise(quantity, [record for other, record in history.comparable if other == configuration])
+    tonight = history.summarise_tonight(quantity.name, frozenset({features.setup.configuration}))
     if tonight is None or tonight.n < MIN_BASELINE_EXPOSURES:
         return learn_long_term_baseline(quantity, features, history)
     return _blend_with_prior(quantity.value, tonight, tonight.n, quantity.value.prior_scatter)
@@ -413,24 +472,25 @@ def _blend_with_prior(spec: QuantitySpec, measured: Baseline, n_effective: int, 
     return Baseline(value=min(measured.value, spec.maximum), scatter=max(scatter, spec.min_scatter), n=measured.n)
 
 
-def _summarise(quantity: BaselineQuantity, records: Sequence[Features]) -> Baseline | None:
+def _summarise(name: str, digests: Sequence[_Digest]) -> Baseline | None:
     """Return the median and the scatter of a quantity in one night; None without any value."""
-    spec = quantity.value
-    pairs = [
-        (value, record)
-        for record in records
-        if (value := spec.read(record)) is not None and not (spec.is_log_fwhm and is_out_of_focus(record))
-    ]
-    # Exposures with a doubtful PSF count only if a median can outvote a wrong one.
-    values = [value for value, record in pairs if len(pairs) >= MIN_BASELINE_EXPOSURES or not record.has_doubtful_psf]
+    spec = _SPECS[name]
+    values = [value for digest in digests if (value := digest.values[name]) is not None]
+    if len(values) < MIN_BASELINE_EXPOSURES:  # A doubtful PSF counts only if a median can outvote a wrong one.
+        certain = (digest.values[name] for digest in digests if not digest.has_doubtful_psf)
+        values = [value for value in certain if value is not None]
     if not values:
         return None
+    if not any(values) and not spec.is_log_fwhm:  # Most losses are zero all night.
+        return Baseline(value=0.0, scatter=0.0, n=len(values))
     if spec.is_log_fwhm:
         usual = _find_usual_log_fwhm(values)
-        values = [value for value in values if value <= usual + math.log(BAD_FWHM_RATIO)]
+        maximum = usual + math.log(BAD_FWHM_RATIO)
+        values = [value for value in values if value <= maximum]
         return Baseline(value=usual, scatter=_measure_scatter(values), n=len(values))
-    normal = [value for value in values if value <= spec.maximum]
-    values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
+    if max(values) > spec.maximum:
+        normal = [value for value in values if value <= spec.maximum]
+        values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
     return Baseline(value=statistics.median(values), scatter=_measure_scatter(values), n=len(values))
 
 
@@ -457,5 +517,5 @@ def _measure_scatter(values: Sequence[float]) -> float:
     if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
     median_value = statistics.median(values)
-    median_step = statistics.median(abs(second - first) for first, second in pairwise(values))
-    return MAD_TO_SIGMA * max(statistics.median(abs(value - median_value) for value in values), median_step)
+    median_step = statistics.median(map(abs, map(sub, values[1:], values)))
+    return MAD_TO_SIGMA * max(statistics.median([abs(value - median_value) for value in values]), median_step)

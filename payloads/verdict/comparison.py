@@ -146,7 +146,7 @@ class BaselineComparison:
 
     def select_earlier(self, records: Iterable[Features]) -> list[Features]:
         """Return the records from before this exposure. With hindsight, the history also has later ones."""
-        return [record for record in records if record.exposure_id < self.features.exposure_id]
+        return [record for record in records if record.position < self.features.position]
 
     @cached_property
     def undimmed_exposures(self) -> list[Features]:
@@ -178,8 +178,8 @@ class BaselineComparison:
         ]
 
     def find_best_lasting(self, values: Mapping[int, float]) -> float:
-        """Return the usual value of a quantity that faults raise, from its values by exposure id, oldest first."""
-        return find_best_lasting(values, self.features.exposure_id)
+        """Return the usual value of a quantity that faults raise, from its values by `Features.position`, oldest first."""
+        return find_best_lasting(values, self.features.position)
 
     @cached_property
     def expected_background(self) -> ExpectedBackground | None:
@@ -192,7 +192,7 @@ class BaselineComparison:
         """How much of the background has become darker while the rest has not become brighter. It needs no stars."""
         sky, change = self.features.background, self.background_structure_change
         others = {
-            record.exposure_id: record.background.structure
+            record.position: record.background.structure
             for record in self.identical_exposures
             if record.background and record.background.structure
         }
@@ -241,7 +241,7 @@ class BaselineComparison:
         """
         structure = self.features.background.structure if self.features.background else None
         others = {
-            record.exposure_id: (
+            record.position: (
                 record.background.structure,
                 (self.setup.exposure_time_s or 1.0) / (record.setup.exposure_time_s or 1.0),
             )

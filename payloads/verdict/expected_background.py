@@ -41,7 +41,7 @@ class ExpectedBackground(NamedTuple):
     variance_at_level: float
 
 
-def find_best_lasting(values: Mapping[int, float], exposure_id: int) -> float:
+def find_best_lasting(values: Mapping[int, float], position: int) -> float:
     """Return the usual value of a quantity that faults raise, however long they last.
 
     It is the lowest of four medians: of the whole series, of its start, of its end, and of the values before the exposure.
@@ -49,7 +49,7 @@ def find_best_lasting(values: Mapping[int, float], exposure_id: int) -> float:
     Parameters
     ----------
     values
-        The values by exposure id, oldest first.
+        The values by `Features.position`, oldest first.
 
     Examples
     --------
@@ -57,7 +57,7 @@ def find_best_lasting(values: Mapping[int, float], exposure_id: int) -> float:
     1.2
     """
     series = list(values.values())
-    starts = (0, bisect(list(values), exposure_id) - N_END_EXPOSURES, len(series) - N_END_EXPOSURES)
+    starts = (0, bisect(list(values), position) - N_END_EXPOSURES, len(series) - N_END_EXPOSURES)
     return min(map(statistics.median_high, (series, *(series[max(start, 0) :][:N_END_EXPOSURES] for start in starts))))
 
 
@@ -84,17 +84,17 @@ def predict_background(features: Features, others: Sequence[Features]) -> Expect
         if (prediction := predict_from_exposure(features, record)) is None:
             continue
         if features.setup.has_same_pointing(record.setup):
-            same_field[record.exposure_id] = prediction
+            same_field[record.position] = prediction
         elif RegionKind.GLOW not in features.regions:  # An extended target can raise the background by any factor.
             crowding = _find_growth(
                 *(item.sources.n_star_like if item.sources else None for item in (features, record))
             )
-            other_fields[record.exposure_id] = ExpectedBackground(
+            other_fields[record.position] = ExpectedBackground(
                 *(OTHER_FIELD_RATIO * crowding * value for value in prediction)
             )
     predictions = [
         [
-            find_best_lasting(dict(zip(series, column, strict=True)), features.exposure_id)
+            find_best_lasting(dict(zip(series, column, strict=True)), features.position)
             for column in zip(*series.values(), strict=True)
         ]
         for series in (same_field, other_fields)

@@ -14,6 +14,9 @@ from pydantic import BaseModel, ConfigDict, Field
 CATALOGUE_SYSTEM = 0
 """The value of `Photometry.system` for fluxes that were measured against the reference catalogue."""
 
+IDS_PER_EPOCH = 10**15
+"""A number above every exposure id."""
+
 DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 """Image types that are out of focus on purpose: focus sweeps and curvature wavefront sensing."""
 
@@ -338,6 +341,9 @@ class Features(StoredRecord):
     """The features of one exposure of the sky. A group that was not measured is None."""
 
     exposure_id: int = 0
+    clock_epoch: int = Field(
+        default=0, exclude_if=lambda epoch: not epoch, description="It grows whenever the camera's clock is set back."
+    )
     day_obs: int = 0
     setup: ExposureSetup
     electronics: Electronics
@@ -349,6 +355,11 @@ class Features(StoredRecord):
     background: Background | None = None
     regions: dict[RegionKind, Region] = {}
     telescope: TelescopeState | None = Field(default=None, exclude_if=lambda state: state is None)
+
+    @property
+    def position(self) -> int:
+        """A number by which exposures sort in the order of their arrival, also after the clock was set back."""
+        return self.clock_epoch * IDS_PER_EPOCH + self.exposure_id
 
     @property
     def has_wrong_filter(self) -> bool:

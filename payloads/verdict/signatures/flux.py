@@ -183,7 +183,7 @@ def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
     """Return whether most stars of the field are gone, beyond those that the expected and the excused losses hide."""
     features, sources = comparison.features, comparison.features.sources
     counts = {
-        record.exposure_id: -record.sources.n_star_like
+        record.position: -record.sources.n_star_like
         / record.electronics.n_results
         * min(record.background.noise_e / math.sqrt(expected.variance), 1.0)
         for record in comparison.identical_exposures

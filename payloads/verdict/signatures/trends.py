@@ -28,15 +28,15 @@ def find_focus_drift(comparison: BaselineComparison) -> Finding | None:
     if budget is None or budget.is_fitted or now is None:
         return None  # The fit of the optics measures the focus directly.
     sweeps = [
-        record.exposure_id
-        for record in comparison.select_earlier(comparison.history.tonight)
-        if record.setup.is_defocused
-    ] + [sweep.points[-1].exposure_id for sweep in comparison.focus.sweeps]
+        record.position for record in comparison.select_earlier(comparison.history.tonight) if record.setup.is_defocused
+    ]
+    epoch_start = comparison.features.position - comparison.features.exposure_id
+    sweeps += [epoch_start + sweep.points[-1].exposure_id for sweep in comparison.focus.sweeps]
     points = [
         (record.setup.begin, delivered, zenith)
         for record in (*comparison.select_earlier(comparison.comparable_exposures_tonight), comparison.features)
         if record.setup.begin is not None
-        and record.exposure_id > max(sweeps, default=-1)
+        and record.position > max(sweeps, default=-1)
         and (delivered := BaselineQuantity.LOG_REMAINDER.value.read(record)) is not None
         and (zenith := BaselineQuantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
     ]

@@ -65,6 +65,10 @@ def count_change(connection: sa.Connection, summary: ExposureSummary) -> None:
     """Count a change of a summary or its results."""
     # Always lock the summary's row before the night's, so that two writers cannot deadlock.
     for table, names in ((summary_change, SUMMARY_KEY_COLUMNS), (night_change, NIGHT_KEY_COLUMNS)):
-        keys = {name: getattr(summary, name) for name in names}
-        statement: Any = insert_for(connection.dialect)(table).values(**keys, n=1)
-        connection.execute(statement.on_conflict_do_update(index_elements=list(keys), set_={"n": table.c.n + 1}))
+        increment_counter(connection, table, {name: getattr(summary, name) for name in names})
+
+
+def increment_counter(connection: sa.Connection, table: Table, keys: dict[str, Any]) -> None:
+    """Add one to a counter of changes."""
+    statement: Any = insert_for(connection.dialect)(table).values(**keys, n=1)
+    connection.execute(statement.on_conflict_do_update(index_elements=list(keys), set_={"n": table.c.n + 1}))

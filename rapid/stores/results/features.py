@@ -7,100 +7,140 @@ not grow with the length of a night or with the age of the installation.
 """
 
 import math
-from bisect import bisect
+from bisect import bisect_left
 from collections.abc import Collection, Iterable, Sequence
+from functools import lru_cache
+from operator import attrgetter
 from typing import Any
 
 import sqlalchemy as sa
 import structlog
 from pydantic import ValidationError
-from sqlalchemy import JSON, BigInteger, Column, Float, Index, Integer, String, Table
 
-from payloads.verdict.baselines import ExposureHistory, NightBaselines, summarise_night
+from payloads.verdict.baselines import BaselineQuantity, ExposureHistory, NightBaselines, summarise_night
+from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
 from payloads.verdict.expected_background import N_END_EXPOSURES
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features, Units
-from rapid.stores.results.models import ExposureSummary
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
+from payloads.verdict.requirements import Requirements
+from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
+from rapid.stores.results.deepest_exposures import DeepestExposures
+from rapid.stores.results.feature_listing import FeatureListing, NightListing
+from rapid.stores.results.feature_schema import (
+    CLOCK_EPOCH,
+    HAS_ARRIVED_EARLIER,
+    SERIES_KEY_COLUMNS,
+    SeriesKey,
+    configuration_key,
+    exposure_features,
+    in_series,
+    make_baselines_row,
+    make_features_row,
+    night_baselines,
+)
+from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.observer_input import ObserverInput, read_observer_input
-from rapid.stores.results.schema import metadata
-from rapid.stores.results.sql import JsonText, SqlStore, cast_to_text, upsert
+from rapid.stores.results.sql import SqlStore, cast_to_text, upsert
 
 log = structlog.get_logger()
 
-SERIES_KEY_COLUMNS = ("camera", "run", "pipeline")
-"""The columns that identify one series of exposures. Baselines are not shared between series."""
 N_NEWEST, N_SAMPLED = 40, 80
 """A verdict reads the `N_NEWEST` nearest exposures of its night, and a sample of at most `N_SAMPLED` others."""
 MAX_BASELINE_NIGHTS, MAX_SAME_FIELD_EXPOSURES = 200, 40
 """Maximum number of nights that are read for one filter, and of the clearest exposures of one field."""
 MAX_OTHER_BASELINES = 20
 """Maximum number of baselines that are read from other configurations (filter and readout mode)."""
+MAX_PARSED_DOCUMENTS = 512
+"""Number of documents of each kind that a process keeps parsed. Successive verdicts read nearly the same ones."""
 
+_SKY_EXCESS = BaselineQuantity.LOG_SKY_EXCESS.name
 
-def _series_columns() -> list[Column[Any]]:
-    return [Column(name, String(64), primary_key=True) for name in SERIES_KEY_COLUMNS]
+DarkSkies = tuple[tuple[str, float], ...]
+"""The dark-sky levels of a camera, by filter or band."""
 
-
-exposure_features = Table(
-    "exposure_features",
-    metadata,
-    *_series_columns(),
-    Column("exposure", BigInteger, primary_key=True, autoincrement=False),
-    Column("day_obs", Integer, nullable=False),
-    Column("configuration", String(160), nullable=False),
-    Column("ra_deg", Float),
-    Column("dec_deg", Float),
-    Column("n_stars", Integer, nullable=False),
-    Column("system", BigInteger),  # the photometric reference: the star catalogue, or a reference exposure's id
-    Column("dimming_mag", Float),
-    Column("document", JSON, nullable=False),
-    Index("ix_exposure_features_night", *SERIES_KEY_COLUMNS, "day_obs", "exposure"),
-    Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),
-    Index("ix_exposure_features_system", "camera", "system", "dimming_mag"),
-)
-
-night_baselines = Table(
-    "night_baselines",
-    metadata,
-    *_series_columns(),
-    Column("configuration", String(160), primary_key=True),
-    Column("day_obs", Integer, primary_key=True, autoincrement=False),
-    Column("document", JSON, nullable=False),
-    Index("ix_night_baselines_night", *SERIES_KEY_COLUMNS, "day_obs"),
+# The statements of every verdict are built once, because building takes longer than executing them.
+_FEATURES, _NIGHTS = exposure_features.c, night_baselines.c
+_DOCUMENTS = sa.select(_FEATURES.exposure, cast_to_text(_FEATURES.document))
+_BY_IDS = _DOCUMENTS.where(in_series(exposure_features), _FEATURES.exposure.in_(sa.bindparam("ids", expanding=True)))
+_CLEAREST = (
+    sa.select(_FEATURES.exposure)
+    .where(
+        in_series(exposure_features),
+        _FEATURES.system == sa.bindparam("system"),
+        without_index(_FEATURES.exposure) != sa.bindparam("exposure"),
+        sa.or_(HAS_ARRIVED_EARLIER, without_index(_FEATURES.day_obs) <= sa.bindparam("last_whole_night")),
+    )
+    .order_by(_FEATURES.dimming_mag, _FEATURES.exposure)
+    .limit(sa.bindparam("limit"))
 )
 
 
-def _configuration_key(configuration: tuple[str, str]) -> str:
-    return "|".join(configuration)[:160]
+def _select_baselines(is_earlier: sa.ColumnElement[bool]) -> sa.CompoundSelect[Any]:
+    """Return the query for many earlier nights in one configuration, and for the last few in others."""
+    earlier = sa.select(_NIGHTS.day_obs, cast_to_text(_NIGHTS.document)).where(in_series(night_baselines), is_earlier)
+    is_same = _NIGHTS.configuration == sa.bindparam("configuration")
+    parts = (earlier.where(is_same).limit(MAX_BASELINE_NIGHTS), earlier.where(~is_same).limit(MAX_OTHER_BASELINES))
+    return sa.union_all(*(sa.select(part.order_by(_NIGHTS.day_obs.desc()).subquery()) for part in parts))
 
 
-def _sample(ids: Sequence[int], exposure: int) -> set[int]:
-    """Return the sorted ids that are nearest to an exposure, those at both ends, and an even sample of the others."""
-    start = max(min(bisect(ids, exposure) - N_NEWEST // 2, len(ids) - N_NEWEST), 0)
+_IS_EARLIER_NIGHT = _NIGHTS.day_obs < sa.bindparam("day_obs")
+_NIGHT_EPOCH = sa.func.coalesce(_NIGHTS.document["clock_epoch"].as_integer(), 0)
+_EARLIER_BASELINES = _select_baselines(_IS_EARLIER_NIGHT)
+_OVERTAKEN_BASELINES = _select_baselines(
+    sa.and_(_NIGHTS.day_obs > sa.bindparam("day_obs"), sa.bindparam("epoch") > _NIGHT_EPOCH)
+)
+"""The nights that have a later date only because the camera's clock was set back since."""
+
+
+def sample_night(n_others: int, n_earlier: int) -> list[int]:
+    """Return the indices of the other exposures that are nearest to one, at both ends, and in an even sample.
+
+    Examples
+    --------
+    >>> sample_night(3, 3), len(sample_night(10_000, 10_000)) <= N_NEWEST + N_SAMPLED + N_END_EXPOSURES
+    ([0, 1, 2], True)
+    """
+    indices, start = range(n_others), max(min(n_earlier - N_NEWEST // 2, n_others - N_NEWEST), 0)
     # The step is a power of two, so that the same exposures stay in the sample as the night grows.
-    step = 2 ** math.ceil(math.log2(max((len(ids) - N_NEWEST) / N_SAMPLED, 1.0)))
-    last = ids[-N_END_EXPOSURES:] if start + N_NEWEST < len(ids) else ()
-    return {*ids[:N_END_EXPOSURES], *ids[::step], *ids[start : start + N_NEWEST], *last}
+    step = 2 ** math.ceil(math.log2(max((n_others - N_NEWEST) / N_SAMPLED, 1.0)))
+    last = indices[-N_END_EXPOSURES:] if start + N_NEWEST < n_others else ()
+    return sorted({*indices[:N_END_EXPOSURES], *indices[::step], *indices[start : start + N_NEWEST], *last})
 
 
 def _select_night(exposures: Iterable[int], day_obs: int) -> tuple[int, ...]:
     return tuple(sorted(exposure for exposure in exposures if exposure // 100_000 == day_obs))
 
 
-def _in_series(table: Table, summary: ExposureSummary) -> list[sa.ColumnElement[bool]]:
-    return [table.c[name] == getattr(summary, name) for name in SERIES_KEY_COLUMNS]
+# The key is the stored text, so a change by any process is noticed.
+@lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
+def _parse_features(document: str, dark_skies: DarkSkies) -> Features:
+    return with_dark_sky(Features.model_validate_json(document), dict(dark_skies))
+
+
+@lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
+def _parse_baselines(document: str, dark_skies: DarkSkies) -> NightBaselines:
+    return baselines_with_dark_sky(NightBaselines.model_validate_json(document), dict(dark_skies))
 
 
 class FeatureStore(SqlStore):
     """The stored features. Methods take a ``summary``, whose camera, run and pipeline select the series of exposures.
 
     An instance remembers the observers' input and the records that it has read, so it serves one verdict or one night.
+    Exposures are in the order of their arrival, which is that of their ids unless the camera's clock was set back.
+
+    Parameters
+    ----------
+    requirements
+        The requirements to whose dark-sky levels everything that is read is converted; None to read it as stored.
     """
 
-    def __init__(self, engine: sa.Engine) -> None:
+    def __init__(self, engine: sa.Engine, requirements: Requirements | None = None) -> None:
         super().__init__(engine)
+        levels = {} if requirements is None else requirements.dark_sky_e_s
+        self._dark_skies: dict[str, DarkSkies] = {camera: tuple(bands.items()) for camera, bands in levels.items()}
         self._observer_input: dict[str, ObserverInput] = {}
-        self._records: dict[tuple[str, str, str], dict[int, Features]] = {}
+        self._listings: dict[tuple[SeriesKey, int], NightListing] = {}
+        self._records: dict[SeriesKey, dict[int, Features]] = {}
         self._baselines: dict[tuple[object, ...], list[NightBaselines]] = {}
         self._renewed: list[NightBaselines] = []
 
@@ -110,58 +150,48 @@ class FeatureStore(SqlStore):
             self._observer_input[camera] = read_observer_input(self.engine, camera)
         return self._observer_input[camera]
 
+    def find_clock_epoch(self, summary: ExposureSummary) -> int:
+        """Return the clock epoch of an exposure. A summary that a request has made again no longer has it."""
+        return max(get_clock_epoch(summary.info), self._list_night(summary).find_epoch(summary.exposure))
+
     def put(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> None:
         """Store the features of an exposure, and update the baselines of its night. ``tonight`` has the earlier ones."""
-        series, configuration = (
-            {name: getattr(summary, name) for name in SERIES_KEY_COLUMNS},
-            features.setup.configuration,
-        )
-        shared_columns = series | {"day_obs": summary.day_obs, "configuration": _configuration_key(configuration)}
-        photometry = features.photometry
-        row = shared_columns | {
-            "exposure": summary.exposure,
-            "ra_deg": features.setup.ra_deg,
-            "dec_deg": features.setup.dec_deg,
-            "n_stars": features.sources.n_star_like if features.sources else 0,
-            "system": None if photometry is None else photometry.system,
-            "dimming_mag": None if photometry is None else photometry.dimming_mag.value,
-            "document": JsonText(features.model_dump_json(exclude_defaults=True)),
-        }
-        baselines = self._summarise(summary, summary.day_obs, configuration, [*tonight, features])
-        columns = exposure_features.c
-        later = sa.select(columns.exposure).where(
-            *_in_series(exposure_features, summary),
-            columns.day_obs == summary.day_obs,
-            columns.exposure > summary.exposure,
-            columns.configuration == shared_columns["configuration"],
-        )
+        series, configuration = SeriesKey.of(summary), features.setup.configuration
+        row = make_features_row(series, features) | {"exposure": summary.exposure, "day_obs": summary.day_obs}
+        position, listing = features.clock_epoch * IDS_PER_EPOCH + summary.exposure, FeatureListing(self.engine)
+        nights = self._renewed
+        if listing.read(series, summary.day_obs).is_last(position, row["configuration"]):
+            nights.append(self.summarise(summary.camera, summary.day_obs, configuration, [*tonight, features]))
         with self._begin("cannot write exposure_features") as connection:
             upsert(connection, exposure_features, [row], (*SERIES_KEY_COLUMNS, "exposure"))
-            is_last = connection.execute(later.limit(1)).first() is None
-            for night in (*self._renewed, *[baselines] * is_last):
-                key = {"day_obs": night.day_obs, "configuration": _configuration_key(night.configuration)}
-                upsert(connection, night_baselines, [series | key | {"document": JsonText.of(night)}], (*series, *key))
-        self._records, self._baselines, self._renewed = {}, {}, []
+            for night in nights:
+                keys = (*SERIES_KEY_COLUMNS, "day_obs", "configuration")
+                upsert(connection, night_baselines, [make_baselines_row(series, night)], keys)
+        listing.add(series, summary.day_obs, position, row["configuration"])
+        DeepestExposures(self.engine).notice(series, summary.exposure)
+        self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
 
-    def night(self, camera: str, day_obs: int, *, run: str = "prompt") -> list[Features]:
-        """Return the features of all exposures of a night, oldest first."""
-        columns = exposure_features.c
-        return list(self._read(columns.camera == camera, columns.run == run, columns.day_obs == day_obs).values())
+    def night(self, camera: str, day_obs: int, *, run: str = "prompt", pipeline: str | None = None) -> list[Features]:
+        """Return the features of all exposures of a night, oldest first; by default of all pipelines."""
+        query = _DOCUMENTS.where(_FEATURES.camera == camera, _FEATURES.run == run, _FEATURES.day_obs == day_obs)
+        query = query if pipeline is None else query.where(_FEATURES.pipeline == pipeline)
+        return sorted(self._parse(camera, self._fetch(query)).values(), key=lambda record: record.position)
 
     def tonight(self, summary: ExposureSummary, *, with_hindsight: bool = False) -> list[Features]:
         """Return a sample of the night's earlier exposures, and ``with_hindsight`` of the later ones, oldest first."""
-        columns = exposure_features.c
-        is_other = columns.exposure != summary.exposure if with_hindsight else columns.exposure < summary.exposure
-        ids = self._list_ids(summary, columns.day_obs == summary.day_obs, is_other)
-        return self._read_ids(summary, _sample(ids, summary.exposure))
+        left_out = (summary.exposure, *self._list_ignored(summary.camera, summary.day_obs))
+        others = self._list_night(summary).list_positions(without=left_out)
+        n_earlier = bisect_left(others, self.find_clock_epoch(summary) * IDS_PER_EPOCH + summary.exposure)
+        sample = sample_night(len(others) if with_hindsight else n_earlier, n_earlier)
+        return self._read_ids(summary, [others[index] % IDS_PER_EPOCH for index in sample])
 
     def list_later_exposures(self, summary: ExposureSummary, *, limit: int) -> list[int]:
         """Return the ids of the next exposures that have stored features, in this night or in later ones."""
-        columns = exposure_features.c
-        later = sa.select(columns.exposure).where(
-            *_in_series(exposure_features, summary), columns.exposure > summary.exposure
-        )
-        return [row.exposure for row in self._fetch(later.order_by(columns.exposure).limit(limit))]
+        later = sa.select(_FEATURES.exposure).where(in_series(exposure_features), _FEATURES.exposure > summary.exposure)
+        if epoch := self.find_clock_epoch(summary):
+            later = later.where(epoch <= CLOCK_EPOCH)
+        rows = self._fetch(later.order_by(_FEATURES.exposure).limit(limit), SeriesKey.of(summary)._asdict())
+        return [row.exposure for row in rows]
 
     def get(self, summary: ExposureSummary) -> Features | None:
         """Return the features of the summary's own exposure; None if there are none."""
@@ -171,122 +201,101 @@ class FeatureStore(SqlStore):
         self, summary: ExposureSummary, features: Features, tonight: Sequence[Features], *, with_hindsight: bool = False
     ) -> ExposureHistory:
         """Return the history of an exposure, given the result of `tonight`."""
-        columns, photometry, same_field = exposure_features.c, features.photometry, []
+        observer_input, photometry, same_field = self.observer_input(summary.camera), features.photometry, []
         if photometry is not None and photometry.system != CATALOGUE_SYSTEM:
-            is_known = (
-                columns.day_obs <= summary.day_obs
-                if with_hindsight
-                else without_index(columns.exposure) < summary.exposure
-            )
-            same_field = self._list_ids(
-                summary,
-                columns.system == photometry.system,
-                without_index(columns.exposure) != summary.exposure,
-                is_known,
-                order=(columns.dimming_mag, columns.exposure),
-                limit=MAX_SAME_FIELD_EXPOSURES,
-            )
-        accepted = _select_night(self.observer_input(summary.camera).accepted, summary.day_obs)
+            parameters = SeriesKey.of(summary)._asdict() | {
+                "system": photometry.system,
+                "exposure": summary.exposure,
+                "epoch": features.clock_epoch,
+                "last_whole_night": summary.day_obs if with_hindsight else 0,
+            }
+            same_field = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES)
         return ExposureHistory(
             tonight=tonight,
-            nights=self._read_baselines(summary, features.setup),
+            nights=self._read_baselines(summary, features),
             same_field=self._read_ids(summary, same_field),
-            accepted=self._read_ids(summary, accepted),
+            accepted=self._read_ids(summary, _select_night(observer_input.accepted, summary.day_obs)),
         )
 
     def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup, *, limit: int = 8) -> list[Features]:
         """Return the earlier exposures with the most stars at the same coordinates and in the same filter, of any night."""
-        if setup.ra_deg is None or setup.dec_deg is None:
-            return []
-        columns, tolerance_deg = exposure_features.c, setup.pointing_tolerance_deg
-        ra_tolerance_deg = min(tolerance_deg / max(math.cos(math.radians(setup.dec_deg)), 1e-3), 180.0)
-        ra_distance_deg = sa.func.abs(columns.ra_deg - setup.ra_deg)
-        deepest = self._list_ids(
-            summary,
-            columns.configuration == _configuration_key(setup.configuration),
-            columns.dec_deg.between(setup.dec_deg - tolerance_deg, setup.dec_deg + tolerance_deg),
-            sa.or_(ra_distance_deg <= ra_tolerance_deg, ra_distance_deg >= 360.0 - ra_tolerance_deg),
-            without_index(columns.exposure) < summary.exposure,
-            order=(columns.n_stars.desc(), columns.exposure.desc()),
-            limit=limit,
-        )
+        ignored, epoch = self.observer_input(summary.camera).ignored, self.find_clock_epoch(summary)
+        deepest = DeepestExposures(self.engine).find(summary, setup, epoch=epoch, ignored=ignored, limit=limit)
         return self._read_ids(summary, deepest)
 
-    def _list_ids(
-        self,
-        summary: ExposureSummary,
-        *conditions: sa.ColumnElement[bool],
-        order: Sequence[sa.ColumnElement[Any]] = (exposure_features.c.exposure,),
-        limit: int | None = None,
-    ) -> list[int]:
-        """Return the ids of the exposures that meet some conditions, without those that observers have taken out."""
-        ignored = self.observer_input(summary.camera).ignored
-        query = sa.select(exposure_features.c.exposure).where(*_in_series(exposure_features, summary), *conditions)
-        rows = self._fetch(query.order_by(*order).limit(limit and limit + len(ignored)))
-        return [row.exposure for row in rows if row.exposure not in ignored][:limit]
+    def summarise(
+        self, camera: str, day_obs: int, configuration: tuple[str, str], records: Sequence[Features]
+    ) -> NightBaselines:
+        """Return the baselines of a night in the form in which they are stored, without the exposures to be ignored."""
+        ignored = self._list_ignored(camera, day_obs)
+        if kept := [record for record in records if record.exposure_id not in ignored]:
+            return summarise_night(kept, configuration).model_copy(update={"day_obs": day_obs, "ignored": ignored})
+        return NightBaselines(day_obs=day_obs, configuration=configuration, units=Units(), ignored=ignored)
+
+    def _list_ignored(self, camera: str, day_obs: int) -> tuple[int, ...]:
+        return self.observer_input(camera).ignored_by_night.get(day_obs, ())
+
+    def _list_night(self, summary: ExposureSummary, day_obs: int | None = None) -> NightListing:
+        if (key := (SeriesKey.of(summary), day_obs or summary.day_obs)) not in self._listings:
+            self._listings[key] = FeatureListing(self.engine).read(*key)
+        return self._listings[key]
+
+    def _list_first_kept(self, query: sa.Select[Any], parameters: dict[str, Any], limit: int) -> list[int]:
+        """Return the first ids of a query with the parameter ``limit``, without those that observers have taken out."""
+        ignored, n_rows = self.observer_input(parameters["camera"]).ignored, limit
+        while True:
+            rows = self._fetch(query, parameters | {"limit": n_rows})
+            kept = [row[0] for row in rows if row[0] not in ignored]
+            if len(kept) >= limit or len(rows) < n_rows:
+                return kept[:limit]
+            n_rows *= 4
 
     def _read_ids(self, summary: ExposureSummary, ids: Collection[int]) -> list[Features]:
-        known = self._records.setdefault((summary.camera, summary.run, summary.pipeline), {})
+        series = SeriesKey.of(summary)
+        known = self._records.setdefault(series, {})
         if unknown := [exposure for exposure in ids if exposure not in known]:
-            known |= self._read(*_in_series(exposure_features, summary), exposure_features.c.exposure.in_(unknown))
-        return [known[exposure] for exposure in sorted(ids) if exposure in known]
+            known |= self._parse(summary.camera, self._fetch(_BY_IDS, series._asdict() | {"ids": unknown}))
+        return sorted((known[exposure] for exposure in ids if exposure in known), key=lambda record: record.position)
 
-    def _summarise(
-        self, summary: ExposureSummary, day_obs: int, configuration: tuple[str, str], records: Sequence[Features]
-    ) -> NightBaselines:
-        ignored = _select_night(self.observer_input(summary.camera).ignored, day_obs)
-        baselines = NightBaselines(day_obs=day_obs, configuration=configuration, units=Units())
-        if kept := [record for record in records if record.exposure_id not in ignored]:
-            baselines = summarise_night(kept, configuration)
-        return baselines.model_copy(update={"day_obs": day_obs, "ignored": ignored})
+    def _parse(self, camera: str, rows: Iterable[sa.Row[Any]]) -> dict[int, Features]:
+        records, dark_skies = {}, self._dark_skies.get(camera, ())
+        for exposure, document in rows:
+            try:
+                records[exposure] = _parse_features(document, dark_skies)
+            except ValidationError:
+                log.exception("The stored features of an exposure are damaged and are ignored", exposure_id=exposure)
+        return records
 
     def _renew(self, summary: ExposureSummary, night: NightBaselines) -> NightBaselines:
         """Learn the baselines of a night again if the observers' input has changed, or if their units are unknown."""
-        ignored = _select_night(self.observer_input(summary.camera).ignored, night.day_obs)
-        if night.units is not None and night.ignored == ignored:
+        ignored = self._list_ignored(summary.camera, night.day_obs)
+        has_dark_sky = night.dark_sky_e_s is not None or _SKY_EXCESS not in night.quantities
+        if night.units is not None and has_dark_sky and night.ignored == ignored:
             return night
-        ids = self._list_ids(summary, exposure_features.c.day_obs == night.day_obs)
-        records = self._read_ids(summary, _sample(ids, max(ids, default=0)))
-        self._renewed.append(self._summarise(summary, night.day_obs, night.configuration, records))
+        source = summary.model_copy(update={"pipeline": IMPORTED_PIPELINE}) if night.is_imported else summary
+        kept = self._list_night(source, night.day_obs).list_positions(without=ignored)
+        records = self._read_ids(source, [kept[index] % IDS_PER_EPOCH for index in sample_night(len(kept), len(kept))])
+        renewed = self.summarise(summary.camera, night.day_obs, night.configuration, records)
+        self._renewed.append(renewed.model_copy(update={"is_imported": night.is_imported}))
         return self._renewed[-1]
 
-    def _read_baselines(self, summary: ExposureSummary, setup: ExposureSetup) -> list[NightBaselines]:
+    def _read_baselines(self, summary: ExposureSummary, features: Features) -> list[NightBaselines]:
         """Return the baselines of many earlier nights in this configuration, and of the last few in others."""
-        key = (summary.camera, summary.run, summary.pipeline, summary.day_obs, setup.configuration)
-        if key in self._baselines:
+        parameters = SeriesKey.of(summary)._asdict() | {
+            "day_obs": summary.day_obs,
+            "configuration": configuration_key(features.setup.configuration),
+            "epoch": features.clock_epoch,
+        }
+        if (key := tuple(parameters.values())) in self._baselines:
             return self._baselines[key]
-        columns = night_baselines.c
-        earlier = (
-            sa.select(cast_to_text(columns.document), columns.day_obs)
-            .where(*_in_series(night_baselines, summary), columns.day_obs < summary.day_obs)
-            .order_by(columns.day_obs.desc())
-        )
-        is_same_configuration = columns.configuration == _configuration_key(setup.configuration)
-        rows = [
-            *self._fetch(earlier.where(is_same_configuration).limit(MAX_BASELINE_NIGHTS)),
-            *self._fetch(earlier.where(~is_same_configuration).limit(MAX_OTHER_BASELINES)),
-        ]
-        nights = []
-        for row in rows:
+        queries = (_EARLIER_BASELINES, _OVERTAKEN_BASELINES) if features.clock_epoch else (_EARLIER_BASELINES,)
+        nights, dark_skies = [], self._dark_skies.get(summary.camera, ())
+        for day_obs, document in (row for query in queries for row in self._fetch(query, parameters)):
             try:
-                nights.append(self._renew(summary, NightBaselines.model_validate_json(row.document)))
+                nights.append(self._renew(summary, _parse_baselines(document, dark_skies)))
             except ValidationError:
-                log.exception("The stored baselines of a night are damaged and are ignored", day_obs=row.day_obs)
+                log.exception("The stored baselines of a night are damaged and are ignored", day_obs=day_obs)
         # A night of which everything is ignored is no earlier night.
         learned = (night for night in nights if night.quantities or not night.ignored)
-        self._baselines[key] = sorted(learned, key=lambda night: night.day_obs)
+        self._baselines[key] = sorted(learned, key=attrgetter("clock_epoch", "day_obs"))
         return self._baselines[key]
-
-    def _read(self, *conditions: sa.ColumnElement[bool]) -> dict[int, Features]:
-        columns = exposure_features.c
-        records = {}
-        for row in self._fetch(
-            sa.select(cast_to_text(columns.document), columns.exposure).where(*conditions).order_by(columns.exposure)
-        ):
-            try:
-                records[row.exposure] = Features.model_validate_json(row.document)
-            except ValidationError:
-                log.exception(
-                    "The stored features of an exposure are damaged and are ignored", exposure_id=row.exposure
-                )
-        return records

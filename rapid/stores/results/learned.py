@@ -21,7 +21,8 @@ from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, Photometry
 from payloads.verdict.requirements import load_requirements
 from rapid.errors import NotFoundError, RefusedError
-from rapid.stores.results.features import FeatureStore, exposure_features
+from rapid.stores.results.feature_schema import exposure_features
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.learned_models import Learned, LearnedConfiguration, LearnedField, LearnedNight
 from rapid.stores.results.models import ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import Forgetting, ForgettingStore, read_observer_input

@@ -36,6 +36,9 @@ __all__ = [
 
 Scalar = float | int | str | bool | None
 
+IMPORTED_PIPELINE = "imported"
+"""What measurements that were imported without pixels have in place of a pipeline's name."""
+
 
 class AfterburnerProvenance(NoExtraFieldsModel):
     """Provenance of an afterburner's numbers, which come from the image and the calibs of the same result."""
@@ -251,6 +254,11 @@ class ExposureSummary(NoExtraFieldsModel):
     def is_sky(self) -> bool:
         """Whether the exposure is of the sky."""
         return is_on_sky(self.image_type, self.info)
+
+    @property
+    def imported_from(self) -> str | None:
+        """The files or the service from which its measurements were imported; None if they were made here."""
+        return str(self.info.get("imported_from", "")) if self.pipeline == IMPORTED_PIPELINE else None
 
     @property
     def metadata(self) -> StoredMetadata:

@@ -16,10 +16,10 @@ Fetch = Callable[[Any], Sequence[Any]]
 
 
 class NightCounts:
-    """Numbers of exposures of all nights, cached until a night changes."""
+    """Numbers of exposures of all nights, cached until a night changes. ``conditions`` select the summaries."""
 
-    def __init__(self, fetch: Fetch) -> None:
-        self._fetch = fetch
+    def __init__(self, fetch: Fetch, *conditions: sa.ColumnElement[bool]) -> None:
+        self._fetch, self._conditions = fetch, conditions
         self._cache: dict[tuple[str, int], tuple[int, int]] = {}
 
     def of(self, camera: str) -> list[tuple[int, int]]:
@@ -36,7 +36,8 @@ class NightCounts:
             if change_count != change_count_by_night.get(day_obs, 0):
                 change_count, count = change_count_by_night.get(day_obs, 0), self._count_exposures(camera, day_obs)
                 self._cache[camera, day_obs] = change_count, count
-            counts.append((day_obs, count))
+            if count:
+                counts.append((day_obs, count))
         return counts
 
     def _list_nights(self, camera: str) -> list[int]:
@@ -55,11 +56,11 @@ class NightCounts:
 
     def _count_exposures(self, camera: str, day_obs: int) -> int:
         columns = schema.exposure_summary.c
-        count_query = sa.select(sa.func.count(sa.distinct(columns.seq_num)).label("n"))
+        count_query = sa.select(sa.func.count(sa.distinct(columns.seq_num)).label("n")).where(*self._conditions)
         return int(self._fetch(count_query.where(columns.camera == camera, columns.day_obs == day_obs))[0].n)
 
 
-def without_index(exposure: sa.Column[int]) -> sa.ColumnElement[int]:
+def without_index(exposure: sa.Column[Any]) -> sa.ColumnElement[Any]:
     """Return a column as an expression (``column + 0``), so that a query cannot use an index on that column.
 
     This is for queries about one night. SQLite would otherwise choose the index of exposure ids and scan all nights,
@@ -68,11 +69,13 @@ def without_index(exposure: sa.Column[int]) -> sa.ColumnElement[int]:
     return exposure + 0
 
 
-def exposures_of_night(fetch: Fetch, camera: str, day_obs: int) -> frozenset[int]:
+def exposures_of_night(fetch: Fetch, camera: str, day_obs: int, *conditions: sa.ColumnElement[bool]) -> frozenset[int]:
     """Return the exposures of a night with a summary, in any run."""
     columns = schema.exposure_summary.c
     exposure = without_index(columns.exposure).label("exposure")
-    rows = fetch(sa.select(exposure).distinct().where(columns.camera == camera, columns.day_obs == day_obs))
+    rows = fetch(
+        sa.select(exposure).distinct().where(columns.camera == camera, columns.day_obs == day_obs, *conditions)
+    )
     return frozenset(row.exposure for row in rows)
 
 

@@ -7,7 +7,10 @@ nothing: it lists exposures, with an author and a time, and can be undone.
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
+from functools import cached_property
+from itertools import groupby
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 from pydantic import Field
@@ -19,6 +22,7 @@ from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
 from rapid.stores.nightlog.models import collect_flags, collect_overrides
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.schema import exposure_exclusion, forgetting
 from rapid.stores.results.sql import add_row, row_to_fields, to_naive_utc
 
@@ -34,6 +38,11 @@ class ObserverInput:
     accepted: frozenset[int] = frozenset()
     """Exposures that an observer has overridden to Good. Like all overridden ones, they are also in `ignored`."""
 
+    @cached_property
+    def ignored_by_night(self) -> dict[int, tuple[int, ...]]:
+        """The sorted `ignored` exposures of each night that has some."""
+        return {night: tuple(ids) for night, ids in groupby(sorted(self.ignored), lambda exposure: exposure // 100_000)}
+
 
 class Forgetting(FrozenModel):
     """The exposures of a field or a night, from which the verdict no longer learns."""
@@ -48,8 +57,26 @@ class Forgetting(FrozenModel):
     ended_at: datetime | None = Field(default=None, description="When it was undone, UTC.")
 
 
+_KNOWN_INPUT: WeakKeyDictionary[sa.Engine, dict[str, tuple[object, ObserverInput]]] = WeakKeyDictionary()
+"""The input that was last read for each camera, with the counts of `ForgettingStore.count_input` at that time."""
+
+_INPUT_COUNTS = sa.union_all(
+    *(
+        sa.select(sa.func.count(), sa.func.count(ended_at)).where(ended_at.table.c.camera == sa.bindparam("camera"))
+        for ended_at in (night_log.c.retracted_at, forgetting.c.ended_at, exposure_exclusion.c.ended_at)
+    )
+)
+
+
 def read_observer_input(engine: sa.Engine, camera: str, *, first_day_obs: int = 0) -> ObserverInput:
     """Return the observers' input on a camera's exposures. Input on nights before ``first_day_obs`` may be left out."""
+    counts, cache = ForgettingStore(engine).count_input(camera), _KNOWN_INPUT.setdefault(engine, {})
+    if (known := cache.get(camera)) is None or known[0] != (counts, first_day_obs):
+        known = cache[camera] = (counts, first_day_obs), _collect_observer_input(engine, camera, first_day_obs)
+    return known[1]
+
+
+def _collect_observer_input(engine: sa.Engine, camera: str, first_day_obs: int) -> ObserverInput:
     entries = NightLog(engine).grading_entries(camera, first_day_obs=first_day_obs)
     grades = collect_overrides(entries)
     overridden = {
@@ -114,6 +141,10 @@ class ForgettingStore(SoftDeleteStore):
         """Return everything that was forgotten, also if it was undone, newest first."""
         rows = self._fetch(sa.select(forgetting).where(_COLUMNS.camera == camera).order_by(_COLUMNS.id.desc()))
         return [_row_to_forgetting(row) for row in rows]
+
+    def count_input(self, camera: str) -> list[tuple[int, ...]]:
+        """Return numbers that change with any input by observers, whose rows are only ever added or ended."""
+        return [tuple(row) for row in self._fetch(_INPUT_COUNTS, {"camera": camera})]
 
     def list_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
         """Return the exposures that are forgotten. Those before ``first_day_obs`` may be left out."""

@@ -197,7 +197,7 @@ class SqlStore:
         else:
             connection.exec_driver_sql("BEGIN IMMEDIATE")
 
-    def _fetch(self, statement: sa.Select[Any], parameters: dict[str, Any] | None = None) -> Sequence[sa.Row[Any]]:
+    def _fetch(self, statement: sa.Executable, parameters: dict[str, Any] | None = None) -> Sequence[sa.Row[Any]]:
         with database_errors(), self.engine.connect() as connection:
             return connection.execute(statement, parameters).fetchall()
 

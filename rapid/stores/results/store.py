@@ -24,7 +24,14 @@ from rapid.stores.results.calib_uses import record_result_uses
 from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_results, read_summary
 from rapid.stores.results.engine import open_engine
-from rapid.stores.results.models import MAX_REASON_LENGTH, DetectorResult, ExposureSummary, QuarantineRecord, Scalar
+from rapid.stores.results.models import (
+    IMPORTED_PIPELINE,
+    MAX_REASON_LENGTH,
+    DetectorResult,
+    ExposureSummary,
+    QuarantineRecord,
+    Scalar,
+)
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.registry import CalibRegistry
 from rapid.stores.results.sky_exposures import record_sky_exposure
@@ -53,6 +60,15 @@ _RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) f
 _LOCK_RESULT = _RESULT_ID.with_only_columns(
     cast_to_text(_RESULT.document), cast_to_text(_RESULT.areas, "areas"), _RESULT.exposure, _RESULT.detector
 ).with_for_update()
+_SUPERSEDE_IMPORT = (
+    schema.exposure_summary.update()
+    .where(
+        schema.exposure_summary.c.camera == sa.bindparam("of_camera"),
+        schema.exposure_summary.c.exposure == sa.bindparam("of_exposure"),
+        schema.exposure_summary.c.pipeline == IMPORTED_PIPELINE,
+    )
+    .values(newest=False)
+)
 
 
 def _summary_columns() -> tuple[Any, ...]:
@@ -61,8 +77,44 @@ def _summary_columns() -> tuple[Any, ...]:
     return cast_to_text(columns.document), *(columns[name] for name in IDENTITY_COLUMNS)
 
 
+_SUMMARY = schema.exposure_summary.c
+_NEWEST_OF_RUN = sa.select(*_summary_columns()).where(
+    _SUMMARY.newest, _SUMMARY.camera == sa.bindparam("camera"), _SUMMARY.run == sa.bindparam("run")
+)
+_OF_EXPOSURE = _NEWEST_OF_RUN.where(_SUMMARY.exposure == sa.bindparam("exposure"))
+_OF_BATCH = _OF_EXPOSURE.where(_SUMMARY.pipeline == sa.bindparam("pipeline"))
+_OF_OTHER_PIPELINES = _OF_EXPOSURE.where(
+    _SUMMARY.pipeline != sa.bindparam("pipeline"), _SUMMARY.pipeline != IMPORTED_PIPELINE
+).order_by(_SUMMARY.pipeline)
+_PREVIOUS = (
+    _NEWEST_OF_RUN.where(
+        _SUMMARY.pipeline == sa.bindparam("pipeline"),
+        _SUMMARY.exposure < sa.bindparam("exposure"),
+        _SUMMARY.exposure >= sa.bindparam("first_of_night"),
+    )
+    .order_by(_SUMMARY.exposure.desc())
+    .limit(1)
+)
+_RESULTS_OF_BATCH = (
+    sa.select(*_LOCK_RESULT.selected_columns)
+    .where(*(_RESULT[name] == sa.bindparam(name) for name in BATCH_COLUMNS))
+    .order_by(_RESULT.detector)
+)
+
+
+def _identify_batch(summary: ExposureSummary) -> dict[str, Any]:
+    return {name: getattr(summary, name) for name in BATCH_COLUMNS}
+
+
 class ResultsStore(CalibRegistry):
     """The results store; see `open_results`."""
+
+    def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
+        super().__init__(engine)
+        self._visible_summaries, self._visible_results = (
+            () if with_imported else (table.c.pipeline != IMPORTED_PIPELINE,)
+            for table in (schema.exposure_summary, schema.detector_result)
+        )
 
     def ping(self, *, writes: bool = False) -> None:
         """Return once the database responds and, for a caller that writes, is not locked; raises `StoreError`."""
@@ -151,11 +203,12 @@ class ResultsStore(CalibRegistry):
             columns.exposure,
             columns.detector,
         )
-        return read_results(self._fetch(sa.select(*selected).where(*conditions).order_by(columns.detector, columns.id)))
+        statement = sa.select(*selected).where(*conditions, *self._visible_results)
+        return read_results(self._fetch(statement.order_by(columns.detector, columns.id)))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
         """Return the detector results of a summary's batch."""
-        return self.results(summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
+        return read_results(self._fetch(_RESULTS_OF_BATCH, _identify_batch(summary)))
 
     def night_results(
         self, camera: str, day_obs: int, *, detector: int, pipeline: str | None = None, run: str = "prompt"
@@ -172,7 +225,9 @@ class ResultsStore(CalibRegistry):
         selected = (cast_to_text(columns.document), columns.exposure, columns.detector)
         return read_results(
             self._fetch(
-                sa.select(*selected).where(*conditions).order_by(without_index(columns.exposure), columns.pipeline)
+                sa.select(*selected)
+                .where(*conditions, *self._visible_results)
+                .order_by(without_index(columns.exposure), columns.pipeline)
             )
         )
 
@@ -181,7 +236,7 @@ class ResultsStore(CalibRegistry):
         columns = schema.detector_result.c
         rows = self._fetch(
             sa.select(columns.pipeline, columns.detector).where(
-                columns.camera == camera, columns.exposure == exposure, columns.run == run
+                columns.camera == camera, columns.exposure == exposure, columns.run == run, *self._visible_results
             )
         )
         by_pipeline: dict[str, set[int]] = {}
@@ -193,6 +248,8 @@ class ResultsStore(CalibRegistry):
 
     def put_summary(self, summary: ExposureSummary) -> None:
         """Write one version of a summary and make it the newest if no later version exists.
+
+        A summary with a verdict takes the place of any imported measurements of its exposure.
 
         Raises
         ------
@@ -214,6 +271,8 @@ class ResultsStore(CalibRegistry):
                 sa.select(sa.func.max(table.c.version)).where(is_same_batch)
             ).scalar_one()
             connection.execute(table.update().where(is_same_batch).values(newest=(table.c.version == newest_version)))
+            if summary.run == "prompt" and summary.verdict is not None:
+                connection.execute(_SUPERSEDE_IMPORT, {"of_camera": summary.camera, "of_exposure": summary.exposure})
             count_change(connection, summary)
             record_sky_exposure(connection, summary)
 
@@ -279,6 +338,7 @@ class ResultsStore(CalibRegistry):
         columns = schema.exposure_summary.c
         conditions = [
             columns.newest,
+            *self._visible_summaries,
             *match_values((columns.camera, camera), (columns.day_obs, day_obs), (columns.run, run)),
         ]
         exposure = columns.exposure if day_obs is None else without_index(columns.exposure)
@@ -292,11 +352,12 @@ class ResultsStore(CalibRegistry):
         return [read_summary(row) for row in self._fetch(statement)]
 
     def last_gathered(self, camera: str, *, limit: int) -> list[ExposureSummary]:
-        """Return the most recently stored summaries of the run ``prompt``, regardless of their exposure ids."""
+        """Return the summaries of the run ``prompt`` that a gather has stored last, regardless of their exposure ids."""
         columns = schema.exposure_summary.c
         last = (
             sa.select(columns.id)
             .where(columns.newest, columns.camera == camera, columns.run == "prompt")
+            .where(columns.pipeline != IMPORTED_PIPELINE)
             .order_by(columns.id.desc())
             .limit(limit)
         )
@@ -307,10 +368,19 @@ class ResultsStore(CalibRegistry):
         columns = schema.exposure_summary.c
         statement = (
             sa.select(*_summary_columns())
-            .where(columns.camera == camera, columns.exposure == exposure)
+            .where(columns.camera == camera, columns.exposure == exposure, *self._visible_summaries)
             .order_by(columns.run, columns.pipeline, columns.version.desc())
         )
         return [read_summary(row) for row in self._fetch(statement)]
+
+    def summaries_of_other_pipelines(self, summary: ExposureSummary) -> list[ExposureSummary]:
+        """Return the newest summaries that other pipelines of the same run have made of a summary's exposure."""
+        return [read_summary(row) for row in self._fetch(_OF_OTHER_PIPELINES, _identify_batch(summary))]
+
+    def previous_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
+        """Return the newest summary of the same night, run and pipeline with the next lower exposure id, if any."""
+        parameters = _identify_batch(summary) | {"first_of_night": summary.exposure - summary.exposure % 100_000}
+        return next(map(read_summary, self._fetch(_PREVIOUS, parameters)), None)
 
     def same_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
         """Read the same version of a summary again from the store; None if it does not exist."""
@@ -337,12 +407,14 @@ class ResultsStore(CalibRegistry):
         self, camera: str, exposure: int, *, pipeline: str | None = None, run: str = "prompt"
     ) -> ExposureSummary | None:
         """Return the newest version of an exposure's summary; with several pipelines, the one gathered last."""
+        if pipeline is not None:
+            batch = {"camera": camera, "exposure": exposure, "run": run, "pipeline": pipeline}
+            return next(map(read_summary, self._fetch(_OF_BATCH, batch)), None)
         columns = schema.exposure_summary.c
         conditions = [
             columns.newest,
-            *match_values(
-                (columns.camera, camera), (columns.exposure, exposure), (columns.run, run), (columns.pipeline, pipeline)
-            ),
+            *self._visible_summaries,
+            *match_values((columns.camera, camera), (columns.exposure, exposure), (columns.run, run)),
         ]
         rows = self._fetch(
             sa.select(*_summary_columns())
@@ -362,6 +434,7 @@ class ResultsStore(CalibRegistry):
                 columns.run == run,
                 columns.newest,
                 columns.is_complete,
+                *self._visible_summaries,
             )
         )
         return frozenset((row.exposure, row.pipeline) for row in rows)
@@ -372,7 +445,7 @@ class ResultsStore(CalibRegistry):
 
     def exposures_of_night(self, camera: str, day_obs: int) -> frozenset[int]:
         """Return the exposures of a night with a summary, in any run."""
-        return exposures_of_night(self._fetch, camera, day_obs)
+        return exposures_of_night(self._fetch, camera, day_obs, *self._visible_summaries)
 
     def night_stamp(self, camera: str, *, day_obs: int, run: str = "prompt") -> tuple[int, int, int]:
         """Return a tuple of counters that changes whenever a summary of the night changes."""
@@ -380,7 +453,7 @@ class ResultsStore(CalibRegistry):
 
     @cached_property
     def _night_counts(self) -> NightCounts:
-        return NightCounts(self._fetch)
+        return NightCounts(self._fetch, *self._visible_summaries)
 
     # Quarantine and failures
 
@@ -461,13 +534,15 @@ class ResultsStore(CalibRegistry):
             connection.execute(table.delete().where(table.c.job_id == job_id))
 
 
-def open_results(url: str) -> ResultsStore:
+def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
     """Open the results store and bring its tables to the newest migration.
 
     Parameters
     ----------
     url
         ``sqlite:////absolute/path``, ``postgresql://user@host/name``, or the path of an SQLite file.
+    with_imported
+        Whether to list the measurements of ``rapid import`` too. Whatever alerts, publishes or processes must not.
 
     Raises
     ------
@@ -477,7 +552,7 @@ def open_results(url: str) -> ResultsStore:
         Raised if the database is unavailable.
     """
     remember_url(url)
-    return ResultsStore(open_engine(url))
+    return ResultsStore(open_engine(url), with_imported=with_imported)
 
 
 def summaries_by_exposure(summaries: Iterable[ExposureSummary]) -> dict[int, list[ExposureSummary]]:

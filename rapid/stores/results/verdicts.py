@@ -13,24 +13,30 @@ from pathlib import Path
 import structlog
 
 from payloads.verdict.baselines import select_comparable
+from payloads.verdict.dark_sky import with_dark_sky
 from payloads.verdict.decide import add_cause_start_time
 from payloads.verdict.features.extract import extract_features, read_setup
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.grades import SEVERITY
 from payloads.verdict.judge import is_judged_by_features, judge, judge_features, select_science
 from payloads.verdict.requirements import load_requirements
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
+from rapid.stores.results.observer_input import ForgettingStore
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
 N_NEARBY_SUMMARIES = 12
 """Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
+COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, "baseline"})
+"""The codes in `Verdict.not_measured` of the checks that need other exposures: cloud and the usual FWHM."""
 AUXILIARY_PREFIXES = ("wavefront_", "guider_")
 """Prefixes of the metrics that are not measured on the science images."""
 SAME_SKY_TOLERANCE, MIN_WAVELENGTH_RATIO = 0.1, 1.15
@@ -71,16 +77,10 @@ def judge_summary(
         Raised if the requirements are not valid. The message names the file and the entry.
     """
     camera, loaded_requirements = camera or load_camera(summary.camera), load_requirements(requirements)
-    nearby = results.summaries(
-        summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure + 1, limit=N_NEARBY_SUMMARIES
-    )
-    earlier = [other for other in nearby if other.exposure < summary.exposure and other.pipeline == summary.pipeline]
+    tonight: Sequence[Features] = ()
     if is_judged_by_features(summary, camera):
-        store = FeatureStore(results.engine)
+        store = FeatureStore(results.engine, loaded_requirements)
         tonight, setup = store.tonight(summary), read_setup(summary, camera)
-        other_pipelines = [
-            other for other in nearby if other.exposure == summary.exposure and other.pipeline != summary.pipeline
-        ]
         features = features or extract_features(
             summary,
             camera,
@@ -88,14 +88,17 @@ def judge_summary(
             loaded_requirements,
             auxiliary={
                 name: value
-                for other in other_pipelines
+                for other in results.summaries_of_other_pipelines(summary)
                 for name, value in other.metrics.items()
                 if name.startswith(AUXILIARY_PREFIXES)
             },
             references=_find_references(summary, setup, tonight, results, store),
             other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
-            late_detectors=_find_late_detectors(summary, earlier),
+            late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, tonight, results)),
         )
+        features = with_dark_sky(features, loaded_requirements.dark_sky_e_s.get(camera.name, {}))
+        if epoch := store.find_clock_epoch(summary):
+            features = features.model_copy(update={"clock_epoch": epoch})
         verdict: Verdict | None = judge_features(
             features, store.history(summary, features, tonight), loaded_requirements
         )
@@ -104,11 +107,31 @@ def judge_summary(
             measured.update(_read_star_focus(features))
     else:
         verdict = judge(summary, camera, requirements=loaded_requirements)
-    if verdict is None or not earlier:
+    if verdict is None or not verdict.judgement.is_miss:
+        return verdict
+    if (previous := next(_read_earlier_summaries(summary, tonight, results), None)) is None:
         return verdict
     return add_cause_start_time(
-        verdict, tai_to_utc(summary.metadata.begin), earlier[0].verdict, tai_to_utc(earlier[0].metadata.begin)
+        verdict, tai_to_utc(summary.metadata.begin), previous.verdict, tai_to_utc(previous.metadata.begin)
     )
+
+
+def _read_earlier_summaries(
+    summary: ExposureSummary, tonight: Sequence[Features], results: ResultsStore
+) -> Iterator[ExposureSummary]:
+    """Yield a few summaries of the night's exposures before this one, newest first. Each is read when it is needed."""
+    if get_clock_epoch(summary.info):  # The ids may not be in the order of arrival.
+        for record in reversed(tonight[-N_NEARBY_SUMMARIES:]):
+            if other := results.latest_summary(
+                summary.camera, record.exposure_id, pipeline=summary.pipeline, run=summary.run
+            ):
+                yield other
+        return
+    for _ in range(N_NEARBY_SUMMARIES - 1):
+        if (previous := results.previous_summary(summary)) is None:
+            return
+        yield previous
+        summary = previous
 
 
 def judge_again(
@@ -142,19 +165,57 @@ def judge_stored_night(
 ) -> Iterator[tuple[ExposureSummary, Verdict]]:
     """Judge a night with hindsight, oldest first; yield each summary with its new verdict.
 
-    No pixels are read and nothing is stored. Exposures without features, such as calibrations, are left out.
+    No pixels are read and nothing is stored. Exposures without features, such as calibrations, are left out. The
+    verdicts are those of the night's report: where `revise_verdicts` gives none, the stored one stands.
     """
-    summaries = reversed(results.summaries(camera, day_obs=day_obs, limit=None))
-    for summary, verdict in judge_with_hindsight(summaries, results, requirements=requirements):
-        if verdict is not None:
+    summaries = sorted(results.summaries(camera, day_obs=day_obs, limit=None), key=_find_position)
+    revised = {
+        id(summary): verdict for summary, verdict in revise_verdicts(summaries, results, requirements=requirements)
+    }
+    store = FeatureStore(results.engine)
+    for summary in summaries:
+        if (verdict := revised.get(id(summary)) or (store.get(summary) and summary.verdict)) is not None:
             yield summary, verdict
+
+
+def revise_verdicts(
+    summaries: Sequence[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
+) -> Iterator[tuple[ExposureSummary, Verdict]]:
+    """Yield those summaries of one night whose verdict with hindsight takes the place of the stored one, with it.
+
+    A forgotten exposure keeps its stored verdict. The exposures that showed its fault are usually forgotten with it, so
+    that it would turn Good for lack of a comparison.
+    """
+    if not summaries:
+        return
+    forgotten = ForgettingStore(results.engine).list_forgotten(summaries[0].camera, first_day_obs=summaries[0].day_obs)
+    kept = sorted((summary for summary in summaries if summary.exposure not in forgotten), key=_find_position)
+    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements):
+        if verdict is not None and not _has_lost_comparison(verdict, summary.verdict):
+            yield summary, verdict
+
+
+def _find_position(summary: ExposureSummary) -> tuple[int, int]:
+    return get_clock_epoch(summary.info), summary.exposure
+
+
+def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
+    """Return whether a verdict lacks a comparison that the stored one had, and has found nothing worse in return.
+
+    This happens if observers have since flagged the exposures that it was compared with.
+    """
+    if stored is None or SEVERITY.index(revised.judgement) > SEVERITY.index(stored.judgement):
+        return False
+    missing_now, missing_then = ({entry.code for entry in verdict.not_measured} for verdict in (revised, stored))
+    return not COMPARISON_CODES.isdisjoint(missing_now - missing_then)
 
 
 def judge_with_hindsight(
     summaries: Iterable[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None."""
-    store, loaded_requirements = FeatureStore(results.engine), load_requirements(requirements)
+    loaded_requirements = load_requirements(requirements)
+    store = FeatureStore(results.engine, loaded_requirements)
     previous: Verdict | None = None
     previous_begin: datetime | None = None
     for summary in summaries:
@@ -186,7 +247,7 @@ def _read_star_focus(features: Features) -> dict[str, float]:
     return {"star_focus_offset_um": offset.um.value, "star_focus_offset_error_um": offset.um.error}
 
 
-def _find_late_detectors(summary: ExposureSummary, earlier: list[ExposureSummary]) -> frozenset[int]:
+def _find_late_detectors(summary: ExposureSummary, earlier: Iterable[ExposureSummary]) -> frozenset[int]:
     """Return the detectors whose raws may still arrive in time for the next version of the summary.
 
     Detectors that are also missing from the last exposure with a final verdict are left out. Otherwise the newest
@@ -246,7 +307,7 @@ def _find_references(
     records, systems = zip(*candidates, strict=True)
     usual_system = statistics.mode(systems)
     usual_records = [record for record, system in candidates if system == usual_system]
-    chosen = [max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("exposure_id"))]
+    chosen = [max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("position"))]
     for record in {record.exposure_id: record for record in (*chosen, usual_records[0])}.values():
         if (reference := _read_reference(summary, record, results)) is not None:
             yield reference
