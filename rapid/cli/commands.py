@@ -40,6 +40,9 @@ COMMANDS = {
     "exclude": CommandEntry("Exclude bad detectors, amplifiers and exposures.", "rapid.cli.exclude:exclude_app"),
     "request": CommandEntry("Request extra processing of chosen exposures.", "rapid.cli.request:request_app"),
     "campaign": CommandEntry("Reprocess whole nights.", "rapid.cli.campaign:campaign_app"),
+    "import": CommandEntry(
+        "Import and judge the measurements of past nights.", "rapid.cli.import_tables:import_tables"
+    ),
     "visit": CommandEntry("Announce exposures, so that workers load calibs early.", "rapid.cli.visit:visit"),
     "calib": CommandEntry("Build, verify, certify and replace master calibs.", "rapid.cli.calib:calib_app"),
     "catalogue": CommandEntry("Make reference catalogues, for zero points.", "rapid.cli.catalogue:app"),
@@ -65,7 +68,7 @@ COMMANDS = {
 SECTIONS = {
     "Observing": ("up", "judge", "demo", "status", "alerts", "night", "baselines", "camera"),
     "Calibration": ("calib", "exclude", "catalogue", "template"),
-    "Processing": ("process", "request", "campaign", "control", "jobs", "pipeline", "patterns", "visit"),
+    "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
     "Operations": ("config", "cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }

@@ -51,7 +51,7 @@ class Stores:
         from rapid.stores.results.store import open_results
 
         check_database_exists(self.settings.results)
-        store = open_results(self.settings.results)
+        store = open_results(self.settings.results, with_imported=True)
         weakref.finalize(self, store.close)  # many commands end without closing it
         return store
 

@@ -192,7 +192,7 @@ def create_app(
         )
     )
     camera = load_camera(settings.camera)
-    results = open_results(settings.results_url)
+    results = open_results(settings.results_url, with_imported=True)
     products = open_products(settings.products_url)
     job_queue = AsyncJobQueue(settings.redis_url, camera.name, outage_s=REDIS_RETRY_TIMEOUT_S)
     broadcaster = EventBroadcaster(

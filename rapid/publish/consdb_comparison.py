@@ -3,22 +3,18 @@
 ConsDB does not record when a row was written. So the other system's delay is known only for rows that are seen to appear.
 """
 
-import json
 import re
 import statistics
 from collections.abc import Iterable, Mapping
 from datetime import datetime
-from typing import Any
 
 from pydantic import Field
 
 from payloads.gaussian import MAD_TO_SIGMA
-from rapid.base.http.http_client import HttpClient
-from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import FrozenModel
-from rapid.errors import ConfigurationError, StoreError
+from rapid.publish.consdb_queries import ConsDBQueries, finite_or_null
 from rapid.publish.consdb_rows import load_columns, make_tables
 from rapid.publish.science_detectors import is_science_summary
 from rapid.stores.results.store import ResultsStore
@@ -67,14 +63,8 @@ class NightComparison(FrozenModel):
     their_delay: Delays | None = Field(description="Until the row was seen; None unless rows were seen to appear.")
 
 
-class ConsDBReader:
-    """Reads the rows of one instrument. Its methods raise `StoreError` if the server gives no usable answer."""
-
-    def __init__(self, url: str, instrument: str, *, token: str = "") -> None:
-        if not url.startswith(("http://", "https://")):
-            raise ConfigurationError("consdb", f"{strip_credentials(url)!r} is not http:// or https://")
-        self._url, self._instrument, self._http = url.rstrip("/"), instrument, HttpClient()
-        self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
+class ConsDBReader(ConsDBQueries):
+    """Reads the numbers that are compared."""
 
     def list_summarised(self, day_obs: int) -> set[int]:
         """Return the sequence numbers of a night's exposures that have been summarised."""
@@ -84,27 +74,18 @@ class ConsDBReader:
         """Return a night's values in those of the columns that exist."""
         numbers: Numbers = {}
         for table in TABLES:
-            if names := sorted(columns & self._request(f"schema/{self._instrument}/{table}").keys()):
+            if names := sorted(columns & self.read_schema(table).keys()):
                 for seq_num, row in self._select(table, names, day_obs).items():
                     if row:
                         numbers.setdefault(seq_num, {}).update(row)
         return numbers
 
     def _select(self, table: str, names: list[str], day_obs: int) -> Numbers:
-        # The server cannot serialise NaN or infinity, which PostgreSQL sorts above all numbers.
-        finite = ", ".join(f'CASE WHEN abs("{name}") < 1e30 THEN "{name}" END' for name in names)
-        sql = f'SELECT seq_num, {finite} FROM "cdb_{self._instrument}"."{table}" WHERE day_obs = {day_obs:d}'  # noqa: S608 - names from the schema
+        rows = self.select(table, ["seq_num", *map(finite_or_null, names)], where=f"day_obs = {day_obs:d}")
         return {
             seq_num: {name: float(value) for name, value in zip(names, values, strict=True) if value is not None}
-            for seq_num, *values in self._request("query?commit=0", {"query": sql}).get("data", [])
+            for seq_num, *values in rows
         }
-
-    def _request(self, path: str, body: object | None = None) -> dict[str, Any]:
-        method, data = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
-        response = self._http.request(method, f"{self._url}/{path}", data, self._headers)
-        if not response.is_ok or not isinstance(document := response.json(), dict):
-            raise StoreError(f"ConsDB at {strip_credentials(self._url)} cannot be read: {response.description}")
-        return document
 
 
 def compare_night(
@@ -138,7 +119,7 @@ def _read_our_night(
     """Return by sequence number our values, the end of the exposure, and the time of its first whole summary."""
     columns, numbers, ended_at, summarised_at = load_columns(), Numbers(), {}, {}
     for summary in results.summaries(camera, day_obs=day_obs, limit=None):
-        if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished:
+        if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished or summary.imported_from is not None:
             continue
         detector_results = results.results(summary.exposure, camera=camera, run=summary.run, pipeline=summary.pipeline)
         tables = make_tables(summary, detector_results, columns, None)

@@ -1,7 +1,7 @@
 """Run alert rules on the stored data of a past night (a *trial*), to see when they would have fired."""
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -19,7 +19,7 @@ from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.rules import DAY_S, AlertRule
 from rapid.stores.alerts.store import start_of_observing_day
-from rapid.stores.results.models import Scalar
+from rapid.stores.results.models import ExposureSummary, Scalar
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
@@ -49,9 +49,18 @@ class RuleTrial(NoExtraFieldsModel):
 
 
 def try_rules(
-    rules: Sequence[AlertRule], results: ResultsStore, camera: Camera, day_obs: int, *, telemetry: ReadTelemetry
+    rules: Sequence[AlertRule],
+    results: ResultsStore,
+    camera: Camera,
+    day_obs: int,
+    *,
+    telemetry: ReadTelemetry,
+    summaries: Iterable[ExposureSummary] | None = None,
 ) -> dict[str, RuleTrial]:
-    """Return the trial of each rule by name, for the stored summaries and the telemetry of an observing day."""
+    """Return the trial of each rule by name, for the stored summaries and the telemetry of an observing day.
+
+    ``summaries`` take the place of the stored ones of that day. The trial then ends with the last of them.
+    """
     start = start_of_observing_day(camera, day_obs)
     history = read_history(results, camera.name, before=make_exposure_id(day_obs, 0))
     monitor = AlertMonitor(
@@ -63,15 +72,19 @@ def try_rules(
     updates_by_time: defaultdict[datetime, list[Callable[[], None]]] = defaultdict(list)
     trials = {rule.name: RuleTrial(not_tried=_explain_missing_values(rule)) for rule in rules}
 
-    exposures = map(AlertExposure.from_summary, iter_summaries(results, camera.name, day_obs=day_obs))
+    stored = iter_summaries(results, camera.name, day_obs=day_obs)
+    exposures = map(AlertExposure.from_summary, stored if summaries is None else summaries)
     for exposure in sorted(exposures, key=lambda exposure: (exposure.is_master, exposure.exposure_id)):
         at = exposure.taken_at
         updates_by_time[at] += [
             partial(monitor.add_exposure, replace(exposure, summarised_at=at), now=at),
             monitor.update_readings,
         ]
-    for moment in _list_times(start, EVALUATION_INTERVAL_S) if updates_by_time else ():
-        updates_by_time[moment].append(partial(monitor.update_cadences_since_last_image, moment))
+    if updates_by_time:
+        first, last = min(updates_by_time), max(updates_by_time)
+        for moment in _list_times(start, EVALUATION_INTERVAL_S):
+            if summaries is None or first <= moment <= last:
+                updates_by_time[moment].append(partial(monitor.update_cadences_since_last_image, moment))
     for change in NightStateStore(results.engine).between(camera.name, start, start + timedelta(days=1)):
         updates_by_time[change.at or start].append(partial(monitor.set_night, change))
     for rule, series in ((rule, rule.telemetry) for rule in rules if rule.telemetry):

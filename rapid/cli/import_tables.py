@@ -1,0 +1,157 @@
+"""`rapid import`: import the measurements of past nights without their pixels, and judge them."""
+
+import sys
+import tempfile
+from contextlib import ExitStack, closing
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
+from rapid.cli.import_output import describe_night, print_report
+from rapid.cli.night_choice import find_requirements
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
+from rapid.cli.output import print_json
+from rapid.cli.stores import Stores
+from rapid.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from rapid.stores.results.store import ResultsStore
+    from rapid.system.importing.service import ConsDBTables
+
+LEARNING_PIPELINE = "quicklook"
+"""The pipeline whose verdicts learn from imported nights on request."""
+MAX_PROBLEMS_SHOWN = 20
+
+
+def import_tables(
+    tables: Annotated[
+        list[Path] | None, typer.Argument(metavar="[TABLE]...", help="CSV, ECSV or Parquet files, or folders of them.")
+    ] = None,
+    consdb: Annotated[str | None, typer.Option(help="Read from ConsDB's REST server at this URL.")] = None,
+    nights: Annotated[str | None, typer.Option(help="Only this night, or a range such as 20260218..20260308.")] = None,
+    columns: Annotated[
+        list[str] | None,
+        typer.Option("--column", metavar="QUANTITY=COLUMN", help="Name a column, such as fwhm_arcsec=Seeing."),
+    ] = None,
+    ccds: Annotated[bool, typer.Option(help="Whether to read the rows of single CCDs from the server.")] = True,
+    rejected: Annotated[
+        list[Path] | None, typer.Option(help="List of rejected visits, with which the grades are compared.")
+    ] = None,
+    requirements: Annotated[
+        Path | None, typer.Option(help="YAML file with the limits; by default those in use [RAPID_REQUIREMENTS].")
+    ] = None,
+    rules: Annotated[Path | None, typer.Option(help="YAML file with the alert rules to try [RAPID_ALERTS].")] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only report; use and change no results store.")] = False,
+    learn: Annotated[bool, typer.Option("--learn", help="Let live verdicts learn their baselines from it.")] = False,
+    remove: Annotated[bool, typer.Option("--remove", help="Remove what was imported of --nights.")] = False,
+    camera: CameraName = None,
+    data: DataFolderOption = None,
+    as_json: AsJson = False,
+) -> None:
+    """Import the measurements of past nights from ConsDB or from any table, and judge them. No pixels are needed.
+
+    The nights appear in the display and the report. They raise no alerts, and are not published.
+
+    Example: rapid import visit1.csv visit1_quicklook.csv --camera LSSTCam --rejected bad.ecsv
+    """
+    from payloads.verdict.requirements import load_requirements
+    from rapid.stores.results.store import open_results
+    from rapid.system.alerts import read_alerts
+    from rapid.system.importing.files import list_table_files
+    from rapid.system.importing.rejected import read_rejected
+    from rapid.system.importing.run import ALL_NIGHTS, ImportPlan, import_visits
+
+    night_range = None if nights is None else _read_nights(nights)
+    if remove and (night_range is None or tables or consdb or learn):
+        raise typer.BadParameter("--remove needs --nights, and takes no tables")
+    if not (remove or tables or (consdb and night_range)) or (consdb and not night_range):
+        raise typer.BadParameter("name some tables, or give --consdb and --nights")
+    with Stores(camera, data=data, alerts=rules) as stores, ExitStack() as stack:
+        if remove and night_range:
+            _remove(stores, night_range, dry_run=dry_run, as_json=as_json)
+            return
+
+        @cache
+        def open_store() -> "ResultsStore":
+            url = stores.settings.results
+            if dry_run:
+                url = f"{stack.enter_context(tempfile.TemporaryDirectory(prefix='rapid-import-'))}/results.sqlite"
+            return stack.enter_context(closing(open_results(url, with_imported=True)))
+
+        lists = {path.resolve() for path in rejected or ()}
+        plan = ImportPlan(
+            camera=stores.camera,
+            requirements=load_requirements(requirements or find_requirements(stores)),
+            files=[path for path in list_table_files(tables or ()) if path.resolve() not in lists],
+            only_camera=camera is not None,
+            nights=night_range or ALL_NIGHTS,
+            columns=columns or (),
+            rules=read_alerts(stores.settings).alerts,
+            rejected={key: text for path in rejected for key, text in read_rejected(path).items()}
+            if rejected
+            else None,
+            teaches=LEARNING_PIPELINE if learn else None,
+            is_stored=not dry_run,
+            service=_open_service(consdb, stores, with_ccds=ccds) if consdb else None,
+        )
+        output = sys.stderr if as_json else sys.stdout
+        report = import_visits(
+            plan, open_store, on_night=lambda night: print(describe_night(night), file=output, flush=True)
+        )
+    if as_json:
+        print_json(report)
+    elif report.nights:
+        print_report(report)
+    for text in (*(f"warning: {warning}" for warning in report.warnings), *report.problems[:MAX_PROBLEMS_SHOWN]):
+        print(f"rapid: {one_line(text)}", file=sys.stderr)
+    if (n_more := len(report.problems) - MAX_PROBLEMS_SHOWN) > 0:
+        print(f"rapid: {pluralize(n_more, 'further problem')}; --json lists all", file=sys.stderr)
+    if not report.nights:
+        print(
+            "rapid: nothing was imported" + "; no visit is of that camera and those nights" * (not report.problems),
+            file=sys.stderr,
+        )
+    if report.problems or not report.nights:
+        raise typer.Exit(1)
+
+
+def _read_nights(text: str) -> tuple[int, int]:
+    from rapid.definitions.exposure.identifier_parsing import parse_days
+
+    try:
+        first, last = parse_days(text)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="--nights") from None
+    if last < first:
+        raise typer.BadParameter("the last night is before the first", param_hint="--nights")
+    return first, last
+
+
+def _open_service(url: str, stores: Stores, *, with_ccds: bool) -> "ConsDBTables":
+    from rapid.publish.consdb_queries import ConsDBQueries
+    from rapid.publish.rubintv.channels import load_catalogue
+    from rapid.system.importing.service import ConsDBTables
+
+    name, token = stores.camera.name, stores.settings.publish_consdb_token
+    if not (instrument := load_catalogue(name, None, stores.settings.publish_channels).consdb):
+        raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
+    queries = ConsDBQueries(url, instrument, token=token.get_secret_value() if token else "")
+    return ConsDBTables(queries, name, with_ccds=with_ccds)
+
+
+def _remove(stores: Stores, nights: tuple[int, int], *, dry_run: bool, as_json: bool) -> None:
+    from rapid.stores.results.imported import ImportedStore
+
+    store = ImportedStore(stores.results.engine, stores.camera.name)
+    counts = store.count_visits(*nights)
+    for day_obs in () if dry_run else counts:
+        store.remove(day_obs)
+    if as_json:
+        print_json({str(day_obs): count for day_obs, count in counts.items()})
+        return
+    visits, verb = pluralize(sum(counts.values()), "imported visit"), "Would remove" if dry_run else "Removed"
+    print(f"{verb} {visits} of {stores.camera.name} in {pluralize(len(counts), 'night')}.")

@@ -1,0 +1,139 @@
+"""Judge the visits of a night in their order, as the gather would have, and store them."""
+
+from bisect import bisect_left, insort
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from operator import attrgetter
+
+import structlog
+
+from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.decide import add_cause_start_time
+from payloads.verdict.features.extract import extract_features
+from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.models import Features
+from payloads.verdict.judge import is_judged_by_features, judge, judge_features
+from payloads.verdict.requirements import Requirements
+from payloads.verdict.verdict import Verdict
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.times import tai_to_utc
+from rapid.stores.results.features import FeatureStore, sample_night
+from rapid.stores.results.imported import ImportedStore
+from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.results.store import ResultsStore
+from rapid.system.importing.summaries import make_summary
+from rapid.system.importing.visits import Visit
+
+log = structlog.get_logger()
+
+ASSUMED_N_STARS = 400
+"""Number of stars that a PSF is taken to rest on if a table has no count. One star would make it too uncertain to judge."""
+MAX_ROWS_PER_TRANSACTION = 500
+"""Number of summaries and results that are written at once. A running system waits for SQLite meanwhile."""
+
+
+@dataclass
+class ImportedNight:
+    """The outcome of importing one night.
+
+    Attributes
+    ----------
+    summaries
+        The imported visits with their verdicts, oldest first.
+    n_processed_here
+        Visits that were left out, because the store has this system's own results of them.
+    problems
+        A message for each visit that could not be imported.
+    """
+
+    summaries: list[ExposureSummary] = field(default_factory=list)
+    n_replaced: int = 0
+    n_processed_here: int = 0
+    problems: list[str] = field(default_factory=list)
+
+
+class NightImporter:
+    """Imports one night. It keeps the night's features in memory, and writes many visits at once."""
+
+    def __init__(self, results: ResultsStore, camera: Camera, day_obs: int, requirements: Requirements) -> None:
+        self._camera, self._day_obs, self._requirements = camera, day_obs, requirements
+        self._store = ImportedStore(results.engine, camera.name)
+        self._feature_store = FeatureStore(results.engine, requirements)
+        self._ignored = self._feature_store.observer_input(camera.name).ignored
+        self._records: list[Features] = []
+
+    def run(self, visits: Mapping[int, Visit], *, teaches: str | None = None) -> ImportedNight:
+        """Judge and store visits, given oldest first. The verdicts of the pipeline ``teaches`` then learn from them."""
+        processed = self._store.list_processed(self._day_obs) & visits.keys()
+        night, stale = ImportedNight(n_processed_here=len(processed)), visits.keys() | self._ignored
+        stored = self._feature_store.night(self._camera.name, self._day_obs, pipeline=self._store.series.pipeline)
+        self._records = [record for record in stored if record.exposure_id not in stale]
+        batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]] = []
+        for exposure in (exposure for exposure in visits if exposure not in processed):
+            try:
+                summary, results = make_summary(exposure, visits[exposure], self._camera)
+                verdict, features = self._judge(summary, results)
+            except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
+                log.debug("an imported visit cannot be judged", exposure_id=exposure, exc_info=True)
+                night.problems.append(f"visit {exposure} cannot be judged: {' '.join(str(error).split())[:200]}")
+                continue
+            if verdict is not None and night.summaries:
+                previous = night.summaries[-1]
+                verdict = add_cause_start_time(
+                    verdict, tai_to_utc(summary.metadata.begin), previous.verdict, tai_to_utc(previous.metadata.begin)
+                )
+            summary.verdict = verdict
+            night.summaries.append(summary)
+            batch.append((summary, results, features))
+            if len(batch) * (1 + len(results)) >= MAX_ROWS_PER_TRANSACTION:
+                night.n_replaced += self._write(batch)
+        night.n_replaced += self._write(batch)
+        if night.summaries:
+            self._learn(teaches)
+        return night
+
+    def _judge(self, summary: ExposureSummary, results: list[DetectorResult]) -> tuple[Verdict | None, Features | None]:
+        if not is_judged_by_features(summary, self._camera):
+            return judge(summary, self._camera, requirements=self._requirements), None
+        rows = [DetectorRow(result.detector, _add_star_counts(result)) for result in results]
+        features = extract_features(
+            summary, self._camera, rows, self._requirements, auxiliary={"n_psf_stars_median": ASSUMED_N_STARS}
+        )
+        n_earlier = bisect_left(self._records, summary.exposure, key=attrgetter("exposure_id"))
+        tonight = [self._records[index] for index in sample_night(n_earlier, n_earlier)]
+        history: ExposureHistory = self._feature_store.history(summary, features, tonight)
+        verdict = judge_features(features, history, self._requirements)
+        if summary.exposure not in self._ignored:
+            insort(self._records, features, key=attrgetter("exposure_id"))
+        return verdict, features
+
+    def _write(self, batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]]) -> int:
+        """Store and empty a batch of visits; return the number of those that replace earlier imports."""
+        if not batch:
+            return 0
+        summaries, results, features = zip(*batch, strict=True)
+        batch.clear()
+        return self._store.put(summaries, (result for group in results for result in group), filter(None, features))
+
+    def _learn(self, teaches: str | None) -> None:
+        """Store the baselines that the last exposure of each filter would have left."""
+        last_indices = {record.setup.configuration: index for index, record in enumerate(self._records)}
+        baselines = [
+            self._feature_store.summarise(
+                self._camera.name,
+                self._day_obs,
+                configuration,
+                [self._records[index] for index in (*sample_night(last, last), last)],
+            )
+            for configuration, last in last_indices.items()
+        ]
+        self._store.put_baselines(self._day_obs, baselines)
+        if teaches is not None:
+            self._store.share_baselines(self._day_obs, baselines, pipeline=teaches)
+
+
+def _add_star_counts(result: DetectorResult) -> dict[str, object]:
+    """Return the metrics of a CCD, with the PSF stars in place of the counts that a table lacks. Zero means no stars."""
+    n_stars = result.metrics.get("n_psf_stars", ASSUMED_N_STARS if "psf_fwhm_arcsec" in result.metrics else None)
+    counts = {} if n_stars is None else dict.fromkeys(("n_psf_stars", "n_stars", "n_sources"), n_stars)
+    return {**counts, **result.metrics}

@@ -1,0 +1,289 @@
+"""The quantities that can be imported, the columns in which they are looked for, and how their cells are read.
+
+The name of a quantity includes its unit. Besides those in `QUANTITIES`, every listed metric is one.
+"""
+
+import math
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from datetime import datetime
+from decimal import Decimal, InvalidOperation
+from typing import Any, NamedTuple
+
+from rapid.base.text.known_names import suggest_names
+from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
+from rapid.definitions.exposure.identifier_parsing import parse_day
+from rapid.definitions.metrics import metric_catalogue
+from rapid.errors import ConfigurationError
+from rapid.publish.consdb_rows import ZERO_POINTS_PER_SECOND, load_columns
+
+Values = dict[str, Any]
+"""The values of one row by quantity, without those that are missing."""
+
+NULL_TEXTS = frozenset(
+    {"", "null", "none", "nan", "nat", "na", "n/a", "#n/a", "<na>", "-", "--", "\u2013", "\u2014", "\\n"}
+)
+"""How databases, data frames and people write a missing value, in lower case."""
+
+JULIAN_DATE_AT_MJD_ZERO = 2_400_000.5
+TIME_ZERO = datetime(1970, 1, 1)  # noqa: DTZ001 - each quantity has its own time scale
+"""The values of times are seconds since this moment."""
+
+
+def read_number(cell: object) -> float | None:
+    """Return a cell as a number; None if it is not finite."""
+    try:
+        number = float(cell)  # type: ignore[arg-type]  # any other type is caught
+    except (TypeError, ValueError):
+        raise ValueError("is not a number") from None
+    return number if math.isfinite(number) else None
+
+
+def read_integer(cell: object) -> int:
+    """Return a cell as a whole number, unless a spreadsheet has rounded it.
+
+    Examples
+    --------
+    >>> read_integer("2026021800036.0"), read_integer("2.026021800036E+12")
+    (2026021800036, 2026021800036)
+    >>> read_integer("2.02602E+12")
+    Traceback (most recent call last):
+    ValueError: has lost its last digits; save the column as whole numbers
+    """
+    if isinstance(cell, int):
+        return cell
+    try:
+        number = Decimal(str(cell).replace(",", "") if re.fullmatch(r"\d{1,3}(,\d{3}){2,}", str(cell)) else str(cell))
+    except InvalidOperation:
+        raise ValueError("is not a whole number") from None
+    if not number.is_finite() or number.adjusted() > 20 or number != number.to_integral_value():
+        raise ValueError("is not a whole number")
+    if int(number.as_tuple().exponent) > 0 or (isinstance(cell, float) and abs(cell) > 2**53):
+        raise ValueError("has lost its last digits; save the column as whole numbers")
+    return int(number)
+
+
+def _read_day(cell: object) -> int:
+    try:
+        return parse_day(str(cell).removesuffix(".0"))
+    except ValueError:
+        raise ValueError("is not a day such as 20261120") from None
+
+
+def _read_time(cell: object) -> float:
+    text = re.sub(r"\s*(UTC|TAI)$", "", str(cell))
+    if ":" not in text or (moment := parse_iso_datetime(text)) is None:
+        raise ValueError("is not a time such as 2026-11-21T03:00:00")
+    return (moment - TIME_ZERO).total_seconds()
+
+
+def _read_mjd(cell: object) -> float | None:
+    if (days := read_number(cell)) is None:
+        return None
+    if (moment := mjd_to_datetime(days - JULIAN_DATE_AT_MJD_ZERO * (days > JULIAN_DATE_AT_MJD_ZERO))) is None:
+        raise ValueError("is not a modified Julian date")
+    return round((moment - TIME_ZERO).total_seconds(), 3)
+
+
+def _read_text(cell: object) -> str:
+    return cell.decode(errors="replace") if isinstance(cell, bytes) else str(cell).strip()
+
+
+def _read_flag(cell: object) -> bool:
+    text = str(cell).lower().removesuffix(".0")
+    if text not in {"true", "t", "yes", "y", "1", "false", "f", "no", "n", "0"}:
+        raise ValueError("is neither true nor false")
+    return text in {"true", "t", "yes", "y", "1"}
+
+
+def _make_range_reader(low: float, high: float) -> Callable[[object], float | None]:
+    def read(cell: object) -> float | None:
+        if (number := read_number(cell)) is not None and not low <= number <= high:
+            raise ValueError(f"is not between {low:g} and {high:g}")
+        return number
+
+    return read
+
+
+def _read_positive(cell: object) -> float | None:
+    """Return None for zero or less, which tables have in place of a failed measurement."""
+    number = read_number(cell)
+    return number if number is not None and number > 0 else None
+
+
+class Quantity(NamedTuple):
+    """How a cell is read, and the other columns that hold the quantity: ConsDB's, and those of Rubin's data releases."""
+
+    read: Callable[[object], object]
+    columns: tuple[str, ...] = ()
+
+
+QUANTITIES = {
+    "visit": Quantity(read_integer, ("visit_id", "exposure_id")),
+    "ccdvisit_id": Quantity(read_integer),
+    "day_obs": Quantity(_read_day),
+    "seq_num": Quantity(read_integer),
+    "detector": Quantity(_read_text),
+    "camera": Quantity(_read_text, ("instrument",)),
+    "begin_tai": Quantity(_read_time, ("obs_start",)),
+    "begin_utc": Quantity(_read_time),
+    "begin_mjd_tai": Quantity(_read_mjd, ("obs_start_mjd",)),
+    "begin_mjd_utc": Quantity(_read_mjd),
+    "middle_mjd_tai": Quantity(_read_mjd, ("exp_midpt_mjd",)),
+    "middle_tai": Quantity(_read_time, ("exp_midpt",)),
+    "exposure_s": Quantity(_make_range_reader(0.0, 86_400.0), ("exp_time", "exposure_time_s", "shut_time")),
+    "image_type": Quantity(_read_text, ("img_type",)),
+    "band": Quantity(_read_text),
+    "physical_filter": Quantity(_read_text, ("filter",)),
+    "program": Quantity(_read_text, ("science_program",)),
+    "reason": Quantity(_read_text, ("observation_reason",)),
+    "target": Quantity(_read_text, ("target_name",)),
+    "group_id": Quantity(_read_text),
+    "group_index": Quantity(read_integer, ("cur_index",)),
+    "group_size": Quantity(read_integer, ("max_index",)),
+    "vignetting": Quantity(_read_text, ("vignette_min",)),
+    "can_see_sky": Quantity(_read_flag),
+    "ra_deg": Quantity(_make_range_reader(-360.0, 360.0), ("s_ra", "ra")),
+    "dec_deg": Quantity(_make_range_reader(-90.0, 90.0), ("s_dec", "dec")),
+    "azimuth_deg": Quantity(read_number, ("azimuth",)),
+    "elevation_deg": Quantity(read_number, ("altitude",)),
+    "rotator_angle_deg": Quantity(read_number, ("sky_rotation",)),
+    "airmass": Quantity(_read_positive),
+    "focus_z_mm": Quantity(read_number, ("focus_z",)),
+    "monitor_seeing_arcsec": Quantity(_read_positive, ("dimm_seeing",)),
+    "pixel_arcsec": Quantity(_read_positive, ("pixel_scale_median", "pixel_scale")),
+    "fwhm_arcsec": Quantity(_read_positive, ("psf_fwhm_arcsec", "psf_fwhm_arcsec_median")),
+    "fwhm_px": Quantity(_read_positive),
+    "psf_sigma_px": Quantity(_read_positive, ("psf_sigma_median", "psf_sigma")),
+    "ellipticity": Quantity(_make_range_reader(0.0, 1.0), ("psf_e", "psf_e_median")),
+    "e1": Quantity(_make_range_reader(-1.0, 1.0), ("psf_e1", "psf_e1_median")),
+    "e2": Quantity(_make_range_reader(-1.0, 1.0), ("psf_e2", "psf_e2_median")),
+    "sky_e": Quantity(read_number, ("sky_level_e", "sky_level_e_median", "sky_bg_median", "sky_bg")),
+    "zero_point_mag": Quantity(_make_range_reader(-50.0, 50.0), ("zero_point_mag_median",)),
+    "exposure_zero_point_mag": Quantity(_make_range_reader(-50.0, 50.0), ("zero_point_median", "zero_point")),
+}
+"""A column is also found under the name of its quantity."""
+
+METRIC_NAMES = {
+    "fwhm_arcsec": "psf_fwhm_arcsec",
+    "ellipticity": "psf_e",
+    "e1": "psf_e1",
+    "e2": "psf_e2",
+    "sky_e": "sky_level_e",
+}
+"""The metrics that have a shorter name as a quantity."""
+
+IDENTIFYING = ("visit", "ccdvisit_id", "seq_num", *(name for name in QUANTITIES if name.endswith(("_tai", "_utc"))))
+"""A table needs one of these to tell its visits apart."""
+
+
+def list_quantities() -> dict[str, Quantity]:
+    """Return `QUANTITIES` and the metrics, each with its columns in ConsDB."""
+    consdb = load_columns()
+    columns = {
+        **{f"{column}_median": metric for column, metric in consdb.visit.items()},
+        **consdb.detector,
+        **consdb.whole,
+        **consdb.whole_exposure,
+    }
+    metrics = {
+        name: Quantity(read_number, tuple(column for column, metric in columns.items() if metric == name))
+        for name in metric_catalogue()
+        if "*" not in name and name not in {*METRIC_NAMES.values(), *ZERO_POINTS_PER_SECOND}
+    }
+    return QUANTITIES | {name: quantity for name, quantity in metrics.items() if name not in QUANTITIES}
+
+
+def _normalise(column: str) -> str:
+    return re.sub(r"[\W_]+", "", column).lower()
+
+
+class ColumnFinder:
+    """Finds the quantities among the columns of tables. Case, spaces and underscores do not matter.
+
+    Parameters
+    ----------
+    named
+        The user's choices, as ``QUANTITY=COLUMN``. They take precedence in each table that has the column.
+
+    Raises
+    ------
+    ConfigurationError
+        Raised for an unknown quantity.
+    """
+
+    def __init__(self, named: Iterable[str] = ()) -> None:
+        self._quantities, self._named, self._used = list_quantities(), dict[str, str](), set[str]()
+        short_names = {metric: name for name, metric in METRIC_NAMES.items()}
+        for choice in named:
+            name, _, column = (part.strip() for part in choice.partition("="))
+            name = short_names.get(name, name)
+            if not column:
+                raise ConfigurationError("column", f"write QUANTITY=COLUMN, such as fwhm_arcsec=Seeing, not {choice!r}")
+            if name not in self._quantities:
+                raise ConfigurationError("column", f"no quantity {name}{suggest_names(name, self._quantities)}")
+            self._named[name] = column
+
+    @property
+    def known_columns(self) -> list[str]:
+        """All names under which a quantity is looked for."""
+        usual = (column for name, quantity in self._quantities.items() for column in (name, *quantity.columns))
+        return [*usual, *self._named.values()]
+
+    @property
+    def unused_columns(self) -> list[str]:
+        """The columns that the user has named, but no table has had so far."""
+        return [column for name, column in self._named.items() if name not in self._used]
+
+    def match(self, columns: Collection[str]) -> "RowReader":
+        """Return the reader for the rows of a table."""
+        available = {_normalise(column): column for column in columns}
+        chosen = {name: key for name, column in self._named.items() if (key := _normalise(column)) in available}
+        self._used |= chosen.keys()
+        others = available.keys() - chosen.values()
+        matches = []
+        for name, quantity in self._quantities.items():
+            usual = (key for key in map(_normalise, (name, *quantity.columns)) if key in others)
+            keys = [chosen[name]] if name in chosen else usual
+            matches += [ColumnMatch(available[key], name, quantity.read) for key in keys]
+        return RowReader(matches)
+
+
+class ColumnMatch(NamedTuple):
+    """A column of a table, with its quantity."""
+
+    column: str
+    quantity: str
+    read: Callable[[object], object]
+
+
+class RowReader:
+    """Reads the rows of one table. Of several columns with the same quantity, the first that has a value counts."""
+
+    def __init__(self, matches: Sequence[ColumnMatch]) -> None:
+        self._matches = matches
+        self.columns = list(dict.fromkeys(match.column for match in matches))
+        self.quantities = {match.quantity for match in matches}
+
+    def read(self, row: Mapping[str, object]) -> Values:
+        """Return the values of a row.
+
+        Raises
+        ------
+        ValueError
+            Raised for a cell that is not valid; the message names the column and the value.
+        """
+        values: Values = {}
+        for column, quantity, read in self._matches:
+            cell = row.get(column)
+            # NaN is the only value that differs from itself.
+            if cell is None or quantity in values or cell != cell:
+                continue
+            if isinstance(cell, str) and cell.strip().lower() in NULL_TEXTS:
+                continue
+            try:
+                if (value := read(cell)) is not None:
+                    values[quantity] = value
+            except ValueError as error:
+                raise ValueError(f"{column}: {str(cell)[:40]!r} {error}") from None
+        return values
