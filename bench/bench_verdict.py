@@ -10,7 +10,8 @@ payloads ``isr`` and ``quality``. Seeds below 1000 and from 100000 on were used 
 
 * **Nights** have wandering seeing, the moon, extinction, changing fields and filters, galaxies, extended targets, a
   throughput offset and pointing errors. A quarter of the exposures get a fault. They are judged in order through a results
-  store, for 25 CCDs of LSSTCam with a catalogue, and for one CCD of an unknown telescope with neither catalogue nor limits.
+  store: for 25 CCDs of LSSTCam as built, with a catalogue and a new field for each exposure of a varying night, and for
+  one CCD of an unknown telescope with neither catalogue nor limits.
 * **Known causes** are single exposures with up to two causes and no history. They test the cause and the hexapod advice.
 * **Changed pixels** are random changes to exposures of 1, 9 and 25 CCDs that follow a steady series. The advised action is
   then followed, and the next exposure is judged.
@@ -39,6 +40,7 @@ from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
+from replay.simulated.plan import PlannedExposure
 from tests.support.assessed_verdicts import AssessedVerdict, assess, make_exposure_summary
 from tests.support.changed_exposures import (
     ChangedExposure,
@@ -75,6 +77,11 @@ class Measurements:
             f"causes {seed}", lambda: list(map(vars, self._telescope.sky.measure(draw_faulty_exposure(seed).exposure)))
         )
         return [DetectorMeasurements(**item) for item in rows]
+
+    def measure_exposure(self, name: str, exposure: PlannedExposure) -> list[DetectorMeasurements]:
+        """Return the results of a planned exposure of the night with that name."""
+        rows = self._measure_once(f"{name} {exposure.seq_num}", lambda: self._telescope.sky.measure(exposure))
+        return [DetectorMeasurements(**row) for row in rows]
 
     def judge_changes(self, what: ChangedExposure) -> Outcome:
         """Judge an exposure with changed pixels."""

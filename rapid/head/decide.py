@@ -351,13 +351,14 @@ def expected_detectors(
     Parameters
     ----------
     read_out_names
-        Names of the detectors that were read out; None if the camera has not announced them.
+        Names of the detectors that were read out; None if the camera has not announced them. All that are not known to
+        be dead are then expected.
     selected
         Detectors that the control state selects; None for all.
     """
-    expected = camera.science_ids
+    expected = camera.science_ids - camera.known_dead_ids
     if read_out_names is not None:
-        expected &= {camera.by_name[name].id for name in read_out_names if name in camera.by_name}
+        expected = camera.science_ids & {camera.by_name[name].id for name in read_out_names if name in camera.by_name}
     if selected is not None:
         expected &= selected
     return frozenset(expected)
@@ -416,6 +417,7 @@ def plan_batches(
         uris = {raw.info.detector: raw.uri for raw in raws}
         # An excluded CCD is often not read out either. Without an explicit state it would count as missing.
         batch_detectors = expected | (camera.science_ids & excluded.keys()) if is_science else frozenset(uris)
+        batch_detectors |= camera.known_dead_ids & uris.keys()  # a CCD that has come back is used
         unannounced = dict.fromkeys(frozenset(uris) - batch_detectors, "arrived but was not announced")
         deferred = (
             {detector: reason for detector, reason in backlog_reasons.items() if detector in batch_detectors}

@@ -37,10 +37,12 @@ def simulate(
     plan: Annotated[
         Path | None,
         typer.Argument(
-            help="YAML file with the plan of the night, or a packaged plan: every_kind (the default), demo or small_telescope."
+            help="YAML file with the plan of the night, or a packaged plan: every_kind (the default), demo, survey or small_telescope."
         ),
     ] = None,
-    out: Annotated[Path | None, typer.Option(help="Folder for raws/ and truth/.")] = None,
+    out: Annotated[
+        Path | None, typer.Option(help="Folder for raws/ and truth/, and for catalogue/ and telemetry/.")
+    ] = None,
     recording: Annotated[
         Path | None, typer.Option(help="Write a recording of the night, folder or .zip, instead of its raws.")
     ] = None,
@@ -141,6 +143,7 @@ def _make_simple_plan(camera: str, options: CameraOptions, *, day_obs: int, cade
         "camera": camera_definition.name,
         "day_obs": day_obs,
         "stars_per_detector": options.stars,
+        "telescope": "as_built" if camera_definition.name == "LSSTCam" else None,
         "blocks": blocks,
     }
     return make_plan(fields | ({"cadence_s": cadence} if cadence else {}))
@@ -171,10 +174,28 @@ def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int,
     simulator = NightSimulator(night, sink, truth_dir=out / "truth", n_threads=threads, compress=not plain)
     sleep_event = threading.Event()
     try:
+        if night.with_catalogue:
+            _write_catalogue(simulator, out / "catalogue")
         for index, exposure in enumerate(simulator.exposures):
             if index and cadence:
                 sleep_event.wait(cadence)
+            if night.with_telemetry and exposure.sees_sky:
+                _write_telemetry(exposure, out / "telemetry")
             n_raws = sum(1 for _ in simulator.take(exposure))
             print(f"{exposure.obs_id}  {exposure.image_type.value:8} {pluralize(n_raws, 'raw')}", flush=True)
     finally:
         simulator.close()
+
+
+def _write_catalogue(simulator: Any, folder: Path) -> None:
+    from replay.simulated.reference_catalogue import write_reference_catalogue
+
+    n_stars = write_reference_catalogue(folder, simulator.exposures, simulator.camera)
+    print(f"{folder}: {pluralize(n_stars, 'star')}", flush=True)
+
+
+def _write_telemetry(exposure: Any, folder: Path) -> None:
+    from replay.simulated.fits_writer import write_atomically
+    from replay.simulated.telemetry import format_line_protocol
+
+    write_atomically(folder / f"{exposure.obs_id}.txt", format_line_protocol(exposure).encode())

@@ -4,6 +4,7 @@ Directions are those of the focal plane, x to the right and y up.
 """
 
 import math
+from operator import not_
 
 from pydantic import Field
 
@@ -15,6 +16,23 @@ ZERO_PAIR: Pair = (0.0, 0.0)
 STRAY_LIGHT_SCALE_DEG = 1.0
 """Distance from the edge of the field over which stray light falls by a factor e."""
 FIELD_RADIUS_DEG = 1.75
+DOME_GRADIENT_PER_DEG = 0.04
+"""Change over the field of the fraction of the beam that the dome blocks. The slit is about 15 m from the mirror."""
+
+
+class Tail(FiniteFrozenModel):
+    """The mount runs away before the shutter closes, which leaves a sharp core with a trail."""
+
+    length_arcsec: Pair
+    fraction: float = Field(gt=0, le=1, description="Fraction of the light in the trail.")
+
+
+class HexapodJump(FiniteFrozenModel):
+    """The camera hexapod moves once during the exposure, which leaves a second image of each star."""
+
+    shift_arcsec: Pair
+    focus_um: float = Field(default=0.0, ge=-500, le=500, description="Defocus of the second image.")
+    fraction: float = Field(default=0.5, gt=0, lt=1, description="Fraction of the light in the second image.")
 
 
 class InjectedCauses(FiniteFrozenModel):
@@ -63,12 +81,32 @@ class InjectedCauses(FiniteFrozenModel):
     noise_factor: float = Field(
         default=8.0, ge=1, description="Read noise of noisy amps, as a multiple of the normal one."
     )
+    # These are stored only if they are set, so that earlier releases can read the recordings without them.
+    tail: Tail | None = Field(default=None, exclude_if=not_)
+    hexapod_jump: HexapodJump | None = Field(default=None, exclude_if=not_)
+    rotation_deg: float = Field(
+        default=0.0, ge=-1, le=1, exclude_if=not_, description="Error of the rotator, which draws arcs about the axis."
+    )
+    dome_vignetting: float = Field(
+        default=0.0, ge=0, lt=1, exclude_if=not_, description="Fraction of the beam that the dome blocks on the axis."
+    )
+    coma_um: Pair = Field(
+        default=ZERO_PAIR, exclude_if=lambda coma: not any(coma), description="Coma, which makes the PSF lopsided."
+    )
+    open_loop: bool = Field(
+        default=False, exclude_if=not_, description="The active optics are off; a telescope as built loses its figure."
+    )
+
+    @property
+    def moves_stars(self) -> bool:
+        """Whether stars are drawn along a path."""
+        return bool(self.tail or self.hexapod_jump or self.rotation_deg)
 
     @property
     def changes_psf(self) -> bool:
         """Whether a fault changes the shape of the PSF."""
-        pairs = (*self.focus_tilt_um_per_deg, *self.drift_arcsec, *self.shake_arcsec)
-        return bool(self.focus_offset_um or self.mirror_um or any(pairs))
+        pairs = (*self.focus_tilt_um_per_deg, *self.drift_arcsec, *self.shake_arcsec, *self.coma_um)
+        return bool(self.focus_offset_um or self.hexapod_jump or self.mirror_um or any(pairs))
 
 
 NO_CAUSES = InjectedCauses()
@@ -92,3 +130,11 @@ def stray_light_at(causes: InjectedCauses, camera: Camera, detector: Detector) -
     """Return the stray light on a detector [electron/px/s]."""
     x_deg = camera.plate_scale_arcsec_per_mm / 3600.0 * detector.x_mm
     return causes.stray_light_e_s * math.exp(-(FIELD_RADIUS_DEG - x_deg) / STRAY_LIGHT_SCALE_DEG)
+
+
+def unblocked_fraction_at(causes: InjectedCauses, camera: Camera, detector: Detector) -> float:
+    """Return the fraction of the light of stars and sky that passes the dome on its way to a detector."""
+    if not causes.dome_vignetting:
+        return 1.0
+    y_deg = camera.plate_scale_arcsec_per_mm / 3600.0 * detector.y_mm
+    return min(max(1.0 - causes.dome_vignetting - DOME_GRADIENT_PER_DEG * y_deg, 0.0), 1.0)

@@ -15,6 +15,7 @@ from rapid.errors import ConfigurationError
 from replay.simulated.fits_writer import CardValue, raw_bytes, write_atomically
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
+from replay.simulated.rubin_headers import describe_vignetting, make_rubin_cards
 
 PLAN_FILE = "plan.json"
 """Name of the file with the night's plan, in the folder that holds the ground truth of its exposures."""
@@ -94,7 +95,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "AZEND": exposure.azimuth_deg,
         "AMSTART": airmass,
         "FOCUSZ": float(exposure.focus_z_mm),
-        "VIGN_MIN": "NO" if exposure.sees_sky else "FULLY",
+        "VIGN_MIN": describe_vignetting(exposure),
         "SEEING": round(monitor_arcsec, 3) if exposure.sees_sky else None,
         "AIRTEMP": 8.5,
         "PRESSURE": 743.0,
@@ -104,6 +105,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "LSST_NUM": detector.serial or None,
         "CCD_MANU": detector.vendor or None,
         "SIMULATE": True,
+        **make_rubin_cards(exposure, camera),
     }
 
 
@@ -151,7 +153,7 @@ class NightSimulator:
     truth_dir
         Folder for the ground truth of each exposure; None to write none.
     n_threads
-        Number of Number of CCDs simulated in parallel. The kernels release the GIL.
+        Number of CCDs simulated in parallel. The kernels release the GIL.
     """
 
     def __init__(

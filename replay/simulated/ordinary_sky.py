@@ -7,6 +7,7 @@ background; `replay.simulated.render` draws them.
 import math
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -21,6 +22,7 @@ from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 from replay.simulated import sky_model
 from replay.simulated.scene import Scene, Target, TargetKind
+from replay.simulated.survey_fields import SurveyFields
 from replay.simulated.truth import make_rng
 
 ASTRONOMICAL_TWILIGHT_DEG = -18.0
@@ -49,9 +51,11 @@ class OrdinarySky(FiniteFrozenModel):
         default=5.0, ge=0, description="Standard deviation of the pointing after a slew, on each axis."
     )
     exposures_per_field: int = Field(default=5, gt=0, description="Number of exposures between slews.")
+    is_survey: bool = Field(default=False, description="Whether each slew goes to a new neighbouring field.")
     min_altitude_deg: float = Field(default=35.0, ge=15, le=80, description="Minimum altitude of a field.")
     filters: tuple[str, ...] = Field(default=(), description="Filters to use in turn; the block's own if empty.")
     exposures_per_filter: int = Field(default=20, gt=0, description="Number of exposures between filter changes.")
+    filter_change_s: float = Field(default=0.0, ge=0, description="Time that a filter change adds.")
     galaxies_per_star: float = Field(default=0.5, ge=0, le=20, description="Number of faint galaxies per star.")
     target_fraction: float = Field(default=0.1, ge=0, le=1, description="Fraction of fields with an extended target.")
     targets: tuple[TargetKind, ...] = Field(default=tuple(TargetKind), min_length=1, description="Kinds of target.")
@@ -121,6 +125,13 @@ class SkySimulator:
         self._tracking_rng = make_rng(*self._seed, 4)
         self._n_exposures = 0
         self._field: SkyField | None = None
+        self._survey = SurveyFields(camera) if sky.is_survey else None
+
+    @property
+    def pause_s(self) -> float:
+        """The time that a filter change adds after the latest exposure."""
+        is_change = len(self._sky.filters) > 1 and self._n_exposures % self._sky.exposures_per_filter == 0
+        return self._sky.filter_change_s if is_change else 0.0
 
     def _make_random_process(self, stream: int, scatter: float, correlation_s: float) -> LogNormalWander:
         return LogNormalWander(make_rng(*self._seed, stream), scatter=scatter, correlation_s=correlation_s)
@@ -201,7 +212,7 @@ class SkySimulator:
 
     def _slew(self, field_number: int, start: datetime, end: datetime, dark_sky_e_s: float) -> SkyField:
         """Return a new field that is observable from one time to another."""
-        ra_deg, dec_deg = self._choose_position(make_rng(*self._seed, 5, field_number), start, end)
+        field_number, ra_deg, dec_deg = self._choose_field(field_number, start, end)
         rng = make_rng(*self._seed, 6, field_number)
         error_x, error_y = rng.normal(0.0, self._sky.pointing_error_arcsec, 2)
         return SkyField(
@@ -214,18 +225,29 @@ class SkySimulator:
             target=self._make_target(rng, dark_sky_e_s) if rng.random() < self._sky.target_fraction else None,
         )
 
-    def _choose_position(self, rng: np.random.Generator, start: datetime, end: datetime) -> tuple[float, float]:
-        """Return a random sky position that stays above the minimum altitude and away from the moon."""
+    def _is_observable(self, ra_deg: float, dec_deg: float, *, start: datetime, end: datetime) -> bool:
+        """Return whether a position stays above the minimum altitude and away from the moon."""
+        times = (start + (end - start) * fraction for fraction in (0.0, 0.25, 0.5, 0.75, 1.0))
+        altitudes_deg = (sky_model.to_horizontal(ra_deg, dec_deg, time, self._camera)[1] for time in times)
+        return (
+            all(altitude_deg >= self._sky.min_altitude_deg for altitude_deg in altitudes_deg)
+            and self._compute_moon_metrics(ra_deg, dec_deg, start)["moon_separation_deg"] >= MIN_MOON_SEPARATION_DEG
+        )
+
+    def _choose_field(self, n_slews: int, start: datetime, end: datetime) -> tuple[int, float, float]:
+        """Return the number and the position of an observable field: the next one of the survey, or a random one."""
         min_altitude_deg, camera = self._sky.min_altitude_deg, self._camera
-        for _ in range(MAX_FIELD_ATTEMPTS):
-            altitude_deg = math.degrees(math.asin(rng.uniform(math.sin(math.radians(min_altitude_deg)), 1.0)))
-            ra_deg, dec_deg = sky_model.to_equatorial(rng.uniform(0.0, 360.0), altitude_deg, start, camera)
-            times = (start + (end - start) * fraction for fraction in (0.25, 0.5, 0.75, 1.0))
-            if (
-                all(sky_model.to_horizontal(ra_deg, dec_deg, time, camera)[1] >= min_altitude_deg for time in times)
-                and self._compute_moon_metrics(ra_deg, dec_deg, start)["moon_separation_deg"] >= MIN_MOON_SEPARATION_DEG
-            ):
-                return ra_deg, dec_deg
+        is_observable = partial(self._is_observable, start=start, end=end)
+        if self._survey is not None:
+            if field := self._survey.choose(sky_model.to_equatorial(0.0, 90.0, start, camera), is_observable):
+                return field
+        else:
+            rng = make_rng(*self._seed, 5, n_slews)
+            for _ in range(MAX_FIELD_ATTEMPTS):
+                altitude_deg = math.degrees(math.asin(rng.uniform(math.sin(math.radians(min_altitude_deg)), 1.0)))
+                ra_deg, dec_deg = sky_model.to_equatorial(rng.uniform(0.0, 360.0), altitude_deg, start, camera)
+                if is_observable(ra_deg, dec_deg):
+                    return n_slews, ra_deg, dec_deg
         raise ConfigurationError(
             "sky.exposures_per_field",
             f"no field stays above {min_altitude_deg:g} degrees for {(end - start) / timedelta(hours=1):.1f} hours; "

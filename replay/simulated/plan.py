@@ -25,6 +25,7 @@ from rapid.definitions.exposure.site_fields import DayNumber
 from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
+from replay.simulated.as_built import AsBuilt, AsBuiltTelescope
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
 from replay.simulated.scene import Scene
@@ -154,6 +155,7 @@ class PlannedExposure(FiniteFrozenModel):
     """The turbulence model of ray-traced stars; None for Moffat stars."""
     # Left out when absent, so that recordings without an ordinary sky keep their format.
     scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
+    as_built: AsBuilt | None = Field(default=None, exclude_if=lambda state: state is None)
     detectors: tuple[int, ...]
 
 
@@ -196,6 +198,13 @@ class NightPlan(FiniteFrozenModel):
     sky: OrdinarySky | None = Field(
         default=None, description="Variations of an ordinary night, for the science blocks; a steady sky if absent."
     )
+    telescope: Literal["ideal", "as_built"] | None = Field(
+        default=None,
+        description="Rubin's telescope as designed, or with its real aberrations, throughput and dead parts. By default "
+        "as_built for LSSTCam under an ordinary sky.",
+    )
+    with_catalogue: bool = Field(default=False, description="Write the stars as a reference catalogue.")
+    with_telemetry: bool = Field(default=False, description="Write the telemetry of the Simonyi Survey Telescope.")
     first_seq_num: int = Field(default=1, ge=1, le=MAX_SEQ_NUM)
     header_cards: dict[HeaderKey, HeaderValue] = Field(
         default_factory=dict, description="FITS cards that are added to every raw, or that replace the simulated ones."
@@ -217,7 +226,9 @@ class NightPlan(FiniteFrozenModel):
             camera = load_camera(self.camera)
         except NotFoundError as error:
             raise ConfigurationError("camera", error.message) from error
-        detectors = _resolve_detectors("detectors", self.detectors, camera) or tuple(sorted(camera.science_ids))
+        telescope = self._build_telescope(camera)
+        working_ids = camera.science_ids - (camera.known_dead_ids if telescope else frozenset())
+        detectors = _resolve_detectors("detectors", self.detectors, camera) or tuple(sorted(working_ids))
         n_exposures = sum(_count_exposures(block) for block in self.blocks)
         self._validate_for_camera(camera, detectors, n_exposures)
         n_sky = sum(
@@ -273,11 +284,28 @@ class NightPlan(FiniteFrozenModel):
                     if sky and isinstance(block, ScienceBlock):
                         values |= sky.observe(values, interval_s=interval_s, n_remaining=n_science)
                         n_science -= 1
+                        interval_s += sky.pause_s
                     else:
                         values["seeing_arcsec"] *= 1 + 0.06 * math.sin(1.7 * seq_num)
+                if telescope is not None:
+                    band = filter_to_band(values["physical_filter"])
+                    values["as_built"] = (
+                        telescope.observe(band, begin, is_loop_open=block.causes.open_loop)
+                        if isinstance(block, ScienceBlock)
+                        else telescope.at_rest(band)
+                    )
                 planned.append(PlannedExposure.model_validate(values))
                 begin += timedelta(seconds=interval_s)
         return planned
+
+    def _build_telescope(self, camera: Camera) -> AsBuiltTelescope | None:
+        """Return the telescope as built; None for the ideal one."""
+        default = "as_built" if camera.name == "LSSTCam" and self.sky else "ideal"
+        if (self.telescope or default) == "ideal":
+            return None
+        if camera.name not in OPTICS_BY_CAMERA:
+            raise ConfigurationError("telescope", f"as_built is known only for {' and '.join(OPTICS_BY_CAMERA)}")
+        return AsBuiltTelescope(camera.name, day_obs=self.day_obs, seed=self.seed)
 
     def _validate_for_camera(self, camera: Camera, detectors: tuple[int, ...], n_exposures: int) -> None:
         """Reject a plan that this camera cannot carry out."""

@@ -6,7 +6,6 @@ structure, crosstalk, rounding.
 """
 
 import threading
-from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from typing import Any
@@ -18,9 +17,10 @@ from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated import extended_sources, kernels
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
-from replay.simulated.causes import stray_light_at, transparency_at
+from replay.simulated.causes import stray_light_at, transparency_at, unblocked_fraction_at
 from replay.simulated.corner_donuts import add_corner_donuts, has_corner_donuts
 from replay.simulated.moffat_stars import add_moffat_stars, compute_psf
+from replay.simulated.moving_stars import DrawStars, move_stars
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.scene import Scene, Target
 from replay.simulated.star_image import OVERSAMPLING
@@ -39,7 +39,7 @@ ADC_MAX = (1 << 18) - 1
 CROSSTALK_CHUNK_PX = 1000
 """Number of pixels of each amplifier to which crosstalk is added at a time."""
 ZERO_POINT = 28.2
-"""Magnitude that gives one electron per second."""
+"""Magnitude that gives one electron per second in an ideal telescope."""
 
 OBSCURATION = 0.61
 WRONG_FIELD_SEED_OFFSET = 1_000_003
@@ -53,8 +53,6 @@ PSF_STAMP_PX = 49
 """Side of the PSF with which galaxies are convolved; odd, so that it has a middle pixel."""
 
 Array = NDArray[np.float64]
-DrawStars = Callable[[NDArray[np.float32], Array, Array, Array], None]
-"""Adds stars at x, y [px] with fluxes [electron] to an image."""
 
 
 @dataclass(frozen=True)
@@ -245,8 +243,11 @@ def _add_sources(
     x, y, magnitude = _visible_stars(exposure, camera, detector, field_seed)
     transparency = transparency_at(exposure.transparency, exposure.causes, camera, detector, seed=exposure.field_seed)
     effective_time_s = exposure.causes.light_factor * transparency * exposure.exposure_time_s
+    effective_time_s *= unblocked_fraction_at(exposure.causes, camera, detector)
     if exposure.scene is not None:
         effective_time_s *= exposure.scene.flux_factor
+    if exposure.as_built is not None:
+        effective_time_s *= 10 ** (0.4 * (exposure.as_built.zero_point_mag - ZERO_POINT))
     flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
     fwhm, e1, e2 = compute_psf(exposure, detector, camera)
     fwhm_px = max(fwhm / pixel_arcsec, 1.2)
@@ -272,7 +273,14 @@ def _add_sources(
         )
     else:
         draw_stars, traced_psf = _choose_psf(exposure, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
-        draw_stars(image, x, y, flux)
+        if exposure.causes.moves_stars:
+            draw_after_jump = draw_stars
+            if (jump := exposure.causes.hexapod_jump) and jump.focus_um:
+                defocused = exposure.model_copy(update={"focus_z_mm": exposure.focus_z_mm + jump.focus_um / 1000.0})
+                draw_after_jump, _ = _choose_psf(defocused, camera, detector, fwhm_px=fwhm_px, e1=e1, e2=e2)
+            move_stars(draw_stars, draw_after_jump, exposure.causes, camera, detector)(image, x, y, flux)
+        else:
+            draw_stars(image, x, y, flux)
         _add_extended_sources(
             image,
             exposure,
@@ -293,7 +301,7 @@ def _choose_psf(
     """Return the function that draws an exposure's stars, and their oversampled PSF if it is ray-traced."""
     if exposure.air is None and not exposure.causes.changes_psf:
         return partial(add_moffat_stars, fwhm_px=fwhm_px, e1=e1, e2=e2), None
-    if exposure.air is None and not exposure.causes.mirror_um:
+    if exposure.air is None and not (exposure.causes.mirror_um or any(exposure.causes.coma_um)):
         seeing = max(exposure.seeing_arcsec, 1.2 * (camera.plate_scale_arcsec_per_mm * detector.pixel_mm))
         optics: dict[str, Any] = {"exposure": exposure, "camera": camera, "detector": detector}
         return partial(add_blurred_moffat_stars, seeing_arcsec=seeing, **optics), None
@@ -376,6 +384,7 @@ class Renderer:
         stars: StarTruth | None = None
         source_light = np.empty((0, 0), dtype=np.float32)
         level_e = 0.0 if exposure.causes.cover_closed else exposure.level_e * exposure.causes.light_factor
+        level_e *= unblocked_fraction_at(exposure.causes, self.camera, detector)
         if exposure.sees_sky and not exposure.causes.cover_closed:
             source_light = self._buffers.get("light", shape)
             source_light.fill(0.0)
@@ -406,8 +415,10 @@ class Renderer:
             # A little more than one muon per square centimetre and minute at the site's altitude.
             _add_cosmic_rays(rng, signal, 0.03 * area_cm2 * exposure.dark_time_s)
         stack = self._read_out(signal, detector, _apply_noisy_amps(truth, exposure, detector), rng, fixed_pattern_rng)
+        known_faults = self.camera.known_faults if exposure.as_built else ()
+        known_dead = [fault.amp for fault in known_faults if fault.detector == detector.name]
         for index, amp in enumerate(detector.amps):
-            if amp.name in exposure.causes.dead_amps.get(detector.id, ()):
+            if amp.name in (*known_dead, *exposure.causes.dead_amps.get(detector.id, ())):
                 stack[index] = np.rint(rng.normal(truth.amps[index].bias_level_adu, DEAD_NOISE_ADU, stack[index].shape))
             if amp.name in exposure.causes.jumping_amps.get(detector.id, ()):
                 stack[index] += _make_bias_jumps(stack.shape[1])[:, None]

@@ -36,10 +36,13 @@ class Motion:
         Displacement along x and y, at constant speed.
     shake_arcsec
         Standard deviation of fast jitter along x and y.
+    vibration_arcsec
+        Direction and standard deviation of a further jitter along one line.
     """
 
     drift_arcsec: tuple[float, float] = (0.0, 0.0)
     shake_arcsec: tuple[float, float] = (0.0, 0.0)
+    vibration_arcsec: tuple[float, float] = (0.0, 0.0)
 
 
 NO_MOTION = Motion()
@@ -114,6 +117,8 @@ def star_image(
         transform = transform * np.sinc(kx * drift_x + ky * drift_y)
     if shake_x or shake_y:
         transform = transform * np.exp(-2.0 * np.pi**2 * ((kx * shake_x) ** 2 + (ky * shake_y) ** 2))
+    if any(vibration := motion.vibration_arcsec):
+        transform = transform * np.exp(-2.0 * np.pi**2 * (kx * vibration[0] + ky * vibration[1]) ** 2)
     return _taper_edge(np.fft.irfft2(transform, s=(n, n)))
 
 

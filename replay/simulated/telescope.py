@@ -18,6 +18,7 @@ from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated.plan import PlannedExposure
 
+Array = NDArray[np.float64]
 Rays = NDArray[np.float32]
 
 N_RAYS_ACROSS = 72
@@ -57,6 +58,7 @@ def trace_star_rays(exposure: PlannedExposure, camera: Camera, detector: Detecto
     tilt_x, tilt_y = causes.focus_tilt_um_per_deg
     defocus_um = (exposure.focus_z_mm - exposure.best_focus_mm) * 1000.0 + causes.focus_offset_um
     coma_x, coma_y, astigmatism = (*exposure.zernikes_um, 0.0, 0.0, 0.0)[:3]
+    coma_x, coma_y = coma_x + causes.coma_um[0], coma_y + causes.coma_um[1]
     state = TelescopeState(
         camera=camera.name,
         band=(exposure.physical_filter or "r")[0],
@@ -67,12 +69,22 @@ def trace_star_rays(exposure: PlannedExposure, camera: Camera, detector: Detecto
     )
     if camera.name not in OPTICS_BY_CAMERA:
         x_deg = y_deg = 0.0  # an ideal telescope is the same everywhere
-    return trace_rays(state, round(x_deg, 4), round(y_deg, 4))
+    rays, pupil_m = _trace_rays(state, round(x_deg, 4), round(y_deg, 4))
+    if exposure.as_built is None:
+        return rays
+    # These aberrations are small and differ in every exposure, so their slopes are added to the cached rays.
+    terms = tuple(exposure.as_built.wavefront_um(x_deg, y_deg).items())
+    return rays + _centre_rays(*_compute_slopes(terms, *pupil_m))
+
+
+def _compute_slopes(terms: tuple[tuple[int, float], ...], u_m: NDArray[Any], v_m: NDArray[Any]) -> tuple[Array, Array]:
+    """Return the deflections [rad] of the rays through points of the pupil by a wavefront of annular Zernikes [um]."""
+    return zernike.gradient(_make_coefficients(terms, 1.0), u_m, v_m, r_outer=R_OUTER_M, r_inner=R_INNER_M)
 
 
 @lru_cache(maxsize=1024)
-def trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> Rays:
-    """Return the positions of the rays of a star at a field angle, in the same form as `trace_star_rays`."""
+def _trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> tuple[Rays, Array]:
+    """Return the rays of a star at a field angle as `trace_star_rays` does, and their positions in the pupil [m]."""
     optic = _build_optic(state)
     if optic is None:
         return _ideal_rays(state)
@@ -87,9 +99,11 @@ def trace_rays(state: TelescopeState, x_deg: float, y_deg: float) -> Rays:
         nx=N_RAYS_ACROSS,
         wavelength=WAVELENGTH_M[state.band],
     )
+    at_pupil = optic.stopSurface.interact(rays.copy())
     optic.trace(rays)
     is_transmitted = ~rays.vignetted & ~rays.failed
-    return _centre_rays(rays.y[is_transmitted] / FOCAL_LENGTH_M, rays.x[is_transmitted] / FOCAL_LENGTH_M)
+    pupil_m = np.array([at_pupil.y[is_transmitted], at_pupil.x[is_transmitted]])
+    return _centre_rays(rays.y[is_transmitted] / FOCAL_LENGTH_M, rays.x[is_transmitted] / FOCAL_LENGTH_M), pupil_m
 
 
 def _centre_rays(x_rad: NDArray[Any], y_rad: NDArray[Any]) -> Rays:
@@ -153,8 +167,8 @@ def _exchange_axes(terms: tuple[tuple[int, float], ...]) -> tuple[tuple[int, flo
     return tuple(exchanged)
 
 
-def _ideal_rays(state: TelescopeState) -> Rays:
-    """Return the rays of a telescope without intrinsic aberrations."""
+def _ideal_rays(state: TelescopeState) -> tuple[Rays, Array]:
+    """Return the rays of a telescope without intrinsic aberrations, and their positions in the pupil [m]."""
     pupil_axis = (np.arange(N_RAYS_ACROSS) + 0.5) / N_RAYS_ACROSS * 2 * R_OUTER_M - R_OUTER_M
     u, v = np.meshgrid(pupil_axis, pupil_axis)
     inside = (np.hypot(u, v) <= R_OUTER_M) & (np.hypot(u, v) >= R_INNER_M)
@@ -165,6 +179,6 @@ def _ideal_rays(state: TelescopeState) -> Rays:
     x, y = (axis * slope * state.focus_um / focal_length_um for axis in (u, v))
     terms = state.wavefront_um + tuple((j, 2.0 * um) for j, um in state.mirror_um)
     if terms:
-        slope_x, slope_y = zernike.gradient(_make_coefficients(terms, 1.0), u, v, r_outer=R_OUTER_M, r_inner=R_INNER_M)
+        slope_x, slope_y = _compute_slopes(terms, u, v)
         x, y = x + slope_x, y + slope_y
-    return _centre_rays(x, y)
+    return _centre_rays(x, y), np.array([u, v])

@@ -5,7 +5,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
+from replay.simulated.causes import ZERO_PAIR
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.star_image import OVERSAMPLING, Motion, Turbulence, star_image
 from replay.simulated.telescope import trace_star_rays
@@ -21,16 +23,18 @@ def render_psf(
 ) -> NDArray[np.float32]:
     """Return the oversampled PSF of a CCD, as `star_image` does, in the focal plane's axes."""
     scale = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
-    causes = exposure.causes
+    causes, as_built = exposure.causes, exposure.as_built
+    x_deg, y_deg = map(float, focal_plane_to_field_angle(camera, detector.x_mm, detector.y_mm))
+    seeing_factor, e1, e2 = as_built.air_at(x_deg, y_deg) if as_built else (1.0, 0.0, 0.0)
     return star_image(
         trace_star_rays(exposure, camera, detector),
-        seeing_arcsec=max(exposure.seeing_arcsec, 1.2 * scale),
+        seeing_arcsec=max(exposure.seeing_arcsec * seeing_factor, 1.2 * scale),
         pixel_scale_arcsec=scale,
         size_px=size_px or min(MAX_STAMP_PX, max(16, 2 * round(STAMP_ARCSEC / scale / 2))),
         air=exposure.air or Turbulence.VON_KARMAN,
-        motion=Motion(causes.drift_arcsec, causes.shake_arcsec),
-        e1=exposure.e1,
-        e2=exposure.e2,
+        motion=Motion(causes.drift_arcsec, causes.shake_arcsec, as_built.jitter_arcsec if as_built else ZERO_PAIR),
+        e1=exposure.e1 + e1,
+        e2=exposure.e2 + e2,
     )
 
 

@@ -15,6 +15,7 @@ from tests.support.changed_pixels import draw_change, with_detectors
 from tests.support.faulty_exposures import FaultyExposure
 from tests.support.ordinary_nights import FULL_MOON, NEW_MOON, QUARTER_MOON, ordinary_night
 from tests.support.small_field import DetectorMeasurements, small_lsstcam
+from tests.support.survey_nights import plan_survey
 from tests.support.verdict_series import Series
 
 CAMERAS = ("LSSTCam", "OneCCD")
@@ -70,11 +71,13 @@ def plan_night(
 ) -> list[tuple[FaultyExposure, ChangedExposure]]:
     """Return the exposures of a night, each as planned and with its fault. The small telescope stays longer on a field."""
     is_survey = camera == "LSSTCam"
-    sky = {} if is_survey else {"exposures_per_field": 25, "exposures_per_filter": 25, "target_fraction": 0.3}
-    if is_steady:
-        sky = STEADY | {"exposures_per_field": n}
+    sky = STEADY | {"exposures_per_field": n} if is_steady else {}
     day_obs = NEW_MOON if is_steady else (QUARTER_MOON, FULL_MOON, NEW_MOON)[seed % 3]
-    night = ordinary_night(n, seed=seed, day_obs=day_obs, detectors=() if is_survey else (ONE_CCD,), **sky)
+    if is_survey:
+        night = plan_survey([{}] * n, seed=seed, day_obs=day_obs, **sky)
+    else:
+        sky = sky or {"exposures_per_field": 25, "exposures_per_filter": 25, "target_fraction": 0.3}
+        night = ordinary_night(n, seed=seed, day_obs=day_obs, detectors=(ONE_CCD,), **sky)
     rng = np.random.default_rng([20270102, seed])
     planned = []
     for index, item in enumerate(night):

@@ -43,6 +43,7 @@ def ordinary_night(
     }
     plan = NightPlan(
         camera="LSSTCam",
+        telescope="ideal",
         day_obs=day_obs,
         seed=seed,
         stars_per_detector=STARS_PER_DETECTOR,

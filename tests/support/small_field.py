@@ -6,14 +6,11 @@ values still apply.
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import date
 from functools import cache, cached_property
 from pathlib import Path
 
 import numpy as np
 
-from payloads.astrometry.catalogue import write_catalogue
-from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.quality.payload import ImageQuality, QualityConfig
 from rapid.definitions.camera.models import Amp, Box, Camera, Detector
@@ -22,7 +19,8 @@ from rapid.worker.run import RawInput, make_frame
 from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import primary_header
 from replay.simulated.plan import PlannedExposure
-from replay.simulated.render import Renderer, StarTruth, catalogue
+from replay.simulated.reference_catalogue import write_reference_catalogue
+from replay.simulated.render import Renderer, StarTruth
 from replay.simulated.truth import vignetting_coefficients
 
 DATA_WIDTH, DATA_HEIGHT = 56, 224
@@ -119,26 +117,21 @@ class SmallField:
         if scene := exposure.scene:  # the site knows its bands and their extinction, but not its present throughput
             band, extinction_mag = exposure.physical_filter[0], scene.extinction_mag_per_airmass
             clear_mag = round(clear_mag + scene.band_offset_mag, 2)
-        key = exposure.field_seed, exposure.stars_per_detector, clear_mag, band
+        key = exposure.field_seed, exposure.stars_per_detector, clear_mag, band, exposure.as_built is None
         if key not in self._catalogues:
-            positions, magnitudes = [], []
-            for detector in self.camera.detectors:
-                x, y, magnitude = catalogue(self.camera, detector, exposure.field_seed, exposure.stars_per_detector)
-                points = Pointing(exposure.ra_deg, exposure.dec_deg, 0.0, self.camera.parity).to_plane(
-                    *pixels_to_field_angle(self.camera, detector, x, y)
-                )
-                positions.append(unproject(points, centre_ra_deg=exposure.ra_deg, centre_dec_deg=exposure.dec_deg))
-                magnitudes.append(magnitude)
-            ra, dec = np.concatenate([np.stack(position) for position in positions], axis=1)
             directory = self.folder / f"field{len(self._catalogues)}"
-            mag = np.concatenate(magnitudes)
-            write_catalogue(directory, ra, dec, {band: mag}, name="truth", system="AB", made_on=date(2026, 1, 1))
+            whole_field = exposure.model_copy(update={"detectors": tuple(self.camera.by_id)})
+            write_reference_catalogue(directory, [whole_field], self.camera)
             values = self.folder / f"clear{len(self._catalogues)}.yaml"
             values.write_text(
                 "entries:\n  - {cameras: [LSSTCam], valid_from: 2020-01-01, source: simulated,\n"
                 f"     bands: {{{band}: {{zero_point_mag: {clear_mag}, extinction_mag: {extinction_mag}}}}}}}\n"
             )
-            self._catalogues[key] = ImageQuality(QualityConfig(reference_catalogue=directory, reference_values=values))
+            # The telescope as built is compared with the packaged values.
+            config = QualityConfig(
+                reference_catalogue=directory, reference_values=None if exposure.as_built else values
+            )
+            self._catalogues[key] = ImageQuality(config)
         return self._catalogues[key]
 
     def measure(

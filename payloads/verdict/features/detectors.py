@@ -15,6 +15,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import selects_all_detectors
 
 NOT_EXPECTED_STATES = frozenset({"excluded", "superseded"})
+ABSENT_STATES = frozenset({None, "waiting"})
 PENDING_STATES = frozenset({"queued", "running"})
 MISSING_REASONS = {
     None: "not_read",
@@ -30,10 +31,11 @@ def measure_electronics(
 ) -> Electronics:
     """Return which science CCDs are missing and which amplifiers are faulty.
 
-    ``late_detectors`` are CCDs whose raws may still arrive. They count as pending, not as missing.
+    ``late_detectors`` are CCDs whose raws may still arrive. They count as pending, not as missing. The
+    camera's known faults count as neither missing nor faulty.
     """
     states = {
-        detector_id: "queued" if detector_id in late_detectors else status.state
+        detector_id: "queued" if detector_id in late_detectors - camera.known_dead_ids else status.state
         for detector_id, status in summary.detectors.items()
     }
     selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
@@ -41,6 +43,7 @@ def measure_electronics(
         detector_id: states.get(detector_id)
         for detector_id in selected
         if states.get(detector_id) not in NOT_EXPECTED_STATES
+        and not (detector_id in camera.known_dead_ids and states.get(detector_id) in ABSENT_STATES)
     }
     missing = {
         detector_id: MISSING_REASONS[state]
@@ -68,6 +71,10 @@ def measure_electronics(
             if amp.read_noise > usual_noise_e
         },
     )
+    known = _list_known_faulty_amps(camera)
+    dead, noisy, unstable = (
+        tuple(name for name in names if name not in known) for names in (faults.dead, faults.noisy, faults.jumping)
+    )
     return Electronics(
         n_expected=len(expected),
         n_results=len(rows),
@@ -76,9 +83,9 @@ def measure_electronics(
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
         n_amplifiers=faults.n_amps,
         is_nominal_guessed=is_read_noise_guessed,
-        dead=faults.dead,
-        noisy=faults.noisy,
-        unstable=faults.jumping,
+        dead=dead,
+        noisy=noisy,
+        unstable=unstable,
         has_swapped_parts=any(
             row.metrics.get(f"seam_{axis}_px") is not None for row in rows for axis in ("row", "column")
         ),
@@ -89,6 +96,10 @@ def measure_electronics(
     )
 
 
+def _list_known_faulty_amps(camera: Camera) -> set[str]:
+    return {f"{fault.detector} {fault.amp}" for fault in camera.known_faults if fault.amp}
+
+
 def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:
     """Return the fraction of each detector's pixels that are saturated."""
     n_saturated = np.nan_to_num(np.fmax(read_column(rows, "n_saturated"), read_column(rows, "n_saturated_px")))
@@ -97,8 +108,9 @@ def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:
 
 
 def measure_faulty_fractions(rows: Sequence[DetectorLike], camera: Camera, electronics: Electronics) -> Array:
-    """Return the fraction of each detector's amplifiers that are certainly faulty."""
+    """Return the fraction of each detector's amplifiers that are certainly faulty, or known to be."""
     faulty = {
+        *_list_known_faulty_amps(camera),
         *electronics.dead,
         *(() if electronics.is_nominal_guessed else (*electronics.noisy, *electronics.unstable)),
     }

@@ -15,7 +15,7 @@ from pydantic import Field, field_validator, model_validator
 
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
-from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose
+from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose, KnownFault
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
 from rapid.documents import FiniteFrozenModel
@@ -233,6 +233,7 @@ class CameraDefinition(FiniteFrozenModel):
     night_turns_utc_h: float | None = Field(default=None, ge=0, lt=24)  # hour at which the observing day changes
     witness_detector: int  # the detector that represents the whole camera
     aim_point: AimPoint | None = None
+    known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
     ccd_types: dict[str, CcdType] = Field(min_length=1)
     other_types: tuple[str, ...] = Field(
         default=(), description="Other possible CCD types; the raw's header selects one."

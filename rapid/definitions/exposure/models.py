@@ -85,6 +85,7 @@ _OPTIONAL_FIELDS = {
     "is_moving_target",
     "annotation",
     "vignetting",
+    "max_vignetting",
     "readout_mode",
     "pixel_scale_arcsec",
     "sensor_temperature_c",
@@ -166,6 +167,9 @@ class ExposureInfo(FrozenModel):
     vignetting: str | None = Field(
         default=None,
         description="VIGN_MIN: the least vignetting by the dome, such as PARTIALLY; None if there is none.",
+    )
+    max_vignetting: str | None = Field(
+        default=None, description="VIGNETTE: the most vignetting by the dome; None if there is none."
     )
     row_order: str | None = Field(default=None, description="ROWORDER: top-down or bottom-up.")
     rotator_position_deg: float | None = Field(

@@ -30,7 +30,7 @@ def describe_measured_rows(fraction: object, control: Mapping[str, Any]) -> str:
 
 
 def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], recorded_ids: Iterable[int]) -> list[int]:
-    """Return the science CCDs that the camera did not read out in an exposure.
+    """Return the science CCDs that the camera did not read out in an exposure, except those known to be dead.
 
     Parameters
     ----------
@@ -49,4 +49,4 @@ def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], recorded_
     accounted_for = set(recorded_ids)
     if not selects_all_detectors(control) or not accounted_for & camera.science_ids:
         return []
-    return sorted(camera.science_ids - accounted_for)
+    return sorted(camera.science_ids - camera.known_dead_ids - accounted_for)

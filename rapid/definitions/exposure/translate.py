@@ -284,6 +284,7 @@ class Translator:
             object_name=values.text("OBJECT"),
             annotation=values.text("OBSANNOT"),
             vignetting=None if values.text("VIGN_MIN") == "NO" else values.text("VIGN_MIN"),
+            max_vignetting=None if values.text("VIGNETTE") == "NO" else values.text("VIGNETTE"),
             group_id=values.text("GROUPID"),
             group_index=values.integer("CURINDEX", low=1),
             group_size=values.integer("MAXINDEX", low=1),

@@ -46,3 +46,9 @@ detectors: lsstcam_detectors.csv
 # unit for saturation. It is electrons: the median E2V amp has 1.40e5 at a gain of 1.48, which as ADU would be 2.1e5
 # electrons, beyond the full well of 1.75e5 that these CCDs were specified not to exceed.
 amps: lsstcam_amps.csv
+
+known_faults:
+  - {detector: R30_S12, source: "Not read out; Rubin's visits of February and March 2026 have 188 CCDs."}
+  - {detector: R03_S11, amp: C00, source: "Dead; in badAmps of obs_lsst (config/lsstCam/isrLSST.py) since 2025-05-27."}
+  - {detector: R03_S01, amp: C10, source: "Very poor charge transfer; in badAmps of obs_lsst on 2026-04-10."}
+  - {detector: R42_S21, amp: C07, source: "Inconsistent gain and linearity; in badAmps of obs_lsst on 2026-04-10."}

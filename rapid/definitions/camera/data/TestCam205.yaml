@@ -4,3 +4,4 @@ base: LSSTCam
 aliases: []
 code: TC
 scale_down: 16
+known_faults: []

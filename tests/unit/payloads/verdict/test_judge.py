@@ -171,7 +171,7 @@ def test_ccds_that_were_not_read_out_are_missing(results, shed):
     summary = summary.model_copy(update={"control": {"pattern": "all", **shed}})
     verdict = judge(summary, load_camera("LSSTCam"), rows)
     assert verdict.judgement is Judgement.BAD
-    assert verdict.causes[0].text == f"Missing CCDs: {189 - len(SCIENCE)} of 189 not read out"
+    assert verdict.causes[0].text == f"Missing CCDs: {188 - len(SCIENCE)} of 188 not read out"
 
 
 @pytest.mark.parametrize(("state", "advice"), [("waiting", "not_arrived"), ("failed", "not_processed")])

@@ -43,6 +43,14 @@ def test_one_science_raw_makes_a_batch_that_expects_all_science_detectors():
     assert batch.superseded == {}
 
 
+def test_a_dead_ccd_is_expected_only_if_it_is_announced_or_arrives():
+    expected = expected_detectors(LSSTCAM)
+    assert LSSTCAM.science_ids - expected == {122}
+    assert expected_detectors(LSSTCAM, read_out_names=frozenset({"R30_S12"})) == {122}
+    (batch,) = plan(make_header(94), make_header(122), expected=expected)
+    assert (batch.expected, batch.superseded) == (LSSTCAM.science_ids, {})
+
+
 def test_an_excluded_ccd_that_is_not_read_out_is_recorded_as_excluded():
     off = {93: "no power", 191: "a wavefront sensor"}
     (batch,) = plan_batches(
@@ -90,7 +98,7 @@ def test_an_unannounced_detector_is_settled_and_put_on_the_backlog():
 @pytest.mark.parametrize(
     ("read_out", "selected", "expected"),
     [
-        pytest.param(None, None, LSSTCAM.science_ids, id="nothing said means all science detectors"),
+        pytest.param(None, None, LSSTCAM.science_ids - {122}, id="nothing said means all working detectors"),
         pytest.param(
             frozenset({"R22_S11", "R00_SW0"}), None, frozenset({94}), id="only what was read out, science only"
         ),

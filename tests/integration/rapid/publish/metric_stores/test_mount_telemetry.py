@@ -8,6 +8,7 @@ from queue import Queue
 
 import numpy as np
 import pytest
+import urllib3
 from astropy.time import Time
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC
@@ -21,6 +22,8 @@ from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureS
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.mount_motion import make_mount_motion
 from rapid.system.settings import has_destinations
+from replay.simulated.plan import make_plan
+from replay.simulated.telemetry import format_line_protocol
 from tests.support.deliver import deliver, delivering, until_delivered
 from tests.support.influx import Influx, serve_influx
 from tests.support.telemetry import write_series
@@ -158,6 +161,23 @@ def test_each_hexapod_adds_its_image_motion(influx):
     assert metrics["mount_camera_hexapod_rms_arcsec"] == pytest.approx(0.06, rel=0.01)
     assert metrics["mount_m2_hexapod_rms_arcsec"] == pytest.approx(0.0745, rel=0.01)
     assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(np.hypot(0.06, 0.0745), rel=0.01)
+
+
+@pytest.mark.parametrize(("hours", "is_open"), [(30, False), (31, True)])
+def test_the_simulators_telemetry_shows_a_hexapod_jump_the_rotator_and_the_loop(influx, hours, is_open):
+    causes = {"hexapod_jump": {"shift_arcsec": (3, 4), "focus_um": 80}, "rotation_deg": 0.05, "open_loop": is_open}
+    block = {"kind": "science", "n": 1, "physical_filter": "r_57", "causes": causes}
+    (exposure,) = make_plan({"camera": "LSSTCam", "day_obs": 20261120, "blocks": [block]}).exposures()
+    begin = BEGIN + timedelta(hours=hours)
+    lines = format_line_protocol(exposure.model_copy(update={"begin": begin}))
+    assert urllib3.request("POST", f"{influx.url}/write?db=efd", body=lines, timeout=30).status == 204
+    config = TelemetryConfig(url=influx.url)
+    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    assert metrics["active_optics_loop"] == ("open" if is_open else "closed")
+    travels = [metrics[f"mount_{name}"] for name in ("camera_hexapod_travel_arcsec", "m2_hexapod_travel_arcsec")]
+    assert (*travels, metrics["mount_camera_hexapod_focus_travel_um"]) == pytest.approx((5.0, 0.0, 80.0))
+    # A uniform turn of 180 arcsec has an rms of 52 arcsec, and the rms radius of the field is 0.0216 rad.
+    assert metrics["mount_rotator_image_arcsec"] == pytest.approx(1.12, rel=0.02)
 
 
 def test_latiss_gets_the_motion_of_the_auxiliary_telescope(influx):
