@@ -23,6 +23,8 @@ IMAGE_SIGMA, MIN_IMAGE_LEVELS = 5.0, (0.04, 0.1)
 Crowding gives less."""
 TAIL_SIGMA, MIN_TAIL_LEVEL = 1.0, 0.002
 """The same for the mean of a straight tail that begins at the star."""
+MIN_TAIL_CONTRAST = 4.0
+"""Minimum light of a tail, relative to the root mean square of that on parallel lines."""
 MAX_BEND_RAD, MAX_IMAGE_AREA = 0.15, 0.01
 """Maximum angle between the near and the far part of a tail, and the fraction of the coarse stack that images may fill."""
 MIN_CONFIRMED_FRACTION = 0.05
@@ -56,6 +58,17 @@ def _make_grid(half: int) -> tuple[NDArray[np.complex128], NDArray[np.float64], 
     directions = np.exp(1j * np.linspace(0.0, np.pi, 3 * half, endpoint=False))
     points = half * (1 + 1j) + np.arange(half + 1)[:, None] * directions
     return x + 1j * y, np.hypot(x, y), directions, points.real.astype(np.float32), points.imag.astype(np.float32)
+
+
+def _stands_out(
+    excess: NDArray[np.floating], positions: NDArray[np.complex128], *, length: int, core_radius: float
+) -> bool:
+    """Return whether a tail along the real axis is brighter than the lines beside it, unlike stripes or a cluster."""
+    is_used = (np.abs(positions.real) > core_radius) & (np.abs(positions.real) <= length + 1)
+    lines = np.rint(np.abs(positions.imag[is_used])).astype(np.intp)
+    means = np.bincount(lines, excess[is_used], minlength=1) / np.maximum(np.bincount(lines, minlength=1), 1)
+    beside = means[math.ceil(1.5 * core_radius) + 1 : len(excess) // 2]
+    return not len(beside) or bool(means[0] > MIN_TAIL_CONTRAST * np.sqrt(np.mean(beside**2)))
 
 
 def _find_pattern(
@@ -95,8 +108,11 @@ def _find_pattern(
         sums[length, direction] > (IMAGE_SIGMA * level if tails is None else 0.0)
         and IMAGE_SIGMA * noise < 2.0 * min_level
     )
-    if has_tail:
-        is_displaced |= (distances <= length + 1) & (np.abs((offsets / directions[direction]).imag) <= core_radius)
+    along_tail = offsets / directions[direction]
+    if has_tail and _stands_out(
+        np.minimum(excess, 3.0 * level), along_tail, length=int(length), core_radius=core_radius
+    ):
+        is_displaced |= (distances <= length + 1) & (np.abs(along_tail.imag) <= core_radius)
     inner_flux = max(float(np.maximum(cells[distances <= inner_radius] - round_light[-1], -noise).sum()), 1.0)
     leaving_tails = directions[(sums[-1] > 0.0) & (sums[-1] > sums[2 * half // 3])]
     return offsets[is_displaced], np.maximum(excess[is_displaced], -noise) / inner_flux, leaving_tails

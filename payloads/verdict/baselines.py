@@ -36,6 +36,8 @@ MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
 """Maximum weight of an earlier night, in exposures, and the number of earlier nights that are used."""
 MIN_BASELINE_EXPOSURES = 3
 """With fewer exposures than this in a filter and readout mode, the baseline uses all filters and readout modes."""
+MIN_ESTABLISHED_NIGHTS = 5
+"""Number of earlier nights after which packaged limits and sky levels yield to the usual values."""
 CLEAR_WIDTH_MAG = 0.06
 """Width of the range of zero points within which exposures count as equally clear [mag]."""
 MIN_EXPOSURES_TO_OVERRULE = 10

@@ -17,6 +17,8 @@ FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE, TIME = LimitedQuantity
 BAD = Judgement.BAD
 
 ACTION_CHECK_CAMERA = "Repeat the exposure. If it fails again, have the camera checked."
+ACTION_CHECK_DOME = "Check the position of the dome and the shutter."
+ACTION_CHECK_ROTATOR = "Check that the rotator is tracking before the next exposure."
 ACTION_DONUT_PAIR = "Take a donut pair and let the active optics correct it."
 ACTION_FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
 ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
@@ -53,6 +55,9 @@ class Role(Enum):
 
     SWEEP = auto()
     """It is intended, and replaces the causes of its group with their actions. It keeps their grade."""
+
+    SUBSYSTEM = auto()
+    """It names the part that has spoiled the stars, and replaces the causes that only describe their shape."""
 
     SPECIFIC = auto()
     """It has evidence of its own."""
@@ -168,6 +173,24 @@ class CauseKind(StrEnum):
         "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
         {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=MOVEMENT, role=Role.DECLARED)
+    ROTATOR = "rotator", CauseSpec(
+        "Rotator fault", "The field turned during the exposure. Stars are arcs about its centre, and longest at its edge.",
+        {"arcs": Message("Rotator fault: the field turned by {angle}, and stars at its edge are arcs of {length}",
+                         ACTION_CHECK_ROTATOR),
+         "telemetry": Message("Rotator fault: its tracking error adds {blur} of blur", ACTION_CHECK_ROTATOR)},
+        explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
+    HEXAPOD = "hexapod", CauseSpec(
+        "Hexapod motion", "The hexapod of the camera or of the secondary mirror moved while the shutter was open.",
+        {"telemetry": Message("Hexapod motion: {hexapod} moved during the exposure, which adds {blur} of blur",
+                              "Repeat the exposure. If it happens again, have the hexapods checked.")},
+        explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
+    ACTIVE_OPTICS = "active_optics", CauseSpec(
+        "No active optics", "The loop of the active optics is open, so nothing corrects the focus and the mirrors.",
+        {"open": Message("Taken without active optics: the loop is open, and the optics blur the stars",
+                         "If that is not intended, find out why the loop is open."),
+         "error": Message("Taken without active optics: the loop has failed, and the optics blur the stars",
+                          "Find out why the loop of the active optics has failed.")},
+        explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH, role=Role.SUBSYSTEM)
     TRACKING = "tracking", CauseSpec(
         "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
         {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
@@ -181,7 +204,9 @@ class CauseKind(StrEnum):
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
         {"jump": Message("Doubled stars: the telescope jumped by {distance}",
-                         "Repeat the exposure. If it happens again, check the mount.", BAD)},
+                         "Repeat the exposure. If it happens again, check the mount.", BAD),
+         "hexapod": Message("Doubled stars: a hexapod or the mount jumped by {distance}",
+                            "Repeat the exposure. If it happens again, check the hexapods and the mount.", BAD)},
         is_actionable=True, group=MOVEMENT)
     WIND_SHAKE = "wind_shake", CauseSpec(
         "Wind shake", "The encoders or the guide stars show that the telescope shook.",
@@ -234,7 +259,9 @@ class CauseKind(StrEnum):
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     ABERRATIONS = "aberrations", CauseSpec(
         "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
-        {"fit": Message("Optical aberrations: they add {blur} of blur", ACTION_DONUT_PAIR)},
+        {"fit": Message("Optical aberrations: they add {blur} of blur", ACTION_DONUT_PAIR),
+         "lopsided": Message("Lopsided stars: the optics are misaligned, deformed or out of focus", ACTION_DONUT_PAIR,
+                             Judgement.USABLE, role=Role.GENERAL)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
@@ -292,6 +319,9 @@ class CauseKind(StrEnum):
         "Loss of light", "Something blocks the beam, the shutter closed early, or dew scatters the light.",
         {"obstruction": Message("Stars and sky are both fainter: {mag} lost to an obstruction or to cloud",
                                 "If the sky is clear, check the dome, the covers and the shutter."),
+         "vignetted": Message("Dome vignetting: the header says that the dome is in the beam, and stars are {mag} fainter",
+                              ACTION_CHECK_DOME),
+         "reported": Message("Dome vignetting: the header says that the dome is in the beam", ACTION_CHECK_DOME),
          "dew": Message("Dew, frost or haze: stars have halos and are {mag} fainter",
                         "Check the humidity, and have the optics inspected for dew.")},
         explains=(TRANSPARENCY, TIME), is_actionable=True, group=LIGHT)
@@ -312,8 +342,9 @@ class CauseKind(StrEnum):
         is_always_reported=True)
     DARK_PART = "dark_part", CauseSpec(
         "Shadow", "Stars and sky are both fainter in one part of the field, because something is in the beam.",
-        {"edge": Message("Shadow on {percent} of the field{place}: probably the dome",
-                         "Check the position of the dome and the shutter."),
+        {"edge": Message("Shadow on {percent} of the field{place}: probably the dome", ACTION_CHECK_DOME),
+         "or_cloud": Message("Shadow or patchy cloud: stars are faint or missing in {percent} of the field{place}",
+                             "If the next exposure is the same, check the position of the dome."),
          "background": Message("Shadow: a part of the background has become darker",
                                "If the next exposure is the same, check the position of the dome."),
          "centre": Message("Shadow on {percent} of the field{place}: ice, dew or dirt",

@@ -13,6 +13,7 @@ from payloads.verdict.baselines import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
+    MIN_ESTABLISHED_NIGHTS,
     Baseline,
     BaselineQuantity,
     ExposureHistory,
@@ -352,9 +353,19 @@ class BaselineComparison:
 
     @cached_property
     def sky_over_dark_sky(self) -> float | None:
-        """The background relative to a dark sky; None if the level of a dark sky is not known for this camera."""
-        sky = self.features.background
-        return sky.level_e / sky.dark_level_e if sky and sky.dark_level_e else None
+        """The background relative to a dark sky; None if the level of a dark sky is not known for this camera.
+
+        After several nights in this filter, the darker of them take the place of the configured level.
+        """
+        sky, quantity = self.features.background, BaselineQuantity.LOG_SKY_EXCESS
+        nights = (night for night in self.history.nights if night.configuration == self.setup.configuration)
+        excesses = sorted(usual.value for night in nights if (usual := night.quantities.get(quantity.name)))
+        excess = (
+            min(excesses[len(excesses) // 4], quantity.value.maximum)
+            if len(excesses) >= MIN_ESTABLISHED_NIGHTS
+            else 0.0
+        )
+        return sky.level_e / sky.dark_level_e / math.exp(excess) if sky and sky.dark_level_e else None
 
     @cached_property
     def sky_ratio(self) -> float | None:

@@ -6,7 +6,7 @@ grade on, and the measured losses are graded without it. Only a declared reason,
 
 import math
 
-from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseKind, Role
+from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseGroup, CauseKind, Role
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.grades import Judgement, find_worst
 from payloads.verdict.models import Cause, Evidence
@@ -54,9 +54,17 @@ def voids_measurements(cause: Cause) -> bool:
     return _read_role(cause) is Role.NO_IMAGE and cause.grade is not None
 
 
-def _rank_specificity(cause: Cause) -> tuple[bool, bool, bool, bool]:
+def _rank_specificity(cause: Cause) -> tuple[bool, ...]:
     role = _read_role(cause)
-    return not voids_measurements(cause), role is not Role.DECLARED, role is Role.CONSEQUENCE, not _is_failure(cause)
+    is_consequence = role is Role.CONSEQUENCE
+    return (
+        not voids_measurements(cause),
+        role is not Role.DECLARED,
+        role is not Role.SUBSYSTEM,
+        is_consequence,
+        is_consequence and cause.kind.spec.group is CauseGroup.TRANSPARENCY,  # Noise hides stars, and not the reverse.
+        not _is_failure(cause),
+    )
 
 
 def _read_role(cause: Cause) -> Role:
@@ -88,15 +96,19 @@ def _hides(cause: Cause, other: Cause) -> bool:
     if _read_role(cause) is Role.DECLARED:
         hides_stars = _read_role(other) is Role.CONSEQUENCE and other_spec.group in STAR_GROUPS
         return other_spec.group is spec.group or hides_stars or (is_shape and is_unspecific)
-    is_disturbing = _is_failure(cause) and _read_role(cause) is not Role.CONSEQUENCE
+    has_failed = _is_failure(cause) or (_read_role(cause) is Role.SUBSYSTEM and cause.grade is Judgement.BAD)
+    is_disturbing = has_failed and _read_role(cause) is not Role.CONSEQUENCE
     return voids_measurements(cause) or (is_disturbing and (is_shape or is_unspecific))
 
 
 def _can_account_for(cause: Cause, other: Cause) -> bool:
     """Return whether the loss of a cause counts towards explaining a less specific one."""
     spec, other_spec = cause.kind.spec, other.kind.spec
-    if _read_role(other) is Role.CONSEQUENCE:  # The shape of stars can hide stars, but cannot add noise.
-        return cause.is_significant and (other_spec.group in STAR_GROUPS or spec.group not in SHAPE_GROUPS)
+    if _read_role(other) is Role.CONSEQUENCE:  # What blurs or dims stars can hide them, but cannot add noise.
+        can_add_noise = spec.group not in {*SHAPE_GROUPS, CauseGroup.TRANSPARENCY}
+        return cause.is_significant and (other_spec.group in STAR_GROUPS or can_add_noise)
+    if _read_role(cause) is Role.SUBSYSTEM:  # The fit of the optics can take any motion for a blur.
+        return cause.is_significant and other_spec.group in {spec.group, CauseGroup.IMAGE_QUALITY}
     return cause.is_significant and _read_role(other) is Role.GENERAL and other_spec.group is spec.group
 
 

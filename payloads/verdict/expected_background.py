@@ -7,11 +7,12 @@ airmass, a longer exposure, another field, and slow changes of the sky.
 import math
 import statistics
 from bisect import bisect
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import NamedTuple
 
-from payloads.verdict.features.models import Background, Features, RegionKind
+from payloads.verdict.features.models import Background, Features
 
 MOON_EXPONENT = 1.5
 """Power of the predicted growth of moonlight that is allowed, because haze scatters more of it than the model has."""
@@ -66,8 +67,7 @@ def predict_variance_at_level(sky: Background, other: Background) -> float:
     variance, rise = (other.noise_e or 0.0) ** 2, max(sky.level_e - other.level_e, 0.0)
     # Errors of the flat grow with the square of the level.
     scaled = variance * (1.0 + rise / other.level_e) ** 2 if other.shows_sky else 0.0
-    # A variance below the level shows that the gain is wrong, or that the level includes the bias.
-    slope = math.sqrt(variance) / MIN_NOISE_E if variance < 0.8 * other.level_e else 1.0
+    slope = max(math.sqrt(variance) / MIN_NOISE_E, 1.0) if other.includes_offset else 1.0
     return max(scaled, variance + rise * slope)
 
 
@@ -79,26 +79,23 @@ def predict_background(features: Features, others: Sequence[Features]) -> Expect
     others
         Exposures of the same night, filter, readout mode and calibs, oldest first.
     """
-    same_field, other_fields = {}, {}
+    # Each kind of exposure has its own allowances, so the loose predictions of one must not outvote those of another.
+    by_kind: dict[tuple[bool, bool], dict[int, ExpectedBackground]] = defaultdict(dict)
     for record in others:
         if (prediction := predict_from_exposure(features, record)) is None:
             continue
-        if features.setup.has_same_pointing(record.setup):
-            same_field[record.position] = prediction
-        elif RegionKind.GLOW not in features.regions:  # An extended target can raise the background by any factor.
+        if not (is_same_field := features.setup.has_same_pointing(record.setup)):
             crowding = _find_growth(
                 *(item.sources.n_star_like if item.sources else None for item in (features, record))
             )
-            other_fields[record.position] = ExpectedBackground(
-                *(OTHER_FIELD_RATIO * crowding * value for value in prediction)
-            )
+            prediction = ExpectedBackground(*(OTHER_FIELD_RATIO * crowding * value for value in prediction))
+        by_kind[is_same_field, features.setup.has_similar_exposure_time(record.setup)][record.position] = prediction
     predictions = [
         [
             find_best_lasting(dict(zip(series, column, strict=True)), features.position)
             for column in zip(*series.values(), strict=True)
         ]
-        for series in (same_field, other_fields)
-        if series
+        for series in by_kind.values()
     ]
     return ExpectedBackground(*map(min, zip(*predictions, strict=True))) if predictions else None
 
@@ -125,6 +122,34 @@ def predict_from_exposure(features: Features, other: Features) -> ExpectedBackgr
         variance=min(noisier * brighter * other_sky.noise_e**2, at_level),
         variance_at_level=at_level,
     )
+
+
+def compare_with_clear_exposures(features: Features, clear: Sequence[Features]) -> float | None:
+    """Return the sky relative to the darkest one that some exposures under a clear sky predict; None if none does.
+
+    The exposures of the same field count if there are any, and otherwise those that are nearest in time.
+    """
+    ratios = {record.position: ratio for record in clear if (ratio := _compare_skies(features, record)) is not None}
+    same_field = [record.position for record in clear if features.setup.has_same_pointing(record.setup)]
+    if repeated := [ratios[key] for key in same_field if key in ratios]:
+        return max(repeated)
+    nearest = sorted(ratios, key=lambda key: abs(key - features.position))[:N_END_EXPOSURES]
+    return statistics.median_high(ratios[key] for key in nearest) if nearest else None
+
+
+def _compare_skies(features: Features, other: Features) -> float | None:
+    """Return an upper limit on the ratio of two skies, after allowing for the moon and the airmass."""
+    sky, other_sky, setup, other_setup = features.background, other.background, features.setup, other.setup
+    if not (sky and other_sky and setup.has_similar_exposure_time(other_setup, max_ratio=1.05)):
+        return None
+    # The bias brings the ratio of the levels closer to 1, and the read noise that of the variances.
+    ratios = [sky.level_e / other_sky.level_e if other_sky.shows_sky else 1.0]
+    if sky.noise_e and other_sky.noise_e and other_sky.includes_offset:
+        ratios.append((sky.noise_e / other_sky.noise_e) ** 2)
+    darker = _find_growth(other_sky.moon_ratio, sky.moon_ratio) * math.sqrt(
+        _find_growth(other_setup.airmass, setup.airmass)
+    )
+    return min(ratios) * darker
 
 
 def _find_growth(value: float | None, other: float | None) -> float:

@@ -12,6 +12,7 @@ from payloads.verdict.baselines import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
+    MIN_ESTABLISHED_NIGHTS,
     Baseline,
     BaselineQuantity,
 )
@@ -110,6 +111,13 @@ def _check_configured_limit(
     return make_check(name, value, limit, describe_source(requirement), baseline=baseline, bad_limit=bad_limit)
 
 
+def _find_lowest_packaged_limit(comparison: BaselineComparison, name: LimitedQuantity, usual: float | None) -> float:
+    """Return the lowest packaged limit that the telescope's usual value meets. A site's own limit never yields."""
+    n_nights = len({night.day_obs for night in comparison.history.nights})
+    is_established = n_nights >= MIN_ESTABLISHED_NIGHTS and not comparison.requirements[name].is_declared
+    return MAX_USABLE_MISS_FACTOR * usual if usual and is_established else 0.0
+
+
 def describe_source(requirement: Requirement) -> str:
     """Return the reason for a limit, with its author."""
     return f"{requirement.reason} ({requirement.source})"
@@ -127,7 +135,9 @@ def _check_fwhm(comparison: BaselineComparison) -> Check | None:
     value, usual = None if psf is None else psf.fwhm_arcsec.value * zenith_factor, comparison.expected_fwhm
     baseline = None if usual is None else usual.value * zenith_factor
     if name in comparison.requirements:
-        return _check_configured_limit(comparison, name, value, baseline=baseline)
+        learned = comparison.long_term_baseline(BaselineQuantity.LOG_ZENITH_FWHM)
+        lowest = _find_lowest_packaged_limit(comparison, name, learned and math.exp(learned.value))
+        return _check_configured_limit(comparison, name, value, baseline=baseline, min_limit=lowest)
     if usual is None or baseline is None or comparison.is_motion_declared:
         return None
     bad_limit = math.inf if comparison.features.has_doubtful_psf else baseline * BAD_FWHM_RATIO
@@ -142,7 +152,8 @@ def _check_ellipticity(comparison: BaselineComparison) -> Check | None:
     is_learned = usual is not None and usual.n > 0 and usual.value < BaselineQuantity.ELLIPTICITY.value.maximum
     baseline = usual.value if usual is not None and is_learned else None
     if name in comparison.requirements:
-        return _check_configured_limit(comparison, name, value, baseline=baseline)
+        lowest = _find_lowest_packaged_limit(comparison, name, baseline)
+        return _check_configured_limit(comparison, name, value, baseline=baseline, min_limit=lowest)
     if usual is None or comparison.setup.is_moving_target:
         return None
     error = measured.error if measured else 0.0

@@ -14,6 +14,8 @@ MIN_DOUBLE_FRACTION, CHANCE_DOUBLES = 0.25, 4.0
 """Minimum fraction of the sources that appear twice, and the additional number of doubles that chance can give."""
 MIN_DISPLACED_FWHM = 2.5
 """Distance of displaced light, in units of a measured FWHM, below which the ellipticity describes it."""
+MIN_DISPLACED_FRACTION = 0.1
+"""Fraction of the starlight in tails or secondary images that shows a motion. Steady stars give up to 0.07."""
 
 
 def has_rings(features: Features) -> bool:
@@ -65,4 +67,5 @@ def measure_displaced_fraction(features: Features) -> float:
     sources, psf = features.sources, features.psf
     fwhm = psf.fwhm_arcsec.value if psf and psf.is_certain else 0.0
     is_far = sources is not None and (sources.displaced_distance_arcsec or 0.0) > MIN_DISPLACED_FWHM * fwhm
-    return max(sources.displaced_fraction if sources and is_far else 0.0, 0.5 * has_doubles(features))
+    is_missed = is_far or (psf is not None and psf.is_lopsided)
+    return max(sources.displaced_fraction if sources and is_missed else 0.0, 0.5 * has_doubles(features))

@@ -40,18 +40,18 @@ def split_elongation(fwhm_arcsec: float, ellipticity: Estimate | None, auxiliary
 
 
 def interpret_fit(
-    contributions: FwhmContributions, auxiliary: AuxiliaryMeasurements, *, has_trails: bool
+    contributions: FwhmContributions, auxiliary: AuxiliaryMeasurements, *, has_trails: bool, is_lopsided: bool = False
 ) -> BlurBudget:
     """Return the budget from a fit of the optics. ``has_trails`` says whether some CCDs show trails or doubles."""
+    contributions = _assign_asymmetry(contributions) if is_lopsided else contributions
     contributions = _assign_elongation(contributions, has_donuts=auxiliary.focus_um is not None)
     motion = contributions.motion if _is_detected(contributions.motion, contributions) else None
     budget = _add_motion(
         contributions.total_arcsec, contributions.atmosphere, motion, auxiliary, is_motion_subtracted=True
     )
     is_focus_ambiguous = auxiliary.focus_um is None and _is_focus_ambiguous(contributions)
-    is_defocused = (
-        abs(contributions.focus_um) > MIN_DETECTION_SIGMA * contributions.focus_error_um and not is_focus_ambiguous
-    )
+    is_offset = is_lopsided or abs(contributions.focus_um) > MIN_DETECTION_SIGMA * contributions.focus_error_um
+    is_defocused = is_offset and not is_focus_ambiguous
     is_good_fit = contributions.n_dof <= 0 or contributions.chi2 <= MAX_REDUCED_CHI2 * contributions.n_dof
     detected = {
         name: _to_estimate(contribution)
@@ -132,6 +132,19 @@ def _add_motion(
 def _elongation_as_blur(fwhm_arcsec: float, ellipticity: float, error: float) -> FwhmContribution:
     blur = fwhm_arcsec * math.sqrt(1.0 - 1.0 / axis_ratio(ellipticity))
     return FwhmContribution(blur, 0.5 * blur * error / max(ellipticity, 1e-3))
+
+
+def _assign_asymmetry(contributions: FwhmContributions) -> FwhmContributions:
+    """Assign lopsided stars to the largest contribution of the optics, if the fit cannot separate those from each other.
+
+    The atmosphere cannot make stars lopsided, so their sum is certain. The error of the focus offset stays as it is.
+    """
+    parts = {"focus": contributions.focus, "aberrations": contributions.aberrations}
+    if any(_is_detected(part, contributions) for part in (*parts.values(), contributions.tilt, contributions.motion)):
+        return contributions
+    name = max(parts, key=lambda name: parts[name].fwhm_arcsec)
+    parts[name] = FwhmContribution(parts[name].fwhm_arcsec, SMEARED_FOCUS_ERROR * parts[name].fwhm_arcsec)
+    return replace(contributions, focus=parts["focus"], aberrations=parts["aberrations"])
 
 
 def _assign_elongation(contributions: FwhmContributions, *, has_donuts: bool) -> FwhmContributions:

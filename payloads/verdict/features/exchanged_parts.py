@@ -10,7 +10,7 @@ from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure
 from rapid.definitions.camera.models import Camera
 
 N_STARS, MIN_STARS_PER_PART, TOLERANCE_PX = 24, 3, 2.5
-"""Number of brightest stars that are compared, how many of them each part must have, and their position error."""
+"""Number of brightest stars that give the main shift, how many stars each part must have, and their position error."""
 
 
 def has_exchanged_parts(rows: Sequence[DetectorLike], references: Iterable[ReferenceExposure], camera: Camera) -> bool:
@@ -52,4 +52,8 @@ def _have_parts_changed_places(
     agrees = np.abs(shifts[:, None] - shifts) < TOLERANCE_PX
     main_shift = shifts[agrees[agrees.sum(axis=1).argmax()]].mean()
     other_shifts = main_shift + np.array([width, -width, 1j * height, -1j * height])
-    return bool((np.abs(shifts - other_shifts[:, None]) < TOLERANCE_PX).sum(axis=1).max() >= MIN_STARS_PER_PART)
+    # The smaller part may have only faint stars.
+    all_shifts = (stars[:, None] - reference).ravel()
+    n_pairs = (np.abs(all_shifts - other_shifts[:, None]) < TOLERANCE_PX).sum(axis=1).max()
+    chance = len(all_shifts) * np.pi * TOLERANCE_PX**2 / (2 * width * height)
+    return bool(agrees.sum(axis=1).max() >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)

@@ -147,7 +147,7 @@ def extract_features(
         return Features(
             exposure_id=exposure_id, day_obs=day_obs, setup=setup, electronics=electronics, is_spectrum=True
         )
-    psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup)
+    psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup, camera)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
         psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
 

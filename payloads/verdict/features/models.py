@@ -23,6 +23,9 @@ DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 MIN_SKY_TO_NOISE = 3.0
 """Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""
 
+MAX_ASYMMETRY = 0.055
+"""Maximum `Psf.asymmetry` of ordinary stars. LSSTCam's have up to 0.04, and those that people reject 0.07 to 0.2."""
+
 
 class StoredRecord(BaseModel):
     """A stored record. It ignores unknown fields, so that a later release can add some."""
@@ -94,6 +97,22 @@ class Psf(StoredRecord):
     half_flux_radius_arcsec: float | None = None
     halo: Estimate | None = Field(default=None, description="Flux around bright stars, relative to their cores.")
     budget: BlurBudget | None = Field(default=None, description="None until all CCDs are processed.")
+    asymmetry: Estimate | None = Field(
+        default=None, description="Size of the third moments, which seeing leaves at 0; None for unknown optics."
+    )
+
+    @property
+    def is_lopsided(self) -> bool:
+        """Whether the stars are clearly brighter on one side, or triangular."""
+        return self.asymmetry is not None and self.asymmetry.value > MAX_ASYMMETRY + self.asymmetry.error
+
+
+class Arcs(StoredRecord):
+    """The arcs into which a rotation of the field has drawn the stars."""
+
+    angle_deg: float
+    length_arcsec: float = Field(description="At the edge of the field.")
+    loss: float = Field(description="Fraction of the typical star's area that they account for.")
 
 
 class Sources(StoredRecord):
@@ -113,6 +132,7 @@ class Sources(StoredRecord):
         default=0.0, description="Fraction of the starlight in tails or secondary images."
     )
     displaced_distance_arcsec: float | None = None
+    arcs: Arcs | None = None
     is_blank: bool = Field(default=False, description="Whether a long exposure shows no source and no target at all.")
     is_recognised: bool | None = Field(
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
@@ -169,6 +189,11 @@ class Background(StoredRecord):
     def shows_sky(self) -> bool:
         """Whether the level is high enough that its relative changes are those of the sky, and not of the bias."""
         return self.level_e > MIN_SKY_TO_NOISE * max(self.noise_e or 0.0, 1.0)
+
+    @property
+    def includes_offset(self) -> bool:
+        """Whether the variance is below that of the level's photons: the level includes the bias, or the gain is wrong."""
+        return self.noise_e is not None and self.noise_e**2 < 0.8 * self.level_e
 
 
 class RegionKind(StrEnum):

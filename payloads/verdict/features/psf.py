@@ -12,9 +12,10 @@ from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, G
 from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
+from payloads.verdict.features.rotation import measure_arcs
 from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_optical_design
-from payloads.verdict.star_shapes import N_SOURCES_FOR_DOUBLES
+from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, N_SOURCES_FOR_DOUBLES
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
@@ -22,12 +23,10 @@ MIN_SAMPLED_PX = 1.8
 """FWHM below which stars are too undersampled for a fit of the optics [px]."""
 MIN_KURTOSIS_PX = 2.5
 """Minimum FWHM for which the kurtosis does not depend on where a star falls within its pixel [px]."""
-STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04}
+STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04, "asymmetry": 0.01}
 """Minimum scatter of single stars. That of the FWHM is relative."""
 MIN_RELIABLE_STARS, FEW_STARS_ERROR_FACTOR = 3, 4.0
 """With fewer stars than the minimum, which may then be galaxies or blends, all errors are multiplied by the factor."""
-MIN_HALO_STARS = 8
-"""With fewer stars, the brightest are too faint for a measurement of their halos."""
 TRAILED_AXIS_RATIO = 2.5
 MAX_CHANCE_PAIRS = 6.5
 """Maximum number of chance pairs among the sources that are searched for doubles."""
@@ -58,6 +57,11 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
     kurtosis = estimate("psf_kurtosis", STAR_SCATTER["kurtosis"], "psf_e1_scatter")
     halos = np.array([row.areas.get("halo", [None, None]) for row in rows], dtype=np.float64).reshape(-1, 2)
     halo, halo_error = finite_median(halos[:, 0]), finite_median(halos[:, 1])
+    coma1, coma2, trefoil1, trefoil2 = (
+        read_column(rows, f"psf_{name}") for name in ("coma1", "coma2", "trefoil1", "trefoil2")
+    )
+    # Noise and the atmosphere scatter the trefoil twice as much as the coma.
+    asymmetry = finite_median(np.sqrt(coma1**2 + coma2**2 + (trefoil1**2 + trefoil2**2) / 4.0))
     return Psf(
         fwhm_arcsec=estimate("psf_fwhm_arcsec", STAR_SCATTER["fwhm"] * fwhm, "psf_fwhm_scatter_arcsec"),
         fwhm_px=round(fwhm_px, 3),
@@ -65,11 +69,14 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),
-        halo=None if halo is None or n_stars < MIN_HALO_STARS else Estimate(value=halo, error=halo_error or 0.0),
+        halo=None if halo is None or n_stars < MIN_RELIABLE_STARS else Estimate(value=halo, error=halo_error or 0.0),
+        asymmetry=Estimate(value=round(asymmetry, 4), error=round(error_factor * STAR_SCATTER["asymmetry"], 4))
+        if asymmetry is not None and fwhm_px >= MIN_KURTOSIS_PX and has_optical_design(setup.camera)
+        else None,
     )
 
 
-def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup) -> Sources | None:
+def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup, camera: Camera) -> Sources | None:
     """Return the counts and shapes of the sources; None if no payload has looked for stars."""
     if not any("n_psf_stars" in row.metrics for row in rows):
         return None
@@ -94,6 +101,7 @@ def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup) -> Sourc
         double_distance_arcsec=median("double_distance_arcsec"),
         displaced_fraction=median("displaced_flux_fraction") or 0.0,
         displaced_distance_arcsec=median("displaced_flux_distance_arcsec"),
+        arcs=measure_arcs(rows, camera),
         is_blank=all(row.metrics.get("is_blank") for row in rows),
         pointing_offset_arcsec=finite_median(offsets),
     )
@@ -126,7 +134,13 @@ def measure_budget(
             auxiliary=auxiliary,
         )
         if contributions is not None:
-            return interpret_fit(contributions, auxiliary, has_trails=bool(has_trails_or_doubles.any()))
+            is_steady = (finite_median(read_column(rows, "displaced_flux_fraction")) or 0.0) < MIN_DISPLACED_FRACTION
+            return interpret_fit(
+                contributions,
+                auxiliary,
+                has_trails=bool(has_trails_or_doubles.any()),
+                is_lopsided=psf.is_lopsided and is_steady,
+            )
     return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary)
 
 

@@ -3,7 +3,18 @@
 A function tests only the evidence for its cause. If two causes look alike, `payloads.verdict.diagnose` decides.
 """
 
-from payloads.verdict.signatures import background, camera, flux, focus, motion, shape, trends
+from payloads.verdict.signatures import background, camera, flux, focus, motion, shape, subsystems, trends
 from payloads.verdict.signatures.finding import SIGNATURE_TESTS, Finding
 
-__all__ = ["SIGNATURE_TESTS", "Finding", "background", "camera", "flux", "focus", "motion", "shape", "trends"]
+__all__ = [
+    "SIGNATURE_TESTS",
+    "Finding",
+    "background",
+    "camera",
+    "flux",
+    "focus",
+    "motion",
+    "shape",
+    "subsystems",
+    "trends",
+]

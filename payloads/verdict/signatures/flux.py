@@ -8,7 +8,7 @@ from payloads.verdict.baselines import MIN_BASELINE_EXPOSURES, BaselineQuantity
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.effective_time import measure_effective_time
-from payloads.verdict.expected_background import predict_from_exposure
+from payloads.verdict.expected_background import compare_with_clear_exposures, predict_from_exposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind
 from payloads.verdict.formatting import format_arcsec, format_mag, format_percent
 from payloads.verdict.models import Evidence
@@ -21,6 +21,8 @@ MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
 """Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
 MIN_HALO_RATIO = 0.1
 """Minimum fraction of the lost flux that must appear in new halos around stars for the cause to be dew."""
+MIN_CLOUDY_SKY_RATIO = 0.4
+"""Background, relative to a clear sky, below which cloud is unlikely. It scatters the airglow, and absorbs little of it."""
 MIN_WRONG_FILTER_MAG = 0.4
 """Minimum excess of flux that errors of the zero point and of stellar colours cannot explain."""
 MIN_EXPECTED_STARS = 8
@@ -39,8 +41,6 @@ CLOSED_SKY_RATIO = 0.2
 """Background, relative to a dark sky, below which no sky light arrives."""
 FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
 """Minimum level of a flat, absolute and relative to the scatter of its pixels."""
-MAX_NIGHT_SKY_RATIO = 2.0
-"""Level of a starless exposure, relative to the last one with stars, below which it shows the sky and is no flat."""
 MAX_FLAT_DETECTIONS = 30
 """Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
 MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
@@ -92,7 +92,7 @@ def find_patchy_cloud(comparison: BaselineComparison) -> Finding | None:
     """Find an extinction that varies across the field, while the background does not."""
     finding, photometry = _find_dimming(comparison, comparison.extinction), comparison.features.photometry
     if finding is None or finding.size is None or photometry is None or not _is_patchy(comparison):
-        return find_region(comparison, RegionKind.DIMMED, "region")
+        return None if _find_shadow_or_cloud(comparison) else find_region(comparison, RegionKind.DIMMED, "region")
     low, high = (max(finding.size.value + offset, 0.0) for offset in photometry.range_mag)
     return replace(finding, variant="field", values={"low": f"{low:.1f}", "high": f"{high:.1f} mag"})
 
@@ -101,7 +101,16 @@ def find_patchy_cloud(comparison: BaselineComparison) -> Finding | None:
 def find_loss_of_light(comparison: BaselineComparison) -> Finding | None:
     """Find fainter stars with new halos, or with a background that is fainter too. Cloud rarely does either."""
     extinction, psf = comparison.uniform_extinction, comparison.features.psf
-    if extinction is None or not comparison.is_significant(extinction.value, extinction.error):
+    is_dimmed = extinction is not None and comparison.is_significant(extinction.value, extinction.error)
+    if (state := comparison.features.telescope) and state.vignetting:
+        evidence = Evidence(what="Vignetting, from the header", value=state.vignetting.value)
+        finding = _find_dimming(comparison, comparison.extinction, evidence)
+        if finding is not None and finding.is_significant:
+            return replace(finding, variant="vignetted")
+        # The dome often touches the beam for a moment, so the header alone counts only if the loss is not measured.
+        if extinction is None and RegionKind.SHADOW not in comparison.regions:
+            return Finding(variant="reported", evidence=(evidence,))
+    if extinction is None or not is_dimmed:
         return None
     transparency = 10.0 ** (-0.4 * extinction.value)
     halo = comparison.deviation(BaselineQuantity.HALO, error=psf.halo.error) if psf and psf.halo else None
@@ -115,28 +124,30 @@ def find_loss_of_light(comparison: BaselineComparison) -> Finding | None:
         evidence = make_evidence("Flux in the halos, relative to the cores", halo.value, halo.error)
         finding = _find_dimming(comparison, extinction, evidence)
         return finding and replace(finding, variant="dew")
-    sky_ratio = _compare_with_clear_sky(comparison) or comparison.sky_over_dark_sky
-    if sky_ratio is None or sky_ratio >= transparency**0.7 or transparency > 0.85:
+    sky_ratio = _compare_with_clear_sky(comparison)
+    if sky_ratio is None or sky_ratio >= max(transparency**0.7, MIN_CLOUDY_SKY_RATIO) or transparency > 0.85:
         return None
     finding = _find_dimming(comparison, extinction, make_evidence("Background relative to the expected one", sky_ratio))
     return finding and replace(finding, variant="obstruction")
 
 
 def _compare_with_clear_sky(comparison: BaselineComparison) -> float | None:
-    """Return the background relative to that of the clear exposures of the same field and length."""
-    sky, level = comparison.features.background, comparison.clear_sky_dimming_mag
-    backgrounds = [
-        record.background
-        for record in (*comparison.identical_exposures, *comparison.history.same_field)
-        if record.background
-        and record.photometry
-        and level is not None
+    """Return the background relative to that of clear exposures, or else to a dark sky and the moon."""
+    features, level = comparison.features, comparison.clear_sky_dimming_mag
+    if level is None or features.photometry is None:
+        return None
+    clear = [
+        record
+        for record in (*comparison.comparable_exposures_tonight, *comparison.history.same_field)
+        if record.photometry
+        and record.photometry.system == features.photometry.system
         and record.photometry.dimming_mag.value < level.value + 3 * level.scatter
-        and comparison.setup.has_similar_exposure_time(record.setup, max_ratio=1.05)
         and comparison.setup.corrections == record.setup.corrections
     ]
-    darkest = min(backgrounds, key=lambda background: background.level_e, default=None)
-    return sky.level_e / darkest.level_e if sky and darkest and darkest.shows_sky else None
+    ratio, sky = compare_with_clear_exposures(features, clear), features.background
+    if ratio is None and sky and comparison.sky_over_dark_sky is not None:
+        return comparison.sky_over_dark_sky / math.sqrt(sky.moon_ratio or 1.0)  # The moon's model may be far too high.
+    return ratio
 
 
 @register_signature_test(CauseKind.DARK_PART)
@@ -152,7 +163,20 @@ def find_shadow(comparison: BaselineComparison) -> Finding | None:
         return Finding(
             variant="edge", values={"percent": format_percent(shadow.dark_fraction)}, evidence=evidence, loss=loss
         )
-    return Finding(variant="background", evidence=evidence, loss=loss) if loss else None
+    return Finding(variant="background", evidence=evidence, loss=loss) if loss else _find_shadow_or_cloud(comparison)
+
+
+def _find_shadow_or_cloud(comparison: BaselineComparison) -> Finding | None:
+    """Find a part of the field that has lost its starlight, where the background is too faint to show a shadow.
+
+    The edge of a cloud crosses a small field within seconds, so a shadow is more likely.
+    """
+    sky, kinds = comparison.features.background, (RegionKind.DIMMED, RegionKind.STARLESS)
+    findings = [finding for kind in kinds if (finding := find_region(comparison, kind, "or_cloud"))]
+    if sky is None or (sky.shows_sky and not sky.includes_offset) or not any(item.field_location for item in findings):
+        return None
+    largest = max(findings, key=lambda finding: finding.loss or 0.0)
+    return replace(largest, loss=sum(finding.loss or 0.0 for finding in findings))
 
 
 @register_signature_test(CauseKind.STARS_MISSING)
@@ -296,12 +320,12 @@ def _make_star_count_evidence(comparison: BaselineComparison) -> list[Evidence]:
     return evidence + ([make_evidence("Background per pixel", sky.level_e, unit="e⁻", digits=1)] if sky else [])
 
 
-def _is_level_of_night_sky(comparison: BaselineComparison, level_e: float) -> bool:
-    """Return whether the last exposure with stars, of a similar length, had about this background."""
-    for record in reversed(comparison.select_earlier(comparison.comparable_exposures_tonight)):
-        if record.psf and record.background and comparison.setup.has_similar_exposure_time(record.setup):
-            return level_e < MAX_NIGHT_SKY_RATIO * record.background.level_e
-    return False
+def _continues_series(comparison: BaselineComparison) -> bool:
+    """Return whether an earlier exposure of the night had stars, this filter and this length. Flats are timed otherwise."""
+    earlier = comparison.select_earlier(comparison.comparable_exposures_tonight)
+    return any(
+        record.psf and comparison.setup.has_similar_exposure_time(record.setup, max_ratio=1.05) for record in earlier
+    )
 
 
 @register_signature_test(CauseKind.LOOKS_LIKE_FLAT)
@@ -315,7 +339,7 @@ def find_flat(comparison: BaselineComparison) -> Finding | None:
     if sky.level_e < FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0) or _has_too_few_results(comparison):
         return None
     has_many_sources = sources.n_sources > MAX_FLAT_DETECTIONS * comparison.features.electronics.n_results
-    if has_many_sources or _is_level_of_night_sky(comparison, sky.level_e):
+    if has_many_sources or _continues_series(comparison):
         return None
     return Finding(values={"level": f"{sky.level_e:,.0f} e⁻"}, evidence=_make_star_count_evidence(comparison))
 

@@ -12,10 +12,10 @@ from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
 )
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
-from payloads.verdict.star_shapes import has_doubles, has_trails, measure_displaced_fraction
+from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, has_doubles, has_trails, measure_displaced_fraction
 
-MIN_DISPLACED_FRACTION, FAILED_DISPLACED_FRACTION = 0.1, 0.2
-"""Fraction of the starlight in tails or secondary images that is reported, and that is a failure. Steady stars give 0.07."""
+FAILED_DISPLACED_FRACTION = 0.2
+"""Fraction of the starlight in tails or secondary images that is a failure."""
 
 
 def _find_trails(comparison: BaselineComparison) -> Finding | None:
@@ -121,4 +121,8 @@ def find_double_stars(comparison: BaselineComparison) -> Finding | None:
     if sources is None or sources.double_distance_arcsec is None or not has_doubles(comparison.features):
         return None
     evidence = make_evidence("Sources with the same companion", 100 * sources.double_fraction, unit="%", digits=0)
-    return Finding(values={"distance": format_arcsec(sources.double_distance_arcsec)}, evidence=(evidence,))
+    return Finding(
+        variant="hexapod" if comparison.setup.has_hexapod else "jump",
+        values={"distance": format_arcsec(sources.double_distance_arcsec)},
+        evidence=(evidence,),
+    )

@@ -17,6 +17,7 @@ from payloads.verdict.signatures.blur_measures import (
     measure_fwhm_growth,
 )
 from payloads.verdict.signatures.finding import Finding, find_region, make_evidence, register_signature_test
+from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, measure_displaced_fraction
 
 MAX_UNEXPLAINED_FRACTION = 0.5
 """Maximum fraction of the PSF's area that a fit of the optics may leave unexplained."""
@@ -36,9 +37,17 @@ def find_tilt(comparison: BaselineComparison) -> Finding | None:
 
 @register_signature_test(CauseKind.ABERRATIONS)
 def find_aberrations(comparison: BaselineComparison) -> Finding | None:
-    """Find astigmatism, coma and trefoil in the fit of the optics."""
-    budget = comparison.budget
-    return find_excess_blur(comparison, BaselineQuantity.ABERRATIONS, budget.aberrations if budget else None)
+    """Find astigmatism, coma and trefoil in the fit of the optics, or from lopsided stars."""
+    budget, psf = comparison.budget, comparison.features.psf
+    finding = find_excess_blur(comparison, BaselineQuantity.ABERRATIONS, budget.aberrations if budget else None)
+    if not (budget and psf and psf.asymmetry and psf.is_lopsided) or comparison.setup.is_defocused:
+        return finding
+    evidence = make_evidence("Asymmetry of the stars", psf.asymmetry.value, psf.asymmetry.error)
+    is_elongated = budget.fraction(budget.motion) > max(map(budget.fraction, (budget.aberrations, budget.focus)))
+    if is_elongated or measure_displaced_fraction(comparison.features) >= MIN_DISPLACED_FRACTION:
+        return finding  # An uneven motion makes stars lopsided too.
+    lopsided = finding or Finding(evidence=(), loss=budget.fraction(budget.focus or budget.tilt) or None)
+    return replace(lopsided, variant="lopsided", evidence=(*lopsided.evidence, evidence))
 
 
 @register_signature_test(CauseKind.ATMOSPHERE)

@@ -3,25 +3,14 @@
 from collections.abc import Iterable
 
 from payloads.measured import as_finite_float
+from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.models import CauseKind
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.display.api.evidence.models import Component, EvidenceKind, EvidenceView, Rectangle
 from rapid.stores.results.models import ExposureSummary
 
-PSF_CAUSES = frozenset(
-    {
-        CauseKind.ATMOSPHERE,
-        CauseKind.FOCUS,
-        CauseKind.TILT,
-        CauseKind.ABERRATIONS,
-        CauseKind.TRACKING,
-        CauseKind.WIND_SHAKE,
-        CauseKind.MOTION,
-        CauseKind.BLUR,
-        CauseKind.DOUBLE_STARS,
-    }
-)
+PSF_CAUSES = frozenset(kind for kind in CauseKind if kind.spec.group in SHAPE_GROUPS)
 FLUX_CAUSES = frozenset(
     {
         CauseKind.CLOUDS,

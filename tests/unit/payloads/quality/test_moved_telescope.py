@@ -133,8 +133,10 @@ def test_a_faint_tail_of_a_sharp_core_is_found(path_fwhm, fraction, distance_fwh
     assert metrics["displaced_flux_distance_arcsec"] == pytest.approx(distance_fwhm * FWHM_PX * SCALE, rel=0.25)
 
 
-def test_a_line_through_a_cluster_is_no_tail():
-    rng, light = np.random.default_rng(2), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX))
+@pytest.mark.slow("measures many images")
+@pytest.mark.parametrize("seed", range(12))
+def test_a_line_through_a_cluster_is_no_tail(seed):
+    rng, light, star = np.random.default_rng(seed), np.zeros((IMAGE_SIDE_PX, IMAGE_SIDE_PX)), moffat(FWHM_PX)
     for x, y in rng.normal(IMAGE_SIDE_PX / 2, (130, 45), (300, 2)).clip(10, IMAGE_SIDE_PX - 10):
-        add_stamp(light, 10 ** rng.uniform(4.0, 5.0) * moffat(FWHM_PX), x, y)
+        add_stamp(light, 10 ** rng.uniform(4.0, 5.0) * star, x, y)
     assert (measure(light)["displaced_flux_fraction"] or 0.0) < 0.1

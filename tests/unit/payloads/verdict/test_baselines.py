@@ -457,9 +457,10 @@ def test_the_reported_growth_includes_that_from_an_elongation():
     assert "the FWHM is 200 % above" in verdict.text
 
 
-@pytest.mark.parametrize(("sky", "is_flat"), [(7000.0, False), (30_000.0, True)])
-def test_a_starless_exposure_at_the_level_of_the_night_sky_is_no_flat(sky, is_flat):
-    starless = make_new_field(1, fwhm=None, dimming=None, sky=sky, sources={"n_stars": 0, "n_sources": 0})
+@pytest.mark.parametrize(("time_s", "is_flat"), [(60.0, False), (5.0, True)])
+def test_a_bright_starless_exposure_is_a_flat_unless_it_continues_the_series(time_s, is_flat):
+    setup, sources = {"ra_deg": 90.0, "exposure_time_s": time_s}, {"n_stars": 0, "n_sources": 0}
+    starless = make_features(1, fwhm=None, dimming=None, sky=30_000.0, sources=sources, setup=setup)
     assert ("looks_like_flat" in reported(judge_last([make_features(0, sky=6000.0), starless]))) is is_flat
 
 

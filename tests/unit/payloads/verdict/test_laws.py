@@ -41,13 +41,15 @@ class Scene:
         area = 1.0 - sum(region.loss.value for region in self.regions.values())
         return (self.light * (1.0 - self.in_tails) * 2.5 / self.fwhm) ** 2 * area * Scene().variance / self.variance
 
-    def measure(self, index, rng):
+    def measure(self, index, rng, *, is_survey=False):
         n_stars = round(N_STARS * self.stars_left * self.effective_time**0.4)
         sources = {"n_sources": n_stars + 20, "n_star_like": n_stars, "n_stars": n_stars // 2, "is_recognised": True}
         tails = {"displaced_fraction": self.in_tails, "displaced_distance_arcsec": 60.0} if self.in_tails else {}
         has_stars = n_stars >= 2
         return make_features(
             index,
+            system=0 if is_survey else 1,
+            setup={"ra_deg": 5.0 * index} if is_survey else {},
             fwhm=self.fwhm * math.exp(rng.normal(0, 0.03)) if has_stars else None,
             ellipticity=self.ellipticity,
             dimming=-2.5 * math.log10(self.light * (1.0 - self.in_tails)) + rng.normal(0, 0.01) if has_stars else None,
@@ -92,17 +94,17 @@ FAULTS = {
 }
 
 
-def make_night(seed, scenes):
+def make_night(seed, scenes, **options):
     """Return the records of some scenes. The seed gives each position in the night the same errors for any scene."""
-    return [scene.measure(index, np.random.default_rng([seed, index])) for index, scene in enumerate(scenes)]
+    return [scene.measure(index, np.random.default_rng([seed, index]), **options) for index, scene in enumerate(scenes)]
 
 
-def make_judge(seed):
+def make_judge(seed, **options):
     """Return a function that gives the verdict on a scene after a few faultless exposures."""
-    clean = make_night(seed, [Scene()] * (5 + seed % 8))
+    clean = make_night(seed, [Scene()] * (5 + seed % 8), **options)
 
     def judge(scene):
-        features = scene.measure(len(clean), np.random.default_rng(seed))
+        features = scene.measure(len(clean), np.random.default_rng(seed), **options)
         return judge_features(features, ExposureHistory.from_records(clean, features))
 
     return judge
@@ -113,9 +115,10 @@ def rank(verdict):
 
 
 @pytest.mark.slow("judges many exposures")
+@pytest.mark.parametrize("is_survey", [False, True], ids=["one field", "new fields"])
 @pytest.mark.parametrize("seed", range(4))
-def test_a_second_fault_never_improves_the_grade(seed):
-    rng, judge = np.random.default_rng(seed), make_judge(seed)
+def test_a_second_fault_never_improves_the_grade(seed, is_survey):
+    rng, judge = np.random.default_rng(seed), make_judge(seed, is_survey=is_survey)
     strengths = dict(zip(FAULTS, rng.uniform(0.0, 1.0, len(FAULTS)), strict=True))
     alone = {name: judge(fault(Scene(), strengths[name])) for name, fault in FAULTS.items()}
     for first, second in combinations(FAULTS, 2):
@@ -171,6 +174,20 @@ def test_a_few_bright_exposures_do_not_make_the_others_cloudy(n_bright):
     records = make_night(n_bright, [*[Scene()] * 6, *[Scene(light=2.0)] * n_bright, *[Scene()] * 3])
     for with_hindsight in (False, True):
         assert not any(verdict.reason for verdict in judge_records(records, with_hindsight=with_hindsight))
+
+
+@pytest.mark.parametrize("name", ["lamp", "noise"])
+def test_in_a_new_field_a_stronger_background_or_a_glow_never_improves_the_grade(name):
+    judge, scenes = make_judge(0, is_survey=True), [FAULTS[name](Scene(), s) for s in np.linspace(0.0, 1.0, 8)]
+    ranks = [rank(judge(scene)) for scene in scenes]
+    assert ranks == sorted(ranks)
+    assert ranks[-1] > ranks[0]
+    assert all(rank(judge(add_region(scene, "glow", 0.1))) >= alone for scene, alone in zip(scenes, ranks, strict=True))
+
+
+def test_in_a_new_field_a_lamp_does_not_turn_a_starless_exposure_into_a_flat():
+    judge = make_judge(0, is_survey=True)
+    assert {judge(Scene(stars_left=0.0, sky=sky)).judgement for sky in (1.0, 5.0, 30.0)} == {"bad"}
 
 
 def test_thin_cloud_does_not_hide_a_pointing_error():
