@@ -5,6 +5,7 @@ from typing import Protocol
 
 from payloads.night.exposures import NightExposure, get_filter
 from payloads.night.models import CalibVerdict
+from rapid.definitions.exposure.names import name_exposure
 
 MAX_FAILURES_SHOWN = 12
 
@@ -37,7 +38,7 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
             report_rows.append(
                 CalibVerdict(
                     subject="exposure",
-                    name=f"{summary.seq_num:06d}",
+                    name=name_exposure(summary.exposure, summary.info),
                     kind=summary.image_type,
                     physical_filter=get_filter(summary),
                     outcome=outcome_name,

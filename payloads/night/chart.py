@@ -1,91 +1,261 @@
-"""Plot a night's time series as inline SVG, so that the report stays one file and prints sharply."""
+"""Draw a night's timeline and charts as inline SVG, so that the report stays one file and prints sharply.
+
+Horizontal positions are percentages, and vertical ones are pixels. The drawings thus fill any width, while their text
+keeps its size. CSS classes of the page set the colours, and hide the labels that fit only on a wide screen.
+"""
 
 import math
-from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from itertools import groupby, pairwise
 
 from markupsafe import Markup, escape
 
+from payloads.night.digest import NightDigest
+from payloads.night.graded import ReportedExposure
 from payloads.night.models import Series
+from payloads.night.targets import UNNAMED_ROW, name_target
+from payloads.verdict.verdict import Judgement
 from rapid.base.text.plurals import pluralize
 
-WIDTH, HEIGHT = 720.0, 190.0
-LEFT_MARGIN, RIGHT_MARGIN, TOP_MARGIN, BOTTOM_MARGIN = 56.0, 12.0, 14.0, 26.0
+NARROW_PX, WIDE_PX = 300, 640
+"""Smallest widths of a drawing on a phone, and on any other screen or on paper."""
 
-BAND_MARKERS = {"u": "triangle", "g": "square", "r": "circle", "i": "diamond", "z": "triangle", "y": "square"}
-"""Marker of each band: filters differ by shape as well as by colour."""
+CHARACTER_PX = 7.0
+"""Generous width of a character of a label."""
+
+ROW_PX, GRADES_PX, PANEL_PX = 20, 24, 96
+"""Heights of a row of labels, of the strip of grades, and of a chart with its title."""
+
+GRADE_HEIGHTS = {"good": 0.35, "unjudged": 0.35, "usable": 0.65, "bad": 1.0}
+"""Grades differ by height as well as by colour, for paper and for colour-blind readers."""
+
+MAX_LARGE_MARKERS = 150
+
+_MARKERS = {"bad": "M-3-3L3 3M-3 3L3-3", "usable": "M0-3.5L3.5 3H-3.5Z"}
 
 
-def draw_svg_chart(series: Series, *, begin: datetime | None, end: datetime | None) -> Markup:
-    """Return a chart as an ``svg`` element; CSS classes of the page set its colours.
+@dataclass(frozen=True)
+class _Point:
+    x: float
+    value: float
+    grade: str
+    name: str
+    limit: float | None = None
 
-    Parameters
-    ----------
-    begin, end
-        Start and end of the night. Each is marked with a line if it lies within the plotted time range.
+
+class NightAxis:
+    """The horizontal axis that all drawings of a night share: UTC, or the order of exposures if most have no time."""
+
+    def __init__(self, exposures: Sequence[ReportedExposure]) -> None:
+        dated = {
+            one.exposure_id: (one.begin.timestamp(), one.begin.timestamp() + one.exposure_time_s)
+            for one in exposures
+            if one.begin is not None
+        }
+        self.is_by_order = 2 * len(dated) < len(exposures)
+        in_order = {exposure.exposure_id: (n - 0.3, n + 0.3) for n, exposure in enumerate(exposures, 1)}
+        spans = in_order if self.is_by_order else dated
+        first, last = min(span[0] for span in spans.values()), max(span[1] for span in spans.values())
+        margin = max(0.015 * (last - first), 0.5 if self.is_by_order else 60.0)
+        self._first, self._last = first - margin, last + margin
+        self.spans = {key: (self._to_percent(begin), self._to_percent(end)) for key, (begin, end) in spans.items()}
+        """Start and end of each exposure that has a place, in percent of the width, by exposure id."""
+
+    def _to_percent(self, position: float) -> float:
+        return 100 * (position - self._first) / (self._last - self._first)
+
+    def find_middle(self, exposure_id: int) -> float:
+        """Return the middle of an exposure, in percent of the width."""
+        return sum(self.spans[exposure_id]) / 2
+
+    def list_ticks(self) -> list[tuple[float, str]]:
+        """Return the position and label of each tick."""
+        if self.is_by_order:
+            numbers = round_ticks(self._first, self._last, 8)
+            return [(self._to_percent(number), f"{number:.0f}") for number in numbers if number >= 1 and not number % 1]
+        minutes = (self._last - self._first) / 60
+        steps = (1, 2, 5, 10, 15, 30, 60, 120, 180)
+        step_s = 60 * next((step for step in steps if minutes / step <= 10), 360 * math.ceil(minutes / 3600))
+        times = range(math.ceil(self._first / step_s) * step_s, math.floor(self._last) + 1, step_s)
+        return [(self._to_percent(time), f"{datetime.fromtimestamp(time, tz=UTC):%H:%M}") for time in times]
+
+
+def draw_timeline(digest: NightDigest, axis: NightAxis) -> Markup:
+    """Return the timeline: periods with problems, grades, targets, and the FWHM and transparency with their limits.
+
+    It also has the ellipticity if that has spoilt an exposure.
     """
-    times = [point.at for point in series.points]
-    first_time, last_time = min(times), max(times)
-    time_margin = max((last_time - first_time) * 0.02, timedelta(minutes=3))
-    first_time, last_time = first_time - time_margin, last_time + time_margin
-    lows = sorted(point.value - (point.error or 0.0) for point in series.points)
-    highs = sorted(point.value + (point.error or 0.0) for point in series.points)
-    low, high = robust_limits(lows, highs)
-    pad = (high - low) * 0.08 or abs(high) * 0.05 or 1.0
-    low, high = low - pad, high + pad
-    span_s = (last_time - first_time).total_seconds()
+    placed = [exposure for exposure in digest.exposures if exposure.exposure_id in axis.spans]
 
-    def time_to_x(at: datetime) -> float:
-        return LEFT_MARGIN + (at - first_time).total_seconds() / span_s * (WIDTH - LEFT_MARGIN - RIGHT_MARGIN)
+    def list_points(
+        read: Callable[[ReportedExposure], tuple[float | None, float | None]], scale: float
+    ) -> list[_Point]:
+        readings = ((exposure, *read(exposure)) for exposure in placed if not exposure.is_for_focus)
+        return [
+            _Point(axis.find_middle(one.exposure_id), scale * value, _grade(one), one.name, limit and scale * limit)
+            for one, value, limit in readings
+            if value is not None
+        ]
 
-    def value_to_y(value: float) -> float:
-        return (
-            HEIGHT
-            - BOTTOM_MARGIN
-            - min(max((value - low) / (high - low), 0.0), 1.0) * (HEIGHT - BOTTOM_MARGIN - TOP_MARGIN)
-        )
+    panels = {
+        f"FWHM [{digest.fwhm_unit}]": list_points(lambda one: (one.fwhm, one.fwhm_limit), 1.0),
+        "Transparency [%]": list_points(lambda one: (one.transparency, one.transparency_limit), 100.0),
+    }
+    ellipticities = list_points(lambda one: (one.ellipticity, one.ellipticity_limit), 1.0)
+    if any(point.limit and point.value > point.limit and point.grade == "bad" for point in ellipticities):
+        panels["Ellipticity"] = ellipticities
+    elements = [*_draw_grades(placed, axis, top=ROW_PX)]
+    top = ROW_PX + GRADES_PX + 2
+    if targets := [*_draw_targets(placed, axis, top=top, by_program=digest.is_survey)]:
+        elements, top = elements + targets, top + ROW_PX + 4
+    for title, points in panels.items():
+        if points:
+            elements, top = [*elements, *_draw_panel(title, points, top=top)], top + PANEL_PX
+    label = f"Timeline of {pluralize(len(placed), 'exposure')}"
+    return _frame([*_draw_periods(digest, axis, bottom=top), *elements], axis, bottom=top, label=label)
 
-    svg_elements = []
-    for tick in round_ticks(low, high, 5):
-        svg_elements.append(
-            f'<line class="grid" x1="{LEFT_MARGIN}" x2="{WIDTH - RIGHT_MARGIN}" y1="{value_to_y(tick):.1f}" y2="{value_to_y(tick):.1f}"/>'
+
+def draw_series(series: Series, digest: NightDigest, axis: NightAxis) -> Markup:
+    """Return the chart of a metric on the timeline's axis; empty if none of its exposures has a place there."""
+    exposures = {exposure.exposure_id: exposure for exposure in digest.exposures if exposure.exposure_id in axis.spans}
+    points = [
+        _Point(axis.find_middle(point.exposure_id), point.value, _grade(exposure), exposure.name)
+        for point in series.points
+        if (exposure := exposures.get(point.exposure_id))
+    ]
+    if not points:
+        return Markup()
+    elements = _draw_panel(series.title + (f" [{series.unit}]" if series.unit else ""), points, top=0)
+    label = f"{series.title} through the night, {pluralize(len(points), 'exposure')}"
+    return _frame(elements, axis, bottom=PANEL_PX, label=label)
+
+
+def _grade(exposure: ReportedExposure) -> str:
+    return "unjudged" if exposure.grade in {None, Judgement.CANNOT_TELL} else str(exposure.grade)
+
+
+def _frame(elements: Iterable[str], axis: NightAxis, *, bottom: int, label: str) -> Markup:
+    """Return the ``svg`` element, with the axis at the bottom."""
+    parts = [*elements, f'<line class="tick" x2="100%" y1="{bottom}" y2="{bottom}"/>']
+    parts.append(f'<text class="end" x="-8" y="{bottom + 17}">{"No." if axis.is_by_order else "UTC"}</text>')
+    ticks = axis.list_ticks()
+    for index, (x, text) in enumerate(ticks):
+        parts.append(f'<line class="tick" x1="{x:.2f}%" x2="{x:.2f}%" y1="{bottom}" y2="{bottom + 4}"/>')
+        if 2.5 < x < 98.5:
+            is_crowded = (len(ticks) > 5 and index % 2 == 0) or not 5 < x < 96
+            parts.append(f'<text class="middle{" wide" * is_crowded}" x="{x:.2f}%" y="{bottom + 17}">{text}</text>')
+    svg = f'<svg class="chart" height="{bottom + 24}" role="img" aria-label="{escape(label)}">{"".join(parts)}</svg>'
+    return Markup(svg)  # noqa: S704 - only numbers and escaped text
+
+
+def _draw_stretched(css_class: str, path: str, *, top: float, height: float) -> str:
+    """Return a path whose x is in percent of the width, and whose y is in pixels below ``top``."""
+    box = f'y="{top}" height="{height}" width="100%" viewBox="0 0 100 {height}" preserveAspectRatio="none"'
+    return f'<svg {box}><path class="{css_class}" d="{path}"/></svg>' if path else ""
+
+
+def _draw_labels(labels: Iterable[tuple[float, str, str]], *, y: int) -> Iterator[str]:
+    """Draw as many labels as fit in a row. Each is given as position, text and class, the most important first."""
+    labels = list(labels)
+    for width_px, screen in ((NARROW_PX, "narrow"), (WIDE_PX, "wide")):
+        taken: list[tuple[float, float]] = []
+        for x, text, css_class in labels:
+            width = 100 * CHARACTER_PX * (len(text) + 1) / width_px
+            start = min(x, 100 - width)
+            if start >= 0 and all(start >= end or start + width <= begin for begin, end in taken):
+                taken.append((start, start + width))
+                place = f'x="{x:.2f}%"' if start == x else 'x="100%" text-anchor="end"'
+                yield f'<text class="{css_class} {screen}" {place} y="{y}">{escape(text)}</text>'
+
+
+def _draw_periods(digest: NightDigest, axis: NightAxis, *, bottom: int) -> Iterator[str]:
+    periods = [
+        (chapter, min(span[0] for span in spans), max(span[1] for span in spans), "bad" if chapter.n_bad else "usable")
+        for chapter in sorted(digest.story, key=lambda chapter: (-chapter.hours, -chapter.n_bad, -chapter.n_usable))
+        if chapter.n_bad + chapter.n_usable
+        and (spans := [axis.spans[exposure_id] for exposure_id in chapter.exposures if exposure_id in axis.spans])
+    ]
+    for grade in ("usable", "bad"):  # One path for all periods, so that those that overlap are no darker.
+        path = "".join(
+            f"M{a - 0.2:.2f} 0H{b + 0.2:.2f}V{bottom}H{a - 0.2:.2f}Z" for _, a, b, of in periods if of == grade
         )
-        svg_elements.append(
-            f'<text class="end" x="{LEFT_MARGIN - 6}" y="{value_to_y(tick) + 4:.1f}">{_format_tick(tick, low, high)}</text>'
-        )
-    for at in _time_ticks(first_time, last_time):
-        svg_elements.append(
-            f'<line class="tick" x1="{time_to_x(at):.1f}" x2="{time_to_x(at):.1f}" y1="{HEIGHT - BOTTOM_MARGIN}" y2="{HEIGHT - BOTTOM_MARGIN + 4}"/>'
-        )
-        svg_elements.append(f'<text class="middle" x="{time_to_x(at):.1f}" y="{HEIGHT - 8}">{at:%H:%M}</text>')
-    for twilight, twilight_label in ((begin, "sun −12°"), (end, "sun −12°")):
-        if twilight is not None and first_time < twilight < last_time:
-            svg_elements.append(
-                f'<line class="edge" x1="{time_to_x(twilight):.1f}" x2="{time_to_x(twilight):.1f}" y1="{TOP_MARGIN}" y2="{HEIGHT - BOTTOM_MARGIN}"/>'
-            )
-            svg_elements.append(f'<text x="{time_to_x(twilight) + 4:.1f}" y="{TOP_MARGIN + 8}">{twilight_label}</text>')
-    for point in series.points:
-        band = (point.physical_filter or "").removeprefix("SDSS").strip()[:1].lower()
-        px, py = time_to_x(point.at), value_to_y(point.value)
-        title = (
-            f"{point.seq_num:06d} {point.physical_filter or ''} {point.at:%H:%M:%S} UTC: "
-            f"{point.value:.{series.decimals}f} {series.unit}"
-        )
-        error = point.error or 0.0
-        error_bar = f'<line x1="{px:.1f}" x2="{px:.1f}" y1="{value_to_y(point.value - error):.1f}" y2="{value_to_y(point.value + error):.1f}"/>'
-        is_outlier = not low <= point.value <= high
-        shape = (
-            _draw_outlier_arrow(px, py, is_up=point.value > high)
-            if is_outlier
-            else _draw_marker(BAND_MARKERS.get(band, "circle"), px, py)
-        )
-        svg_elements.append(
-            f'<g class="band-{band or "none"}"><title>{escape(title)}</title>{error_bar if error else ""}{shape}</g>'
-        )
-    label = f"{series.title} through the night, {pluralize(len(series.points), 'exposure')}"
-    return Markup(  # noqa: S704 - only numbers and escaped text
-        f'<svg viewBox="0 0 {WIDTH:.0f} {HEIGHT:.0f}" role="img" aria-label="{escape(label)}">{"".join(svg_elements)}</svg>'
+        yield _draw_stretched(f"period {grade}", path, top=0, height=bottom)
+    yield from _draw_labels(((begin, chapter.text, grade) for chapter, begin, _, grade in periods), y=ROW_PX - 6)
+
+
+def _draw_grades(exposures: Sequence[ReportedExposure], axis: NightAxis, *, top: int) -> Iterator[str]:
+    for grade, fraction in GRADE_HEIGHTS.items():
+        spans = (axis.spans[exposure.exposure_id] for exposure in exposures if _grade(exposure) == grade)
+        y = GRADES_PX * (1 - fraction)
+        path = "".join(f"M{begin:.2f} {y:.0f}H{end:.2f}V{GRADES_PX}H{begin:.2f}Z" for begin, end in spans)
+        yield _draw_stretched(f"grade {grade}", path, top=top, height=GRADES_PX)
+
+
+def _draw_targets(
+    exposures: Sequence[ReportedExposure], axis: NightAxis, *, top: int, by_program: bool
+) -> Iterator[str]:
+    """Draw the runs of exposures of one target, unless the night has only one."""
+    runs = [
+        (name, [edge for exposure in run for edge in axis.spans[exposure.exposure_id]])
+        for name, run in groupby(exposures, lambda exposure: name_target(exposure, by_program=by_program))
+    ]
+    if len(runs) < 2:
+        return
+    path = "".join(f"M{min(edges):.2f} 0V3H{max(edges):.2f}V0" for _, edges in runs)
+    yield _draw_stretched("target", path, top=top + 3, height=4)
+    longest_first = sorted(runs, key=lambda run: min(run[1]) - max(run[1]))
+    labels = ((min(edges), name[:24], "") for name, edges in longest_first if name != UNNAMED_ROW)
+    yield from _draw_labels(labels, y=top + ROW_PX)
+
+
+def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[str]:
+    values = sorted(point.value for point in points)
+    low, high = robust_limits(values, values)
+    reach = max(2 * (high - low), 0.5 * abs(high))
+    limits = [point.limit for point in points if point.limit is not None and low - reach < point.limit < high + reach]
+    low, high = min([low, *limits]), max([high, *limits])
+    pad = max(0.08 * (high - low), 0.03 * abs(high)) or 1.0
+    low, high, plot_top, height = low - pad, high + pad, top + ROW_PX, PANEL_PX - ROW_PX
+
+    def to_y(value: float) -> float:
+        return height * min(max((high - value) / (high - low), 0.0), 1.0)
+
+    yield f'<text class="title" y="{plot_top - 3}">{escape(title)}</text>'
+    for tick in round_ticks(low, high, 4):
+        y = plot_top + to_y(tick)
+        yield f'<line class="grid" x2="100%" y1="{y:.1f}" y2="{y:.1f}"/>'
+        yield f'<text class="end" x="-6" y="{y + 4:.1f}">{_format_number(tick)}</text>'
+    edges = [points[0].x - 0.5, *((before.x + after.x) / 2 for before, after in pairwise(points)), points[-1].x + 0.5]
+    steps = (
+        f"M{max(begin, point.x - 3):.2f} {to_y(point.limit):.1f}H{min(end, point.x + 3):.2f}"
+        for point, (begin, end) in zip(points, pairwise(edges), strict=True)
+        if point.limit is not None and low <= point.limit <= high
     )
+    yield _draw_stretched("limit", "".join(steps), top=plot_top, height=height)
+    size = 1.0 if len(points) <= MAX_LARGE_MARKERS else 0.55
+    for point in points:
+        x, y = f"{point.x:.2f}%", f"{plot_top + to_y(point.value):.1f}"
+        tooltip = f"<title>{escape(point.name)}: {_format_number(point.value)}</title>"
+        marker = "M-3 2L0-3L3 2" if point.value > high else "M-3-2L0 3L3-2" if point.value < low else None
+        if marker := marker or _MARKERS.get(point.grade):
+            yield f'<svg x="{x}" y="{y}" class="mark {point.grade}">{tooltip}<path d="{marker}" transform="scale({size})"/></svg>'
+        else:
+            yield f'<circle class="{point.grade}" cx="{x}" cy="{y}" r="{2.6 * size:.1f}">{tooltip}</circle>'
+
+
+def _format_number(value: float) -> str:
+    """Return three significant digits, in few characters.
+
+    Examples
+    --------
+    >>> [_format_number(value) for value in (0.1 + 0.2, -25.0, 1500.0, 40_000.0)]
+    ['0.3', '−25', '1500', '40k']
+    """
+    if abs(value) >= 10_000:
+        return f"{_format_number(value / 1000)}k"
+    return (f"{value:.0f}" if abs(value) >= 999.5 else f"{value:z.3g}").replace("-", "−")
 
 
 def robust_limits(lows: Sequence[float], highs: Sequence[float]) -> tuple[float, float]:
@@ -118,36 +288,3 @@ def round_ticks(low: float, high: float, n: int) -> Sequence[float]:
     step = next(factor * power for factor in (1.0, 2.0, 5.0, 10.0) if factor * power >= rough_step * 0.999)
     first = math.ceil(low / step - 1e-9)
     return [k * step for k in range(first, first + 20) if k * step <= high + 1e-9 * step]
-
-
-def _format_tick(value: float, low: float, high: float) -> str:
-    decimals = max(0, -math.floor(math.log10((high - low) / 5.0)))
-    text = f"{value:.{min(decimals, 6)}f}"
-    return text.replace("-", "−") if float(text) else text.replace("-", "")
-
-
-def _time_ticks(first: datetime, last: datetime) -> list[datetime]:
-    minutes = (last - first).total_seconds() / 60.0
-    step = next((m for m in (1, 2, 5, 10, 15, 30, 60, 120, 180, 240) if minutes / m <= 9), 360)
-    start = math.ceil(first.timestamp() / 60.0 / step) * step
-    stop = last.timestamp() / 60.0
-    return [datetime.fromtimestamp(60.0 * at, tz=UTC) for at in range(start, math.floor(stop) + 1, step)]
-
-
-def _draw_outlier_arrow(x: float, y: float, *, is_up: bool) -> str:
-    """Return the marker for a point outside the axis limits."""
-    base = y + 8 if is_up else y - 8
-    return f'<path d="M{x - 4:.1f} {base:.1f}L{x + 4:.1f} {base:.1f}L{x:.1f} {y:.1f}Z"/>'
-
-
-def _draw_marker(kind: str, x: float, y: float) -> str:
-    r = 3.2
-    if kind == "square":
-        return (
-            f'<rect x="{x - r + 0.4:.1f}" y="{y - r + 0.4:.1f}" width="{2 * r - 0.8:.1f}" height="{2 * r - 0.8:.1f}"/>'
-        )
-    if kind == "diamond":
-        return f'<path d="M{x:.1f} {y - r - 1:.1f}L{x + r + 1:.1f} {y:.1f}L{x:.1f} {y + r + 1:.1f}L{x - r - 1:.1f} {y:.1f}Z"/>'
-    if kind == "triangle":
-        return f'<path d="M{x:.1f} {y - r - 1:.1f}L{x + r + 0.6:.1f} {y + r:.1f}L{x - r - 0.6:.1f} {y + r:.1f}Z"/>'
-    return f'<circle cx="{x:.1f}" cy="{y:.1f}" r="{r}"/>'

@@ -3,8 +3,8 @@
 from datetime import datetime
 from typing import Protocol
 
-from payloads.measured import MeasuredExposure
-from payloads.verdict.verdict import Verdict
+from payloads.measured import MeasuredExposure, as_finite_float
+from payloads.verdict.verdict import Check, LimitedQuantity, Verdict
 from rapid.definitions.exposure.times import tai_to_utc
 
 
@@ -33,3 +33,16 @@ def get_exposure_time(summary: NightExposure) -> float:
 def get_filter(summary: NightExposure) -> str | None:
     """Return the physical filter from the header."""
     return summary.metadata.physical_filter or None
+
+
+def find_check(summary: NightExposure, quantity: LimitedQuantity) -> Check | None:
+    """Return the verdict's check of a quantity; None if it has none."""
+    checks = summary.verdict.checks if summary.verdict is not None else ()
+    return next((check for check in checks if check.requirement == quantity), None)
+
+
+def measured_transparency(summary: NightExposure) -> float | None:
+    """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses other exposures."""
+    from_catalogue = as_finite_float(summary.metrics.get("transparency_median"))
+    check = find_check(summary, LimitedQuantity.TRANSPARENCY)
+    return check.value if from_catalogue is None and check is not None else from_catalogue

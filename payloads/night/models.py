@@ -99,7 +99,7 @@ class CalibVerdict(ReportModel):
     """One row of the report: the verification outcome of calibration exposures, or of masters built this night."""
 
     subject: str = Field(description="What was verified: exposure or master.")
-    name: str = Field(description="Sequence number of a failed exposure, or a count such as '3 detectors'.")
+    name: str = Field(description="Name of a failed exposure, or a count such as '3 detectors'.")
     kind: str
     physical_filter: str | None = None
     outcome: str | None = Field(default=None, description="pass, warn, fail; None: not verified.")

@@ -8,7 +8,7 @@ from typing import Any
 from payloads.measured import as_finite_float
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
-from payloads.night.totals import DEFOCUSED_IMAGE_TYPES, Night
+from payloads.night.totals import Night, is_for_focus
 from rapid.definitions.metrics import MetricDescription, metric_catalogue, metric_name_in_summary, unit_to_symbol
 
 
@@ -101,9 +101,7 @@ def _make_metric_series(night: Night[NightExposure], name: str, metric: MetricDe
     points = [
         _make_point(summary, start_time, value)
         for summary, value in night.get_time_series(name)
-        if summary.is_sky
-        and summary.image_type not in DEFOCUSED_IMAGE_TYPES
-        and (start_time := begin_utc(summary)) is not None
+        if summary.is_sky and not is_for_focus(summary) and (start_time := begin_utc(summary)) is not None
     ]
     return Series(**_label_fields(name, metric), points=points)
 
@@ -119,7 +117,7 @@ def _make_focus_series(summaries: Iterable[NightExposure]) -> Series:
             as_finite_float(metrics.get("best_focus_mm")),
             as_finite_float(metrics.get("wavefront_focus_offset_um")),
         )
-        if best is not None:
+        if best is not None and not metrics.get("best_focus_outside_sweep"):
             error = as_finite_float(metrics.get("best_focus_error_mm"))
             points.append(_make_point(summary, start_time, 1000.0 * best, None if error is None else 1000.0 * error))
         elif offset is not None:

@@ -8,7 +8,10 @@ from pydantic import Field
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time
 from payloads.night.models import ReportModel
 from payloads.night.totals import DEGRADED_GRADES, Night, format_cause
+from payloads.night.wording import uncapitalise
 from payloads.verdict.verdict import Judgement
+from rapid.base.text.plurals import pluralize
+from rapid.definitions.exposure.names import short_name_exposure
 
 MIN_EFFECTIVE_TIME_LOSS = 0.07
 """Minimum loss of effective exposure time for which a cause is reported even though the exposure is graded Good."""
@@ -28,6 +31,7 @@ class Picture(ReportModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = ""
     product: str = Field(description="Key of its mosaic among the products.")
 
 
@@ -43,26 +47,36 @@ class Chapter(ReportModel):
     hours: float = Field(description="Open-shutter time of the bad exposures that are lost to this cause [h].")
     first: int = Field(description="Sequence number of its first exposure.")
     last: int
+    first_name: str = Field(default="", description="Short name of its first exposure.")
+    last_name: str = ""
     exposures: list[int] = Field(description="Ids of its exposures, including those that are still graded good.")
     pictures: list[Picture] = Field(default_factory=list)
 
     @property
     def line(self) -> str:
         """The chapter in one line: ``02:26-02:44 clouds, 55 exposures``."""
-        n = len(self.exposures)
-        text = self.text[:1].lower() + self.text[1:]
-        time = f"{self.begin:%H:%M}–{self.end:%H:%M} " if self.begin is not None and self.end is not None else ""
-        return f"{time}{text}, {n} exposure{'' if n == 1 else 's'}"
+        return f"{self.times} {uncapitalise(self.text)}, {pluralize(len(self.exposures), 'exposure')}".lstrip()
+
+    @property
+    def times(self) -> str:
+        """Its start and end, to the minute; empty if they are unknown."""
+        return "–".join(dict.fromkeys(f"{time:%H:%M}" for time in (self.begin, self.end) if time is not None))
+
+    @property
+    def names(self) -> str:
+        """The names of its first and last exposure."""
+        return " to ".join(dict.fromkeys((self.first_name, self.last_name)))
 
 
 def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     """Return the chapters of a night in time order. An exposure with two problems appears in both chapters.
 
-    Good exposures end a chapter only if there are several in a row.
+    Good exposures end a chapter only if there are several in a row. A chapter that has degraded exposures runs from the
+    first to the last of them, as the verdicts and the alerts do.
     """
     periods: list[tuple[str, list[NightExposure]]] = []
     open_periods: dict[str, tuple[int, list[NightExposure]]] = {}
-    for index, exposure in enumerate(night.sky):
+    for index, exposure in enumerate(night.in_focus):
         for cause in _list_causes(exposure, night):
             last_index, period_exposures = open_periods.get(cause, (-1, []))
             if (
@@ -74,7 +88,14 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
                 periods.append((cause, period_exposures))
             period_exposures.append(exposure)
             open_periods[cause] = (index, period_exposures)
-    return [_make_chapter(cause, period_exposures, night) for cause, period_exposures in periods]
+    chapters = [_make_chapter(cause, _trim(period_exposures, night), night) for cause, period_exposures in periods]
+    order = {exposure.exposure: index for index, exposure in enumerate(night.sky)}
+    return sorted(chapters, key=lambda chapter: order[chapter.exposures[0]])
+
+
+def _trim(period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
+    degraded = [index for index, one in enumerate(period_exposures) if night.get_grade(one) in DEGRADED_GRADES]
+    return period_exposures[degraded[0] : degraded[-1] + 1] if degraded else period_exposures
 
 
 def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
@@ -117,6 +138,8 @@ def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Nigh
         hours=sum(get_exposure_time(exposure) for exposure in bad if night.find_main_cause(exposure) == cause) / 3600,
         first=period_exposures[0].seq_num,
         last=period_exposures[-1].seq_num,
+        first_name=short_name_exposure(period_exposures[0].exposure, period_exposures[0].info),
+        last_name=short_name_exposure(period_exposures[-1].exposure, period_exposures[-1].info),
         exposures=[exposure.exposure for exposure in period_exposures],
         pictures=_choose_pictures(bad or period_exposures),
     )
@@ -124,7 +147,12 @@ def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Nigh
 
 def _choose_pictures(period_exposures: Iterable[NightExposure]) -> list[Picture]:
     pictures = [
-        Picture(exposure_id=exposure.exposure, seq_num=exposure.seq_num, product=key)
+        Picture(
+            exposure_id=exposure.exposure,
+            seq_num=exposure.seq_num,
+            short_name=short_name_exposure(exposure.exposure, exposure.info),
+            product=key,
+        )
         for exposure in period_exposures
         if (key := exposure.products.get("mosaic")) is not None
     ]

@@ -23,6 +23,13 @@ OBSERVER_OVERRIDE = "observers"
 """The cause recorded for an exposure that is bad only because of an observer override."""
 
 
+def is_for_focus(exposure: NightExposure) -> bool:
+    """Whether an exposure is out of focus to measure the focus, by its type or as part of a sweep without a label."""
+    return exposure.image_type in DEFOCUSED_IMAGE_TYPES or (
+        exposure.verdict is not None and exposure.verdict.is_in_sweep
+    )
+
+
 def format_cause(cause: str) -> str:
     """Return the title of a cause.
 
@@ -49,20 +56,37 @@ class Night(Generic[ExposureT]):
         In the order in which they were taken.
     observer_overrides
         The grades that observers have set, by exposure id. They replace the computed grades.
+    override_reasons
+        For these exposures, a sentence that says who has set the grade, and why.
     """
 
     exposures: tuple[ExposureT, ...]
     observer_overrides: Mapping[int, Judgement] = field(default_factory=dict)
+    override_reasons: Mapping[int, str] = field(default_factory=dict)
 
     @cached_property
     def sky(self) -> list[ExposureT]:
         """Exposures of the sky."""
         return [summary for summary in self.exposures if summary.is_sky]
 
+    @cached_property
+    def in_focus(self) -> list[ExposureT]:
+        """Exposures of the sky that are meant to be in focus. Only they can lose time."""
+        return [summary for summary in self.sky if not is_for_focus(summary)]
+
     def get_grade(self, exposure: NightExposure) -> Judgement | None:
         """Return the effective grade: the observer override, else the computed grade, else None."""
         computed = None if exposure.verdict is None else exposure.verdict.judgement
         return self.observer_overrides.get(exposure.exposure, computed)
+
+    def explain_grade(self, exposure: NightExposure) -> str:
+        """Return the reason for the effective grade. It has no advice, which is of no use after the night."""
+        verdict = exposure.verdict
+        observers_reason = self.override_reasons.get(exposure.exposure, "")
+        if verdict is None or verdict.judgement is not self.get_grade(exposure):
+            return observers_reason or ("" if exposure.exposure in self.observer_overrides else "It has no verdict.")
+        further = (f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes)
+        return " ".join(filter(None, (verdict.reason[:1].upper() + verdict.reason[1:], *further, observers_reason)))
 
     def find_main_cause(self, exposure: NightExposure) -> str:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""
@@ -93,7 +117,7 @@ class Night(Generic[ExposureT]):
     def lost(self) -> list[LostTime]:
         """Lost exposures and hours by main cause, the largest loss first."""
         by_cause: dict[str, list[ExposureT]] = {}
-        for exposure in self.sky:
+        for exposure in self.in_focus:
             if self.get_grade(exposure) in DEGRADED_GRADES:
                 by_cause.setdefault(self.find_main_cause(exposure), []).append(exposure)
         lost = []
@@ -102,7 +126,7 @@ class Night(Generic[ExposureT]):
             hours = sum(get_exposure_time(exposure) for exposure in bad) / 3600
             text = format_cause(cause)
             lost.append(LostTime(cause=cause, text=text, n_bad=len(bad), n_usable=len(members) - len(bad), hours=hours))
-        return sorted(lost, key=lambda entry: (-entry.hours, -entry.n_usable, entry.cause))
+        return sorted(lost, key=lambda entry: (-entry.hours, -entry.n_bad, -entry.n_usable, entry.cause))
 
     @property
     def n_complete(self) -> int:
@@ -130,11 +154,7 @@ class Night(Generic[ExposureT]):
     def get_values_by_filter(self, quantity: str) -> dict[str | None, list[float]]:
         """Return a quantity's values by filter, from in-focus sky exposures or, failing that, from calibrations."""
         series = self.get_time_series(quantity)
-        sky = [
-            (exposure, value)
-            for exposure, value in series
-            if exposure.is_sky and exposure.image_type not in DEFOCUSED_IMAGE_TYPES
-        ]
+        sky = [(exposure, value) for exposure, value in series if exposure.is_sky and not is_for_focus(exposure)]
         by_filter: dict[str | None, list[float]] = {}
         for summary, value in sky or [(exposure, value) for exposure, value in series if not exposure.is_sky]:
             by_filter.setdefault(get_filter(summary), []).append(value)

@@ -194,8 +194,8 @@ class Verdict(FrozenModel):
         --------
         >>> Verdict(judgement=Judgement.GOOD).text
         'Good.'
-        >>> Verdict(judgement=Judgement.BAD, reason="Out of focus.", advice="Run a focus sweep.").text
-        'Bad. Out of focus. Action: Run a focus sweep.'
+        >>> Verdict(judgement=Judgement.BAD, reason="Defocus.", advice="Run a focus sweep.").text
+        'Bad. Defocus. Action: Run a focus sweep.'
         """
         action = f"Action: {self.advice}" if self.advice else ""
         parts = (f"{self.word}.", _capitalise(self.reason), action, *map(self.describe_further, self.further_causes))

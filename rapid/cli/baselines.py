@@ -1,15 +1,18 @@
 """`rapid baselines`: show what the verdict has learned, forget a field or a night, and undo that."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
+from rapid.errors import NotFoundError
 
 if TYPE_CHECKING:
     from rapid.stores.results.learned_models import Learned, LearnedConfiguration
@@ -41,7 +44,7 @@ def show(
 @baselines_app.command("forget")
 def forget(
     field: Annotated[
-        str | None, typer.Option(help="A target's name, for all filters; or the id of any exposure of one field.")
+        str | None, typer.Option(help="A target's name, for all filters; or any exposure of one field.")
     ] = None,
     night: Annotated[
         int | None, typer.Option(parser=read_day, metavar="DAY_OBS", help="An observing day, such as 20261120.")
@@ -64,7 +67,11 @@ def forget(
         if night is not None:
             entry = store.forget_night(night, author=whoami(), now=stores.now, reason=reason)
         else:
-            entry = store.forget_field(field or "", author=whoami(), now=stores.now, reason=reason)
+            forget_field = partial(store.forget_field, author=whoami(), now=stores.now, reason=reason)
+            try:
+                entry = forget_field(field or "")
+            except NotFoundError:  # A target's name comes first, because a file may be named after it.
+                entry = forget_field(resolve_exposures([field or ""], camera, data)[0])
     if as_json:
         print_json(entry)
         return

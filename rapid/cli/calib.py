@@ -18,6 +18,7 @@ from rapid.cli.calib_choice import show_exposure_calibs
 from rapid.cli.calib_import import import_calibs
 from rapid.cli.calib_redo import affected, exclude, redo
 from rapid.cli.calib_trend import parse_detector, trend
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE
@@ -52,9 +53,15 @@ def _read_calib_states(stores: Stores) -> dict[str, str]:
     return {record.calib_id: record.state.value for record in stores.results.calibs(stores.camera.name, state=None)}
 
 
+def _resolve_unless_calib(name: str, stores: Stores) -> list[str]:
+    """Return the ids of the exposures that a name stands for, or else the name itself."""
+    is_calib = "*" in name or name.startswith(f"{stores.camera.name}-")
+    return [name] if is_calib else resolve_exposures([name], stores.settings.camera, stores.settings.data)
+
+
 def verify(
     what: Annotated[
-        list[str], typer.Argument(metavar="CALIB_OR_EXPOSURE...", help="Calib ids (* is a wildcard), or exposure ids.")
+        list[str], typer.Argument(metavar="CALIB_OR_EXPOSURE...", help="Calib ids (* is a wildcard), or exposures.")
     ],
     pipeline: Annotated[
         str, typer.Option(help="Pipeline, if an exposure was processed by several, such as bias or build_bias.")
@@ -82,6 +89,7 @@ def verify(
     from rapid.board.requests.calibs import verify_calibs
 
     stores = Stores(camera, data=data)
+    what = [item for name in what for item in _resolve_unless_calib(name, stores)]
     exposure_ids = [int(name) for name in what if name.isdecimal()]
     ids = _expand_ids(stores, [name for name in what if not name.isdecimal()])
     verifications = (
@@ -293,7 +301,7 @@ def _print_calibs(records: "list[CalibRecord]", *, as_json: bool) -> None:
 
 
 def show(
-    calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`, or an exposure id.")],
+    calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`, or an exposure.")],
     show_passed: Annotated[
         bool,
         typer.Option("--all", help="Also print the tests that passed, or all calibs that an exposure did not get."),
@@ -312,6 +320,7 @@ def show(
     from payloads.verification.models import Verification
 
     stores = Stores(camera, data=data)
+    calib_id = _resolve_unless_calib(calib_id, stores)[0]
     if calib_id.isdecimal():
         detector_id = None if detector is None else parse_detector(stores.camera, detector)
         show_exposure_calibs(stores, int(calib_id), detector=detector_id, show_all=show_passed, as_json=as_json)

@@ -7,6 +7,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE, open_client, wait_for_request
@@ -29,9 +30,7 @@ RECERTIFY_COMMANDS = {"withdrawn": "rapid calib exclude {} --undo", "rejected": 
 
 def build(
     kind: Annotated[str, typer.Argument(help=f"Kind of calib: {', '.join(CALIB_KINDS)}.")],
-    exposures: Annotated[
-        list[str] | None, typer.Option("--exposure", "-e", help="Exposure id or range FIRST-LAST; may be repeated.")
-    ] = None,
+    exposures: Annotated[list[str] | None, typer.Option("--exposure", "-e", help=EXPOSURES_HELP)] = None,
     next_n: Annotated[
         int | None, typer.Option("--next", help="Use the next N exposures of the matching image type.")
     ] = None,
@@ -73,7 +72,7 @@ def build(
         "label": f"build {kind}",
     }
     if exposures:
-        request_fields["exposures"] = exposures
+        request_fields["exposures"] = resolve_exposures(exposures, camera)
     input_image_types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
     type_filter = {"image_type": input_image_types[0]} if len(input_image_types) == 1 else {}
     if next_n is not None:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plurals import pluralize
+from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores, whoami
@@ -26,11 +27,11 @@ MAX_LINES_SHOWN = 40
 
 CalibId = Annotated[str, typer.Argument(help="Id of the calib; * is a wildcard, as in 'LSSTCam-*-flat-r_57-*-v1'.")]
 BadExposureOption = Annotated[
-    int | None, typer.Option("--exposure", "-e", help="A bad exposure that calibs were built from.")
+    str | None, typer.Option("--exposure", "-e", help="A bad exposure that calibs were built from.")
 ]
 
 
-def _check_calib_or_exposure(calib_id: str, exposure: int | None) -> None:
+def _check_calib_or_exposure(calib_id: str, exposure: str | None) -> None:
     if bool(calib_id) == (exposure is not None):
         raise ConfigurationError("calib", "give the id of a calib, or use --exposure")
 
@@ -73,7 +74,7 @@ def affected(
     if exposure is None:
         affected_items = store.affected(stores.camera.name, calib=calib_id)
     else:
-        affected_items = store.affected(stores.camera.name, exposure=exposure)
+        affected_items = store.affected(stores.camera.name, exposure=resolve_exposure(exposure, camera, data))
     if as_json:
         print_json(
             {
@@ -153,7 +154,9 @@ def redo(
     from rapid.client import make_spec
 
     _check_calib_or_exposure(calib_id, exposure)
-    bad_input: dict[str, str | int] = {"calib": calib_id} if exposure is None else {"exposure": exposure}
+    bad_input: dict[str, str | int] = (
+        {"calib": calib_id} if exposure is None else {"exposure": resolve_exposure(exposure, camera)}
+    )
     if replacement:
         bad_input["replacement"] = replacement
     name = calib_id or str(exposure)

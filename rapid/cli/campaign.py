@@ -14,6 +14,7 @@ from rapid.base.text.site_files import read_word_list
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.board.requests.models import RequestSpec
 from rapid.cli.campaign_reports import NightsOption, add_report_commands
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
@@ -73,7 +74,8 @@ def start(
     """
     from rapid.client import make_spec
 
-    options["exclude"] = [*(options["exclude"] or []), *_read_ids(exclude_file)]
+    options["exposures"] = options["exposures"] and resolve_exposures(options["exposures"], camera)
+    options["exclude"] = [*resolve_exposures(options["exclude"] or [], camera), *_read_ids(exclude_file)]
     options["label"] = options["label"] or f"campaign {run}"
     spec = make_spec(
         select={"campaign": {"nights": night, **select_fields(CampaignSelection, options)}},

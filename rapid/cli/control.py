@@ -13,6 +13,7 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
@@ -89,7 +90,9 @@ def _print_state(document: Any, *, as_json: bool) -> None:
         print(f"  {path:{width}}  {_format_value(value)}")
 
 
-def parse_assignments(assignments: list[str]) -> tuple[dict[str, Any], dict[str, list[int]], dict[str, list[int]]]:
+def parse_assignments(
+    assignments: list[str], camera: str | None
+) -> tuple[dict[str, Any], dict[str, list[int]], dict[str, list[int]]]:
     """Parse FIELD=VALUE arguments. Return the values, the exposure ids to add and those to remove, each by dotted path.
 
     Raises
@@ -113,7 +116,7 @@ def parse_assignments(assignments: list[str]) -> tuple[dict[str, Any], dict[str,
             )
         if name.strip().endswith(("+", "-")):
             id_changes = added_ids if name.strip().endswith("+") else removed_ids
-            id_changes[path] = _parse_exposure_ids(path, value)
+            id_changes[path] = _parse_exposure_ids(path, value, camera)
         elif path in values:
             raise ConfigurationError(path, "is given twice")
         elif path.startswith(TEXT_FIELDS):
@@ -130,13 +133,13 @@ MAX_GUARANTEED_EXPOSURES = 10_000
 """Maximum number of guaranteed exposures: those that are processed completely, even under a high load."""
 
 
-def _parse_exposure_ids(path: str, text: str) -> list[int]:
+def _parse_exposure_ids(path: str, text: str, camera: str | None) -> list[int]:
     from rapid.definitions.exposure.identifier_parsing import parse_exposures
 
     if path != "guaranteed":
         raise ConfigurationError(path, "+= and -= can only be used with the field `guaranteed`")
     exposure_ids: list[int] = []
-    for item in filter(None, map(str.strip, text.split(","))):
+    for item in resolve_exposures(filter(None, map(str.strip, text.split(","))), camera):
         try:
             first, last = parse_exposures(item)
         except ValueError as error:
@@ -213,7 +216,7 @@ def set_(
     from rapid.board.control.models import ControlState
     from rapid.board.control.rules import as_patch, merge
 
-    values, added_ids, removed_ids = parse_assignments(assignments or [])
+    values, added_ids, removed_ids = parse_assignments(assignments or [], camera)
     if file is None and not (values or added_ids or removed_ids):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
     if misreading := find_misreading(ControlState, as_patch(values)):

@@ -9,6 +9,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
@@ -60,7 +61,9 @@ def _print_exclusions(exclusions: "list[ExcludedExposure]", *, as_json: bool) ->
 
 
 def exposure(
-    exposures: Annotated[list[str], typer.Argument(help="Exposure ids, or ranges FIRST-LAST.")],
+    exposures: Annotated[
+        list[str], typer.Argument(help="Exposures (ids, file names, times or numbers), or ranges FIRST..LAST.")
+    ],
     reason: Reason,
     detector: Annotated[list[str] | None, typer.Option(help="Only this detector or raft; may be repeated.")] = None,
     camera: CameraName = None,
@@ -78,7 +81,7 @@ def exposure(
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
     from rapid.stores.exclusions.decide import parse_targets
 
-    requested_exposures = read_exposures(exposures)
+    requested_exposures = read_exposures(resolve_exposures(exposures, camera, data))
     all_exposure_ids = [exposure_id for _, exposure_ids in requested_exposures for exposure_id in exposure_ids]
     stores = Stores(camera, redis_url=redis, data=data)
     settings = stores.settings

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
+from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import (
     AsJson,
     CameraName,
@@ -15,7 +16,6 @@ from rapid.cli.options import (
     ProcessNameOption,
     RawsOption,
     RedisUrlOption,
-    read_exposure,
 )
 from rapid.cli.output import print_json, print_list
 from rapid.cli.roles import run_role
@@ -146,9 +146,7 @@ def retry(
 
 @ingest.command()
 def wait(
-    exposure_id: Annotated[
-        int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure, e.g. 2026112000123.")
-    ],
+    exposure_id: Annotated[str, typer.Argument(metavar="EXPOSURE", help="Exposure, e.g. 2026112000123.")],
     detectors: Annotated[
         str | None, typer.Option(help="Detectors to wait for, as a CCD selection or a list; by default any one.")
     ] = None,
@@ -165,12 +163,13 @@ def wait(
     from rapid.system.ingest import wait_for_exposure
     from rapid.system.settings import make_settings
 
+    exposure = resolve_exposure(exposure_id, camera)
     settings = make_settings(camera=camera, redis_url=redis)
     expected_detectors = None
     if detectors:
         expected_detectors = parse_pattern(detectors).detectors(load_and_register_camera(settings.camera))
-    ingested_detectors = asyncio.run(wait_for_exposure(settings, exposure_id, expected_detectors, timeout_s=timeout_s))
+    ingested_detectors = asyncio.run(wait_for_exposure(settings, exposure, expected_detectors, timeout_s=timeout_s))
     missing_detectors = sorted(expected_detectors - ingested_detectors) if expected_detectors is not None else []
-    print_json({"exposure_id": exposure_id, "ingested": sorted(ingested_detectors), "missing": missing_detectors})
+    print_json({"exposure_id": exposure, "ingested": sorted(ingested_detectors), "missing": missing_detectors})
     if missing_detectors or not ingested_detectors:
         raise typer.Exit(1)

@@ -12,12 +12,30 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.cli.file_choice import (
+    KEPT_GRADES,
+    AsCsv,
+    GradesOption,
+    KeepOption,
+    LinkOption,
+    RejectsOption,
+    SkyOnlyOption,
+    choose_grades,
+    link_files,
+)
+from rapid.cli.file_lists import NullOption
 from rapid.cli.stores import register_site_camera
 
 if TYPE_CHECKING:
     from rapid.cli.judge_cameras import CameraFiles
     from rapid.cli.judge_output import GradeOutput
+    from rapid.definitions.camera.models import Camera
+    from rapid.stores.nightlog.page import IllustratedReport
     from rapid.system.settings import RoleSettings
+    from rapid.system.standalone.judge import JudgedExposure
+
+    JudgedCamera = tuple[Camera, Sequence[JudgedExposure], Path]
+    """A camera, its exposures, and the folder with their results and products."""
 
 
 def judge(
@@ -30,38 +48,45 @@ def judge(
     requirements: Annotated[
         Path | None, typer.Option(help="YAML file with your own limits [RAPID_REQUIREMENTS].")
     ] = None,
-    as_csv: Annotated[bool, typer.Option("--csv", help="Print CSV.")] = False,
+    report: Annotated[
+        bool,
+        typer.Option(
+            "--report", help="Write the report of the night into the current folder, or into a given FILE.html."
+        ),
+    ] = False,
+    keep: KeepOption = False,
+    rejects: RejectsOption = False,
+    grades: GradesOption = None,
+    sky_only: SkyOnlyOption = False,
+    link: LinkOption = None,
+    null: NullOption = False,
+    as_csv: AsCsv = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print JSON, with the complete verdicts.")] = False,
-    keep: Annotated[
-        bool, typer.Option("--keep", help="Print only the files worth keeping: the Good and the Usable ones.")
-    ] = False,
-    null: Annotated[
-        bool, typer.Option("--null", "-0", help="Like --keep, but end each file name with NUL, for xargs -0.")
-    ] = False,
-    sky_only: Annotated[
-        bool, typer.Option("--sky-only", help="Apply biases, darks and flats, but list only the sky exposures.")
-    ] = False,
     workers: Annotated[
         int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")
     ] = None,
 ) -> None:
-    """Grade the exposures in files or folders: one line each, with file, grade, FWHM, cause and action.
+    """Grade the exposures in files or folders: one line each, and three sentences on each night.
 
-    Example: rapid judge /data/tonight
+    Example: rapid judge /data/tonight --report
 
-    Biases, darks and flats among the files are combined and applied. Nothing is written to your folders. The exit status
+    Biases, darks and flats among the files are combined and applied. Your files are not changed. The exit status
     is 1 if a file could not be judged, whatever the grades are.
     """
     from rich.console import Console
 
     from rapid.cli.judge_cameras import sort_by_camera
-    from rapid.cli.judge_output import CsvOutput, GradeOutput, JsonOutput, KeptFilesOutput, TableOutput
+    from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
     from rapid.system.logs import configure_logs
     from rapid.system.run import check_requirements
     from rapid.system.settings import make_settings
 
-    if as_csv + as_json + (keep or null) > 1:
-        raise typer.BadParameter("choose only one of --csv, --json and --keep")
+    if as_csv + as_json + null > 1:
+        raise typer.BadParameter("choose only one of --null, --csv and --json")
+    chosen_grades = choose_grades(grades, keep=keep, rejects=rejects) or (KEPT_GRADES if null or link else None)
+    report_path = next((path for path in paths if report and path.suffix.lower() in {".html", ".htm"}), None)
+    if not (paths := [path for path in paths if path != report_path]):
+        raise typer.BadParameter("give the files or folders to judge")
     configure_logs(format_="text", level="ERROR")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
     register_site_camera()
@@ -71,25 +96,40 @@ def judge(
             cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
         check_requirements(settings)  # only now, because they may name the filters of an inferred camera
         output: GradeOutput
-        if keep or null:
-            output = KeptFilesOutput(terminator=b"\0" if null else b"\n", sky_only=sky_only)
-        elif as_csv or as_json:
-            output = CsvOutput(sky_only=sky_only) if as_csv else JsonOutput(sky_only=sky_only)
+        if as_csv or as_json:
+            output = (CsvOutput if as_csv else JsonOutput)(sky_only=sky_only, grades=chosen_grades)
+        elif chosen_grades:
+            output = FileListOutput(null=null, sky_only=sky_only, grades=chosen_grades)
         else:
-            output = TableOutput(cameras, file_problems, sky_only=sky_only)
+            output = TableOutput(cameras, sky_only=sky_only)
         for problem in file_problems:
             output.add_problem(problem)
-        _judge_cameras(
+        judged = _judge_cameras(
             cameras, settings, output, folder=Path(temporary_folder), n_workers=workers or os.cpu_count() or 1
         )
-    output.finish()
+        nights = _report_nights(judged, with_pictures=report) if report or isinstance(output, TableOutput) else []
+    output.finish([night.report for night in nights])
+    if report and nights:
+        from rapid.cli.judge_report import write_report
+
+        print_note(f"the report is in {write_report(nights, output.problems, report_path)}")
+    if link is not None:
+        link_files(output.chosen_files, link)
     if output.has_errors:
         raise typer.Exit(1)
 
 
+def _report_nights(judged: "Sequence[JudgedCamera]", *, with_pictures: bool) -> "list[IllustratedReport]":
+    if not judged:
+        return []
+    from rapid.cli.judge_report import report_nights
+
+    return [night for of_camera in judged for night in report_nights(*of_camera, with_pictures=with_pictures)]
+
+
 def _judge_cameras(
     cameras: "Sequence[CameraFiles]", settings: "RoleSettings", output: "GradeOutput", *, folder: Path, n_workers: int
-) -> None:
+) -> "list[JudgedCamera]":
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
 
@@ -113,11 +153,14 @@ def _judge_cameras(
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
     )
     task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
+    judged: list[JudgedCamera] = []
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera_files in cameras:
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
             callbacks = ResultCallbacks(add_exposure, output.add_problem, partial(progress.advance, task), print_note)
-            data_folder = Path(tempfile.mkdtemp(dir=folder))
+            data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
             asyncio.run(
                 judge_exposures(camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers)
             )
+            judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
+    return judged

@@ -2,34 +2,42 @@
 
 import csv
 import os
+import shutil
 import sys
 from abc import ABC, abstractmethod
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
-from payloads.verdict.verdict import Judgement
+from payloads.night.exposures import measured_transparency
+from payloads.night.wording import format_fwhm, format_percent, uncapitalise
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
-from rapid.cli.file_lists import FileList, as_operand
+from rapid.base.text.plurals import pluralize
+from rapid.cli.file_choice import ChosenFileList, Grade, describe_choice, describe_grades
+from rapid.cli.file_lists import as_operand
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
 
+if TYPE_CHECKING:
+    from rapid.stores.nightlog.report_models import NightReport
+
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
-    "image_type", "filter", "exposure_time_s", "n_files",
+    "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency",
 )  # fmt: skip
 """Columns of the CSV output, and the first fields of the JSON output."""
 
 ERROR_GRADE, SKIPPED_GRADE = "error", "skipped"
 """The ``grade`` of a file that cannot be judged, and of one that is not a raw (a processed copy or a coadd)."""
 
-KEPT_GRADES = (Judgement.GOOD, Judgement.USABLE)
+MAX_LINE_LENGTH, MIN_REASON_LENGTH = 160, 48
+"""Reasons in the table are cut to the width of the terminal, within these limits. CSV and JSON have them whole."""
 
 Row = dict[str, Any]
 
@@ -52,8 +60,11 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     )
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
     unchecked_notes = [
-        f"{name.capitalize()} not checked." for name in verdict.unchecked if verdict.judgement is Judgement.GOOD
+        f"{name.replace('clouds', 'cloud').capitalize()} not checked."
+        for name in verdict.unchecked
+        if verdict.judgement is Judgement.GOOD
     ]
+    ellipticity, transparency = as_finite_float(summary.metrics.get("psf_e_median")), measured_transparency(summary)
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     return {
         "file": as_operand(judged_exposure.files[0]),
@@ -70,6 +81,9 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "filter": summary.metadata.physical_filter,
         "exposure_time_s": summary.metadata.exposure_time_s,
         "n_files": len(judged_exposure.files),
+        "target": summary.metadata.object_name,
+        "ellipticity": ellipticity and round(ellipticity, 3),
+        "transparency": transparency and round(transparency, 3),
         "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
         "calib_choices": [asdict(use) for use in judged_exposure.calib_choices],
@@ -100,121 +114,181 @@ def _grade_title(grade: str) -> str:
 
 
 class GradeOutput(ABC):
-    """Prints rows and counts their grades."""
+    """Prints rows and counts their grades.
 
-    def __init__(self, *, sky_only: bool) -> None:
-        self._sky_only = sky_only
-        self._grade_counts: Counter[str] = Counter()
+    Parameters
+    ----------
+    grades
+        The grades of the exposures to print; None for all of them, and for the files that were not judged too.
+
+    Attributes
+    ----------
+    exposures, problems
+        All that were added, whether they are printed or not.
+    chosen_files
+        The files of the exposures that are printed.
+    """
+
+    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None = None) -> None:
+        self._sky_only, self._grades, self._n_chosen = sky_only, grades, 0
+        self.exposures: list[JudgedExposure] = []
+        self.problems: list[FileProblem] = []
+        self.chosen_files: list[str] = []
 
     @property
     def has_errors(self) -> bool:
         """Whether a file could not be judged."""
-        return self._grade_counts[ERROR_GRADE] > 0
+        return any(problem.is_error for problem in self.problems)
 
     def add_exposure(self, judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> None:
-        """Print an exposure."""
-        if judged_exposure.summary.is_sky or not self._sky_only:
-            self._add(describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale))
+        """Print an exposure if it is chosen."""
+        self.exposures.append(judged_exposure)
+        if self._sky_only and not judged_exposure.summary.is_sky:
+            return
+        row = describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale)
+        if self._grades is None or row["grade"] in self._grades:
+            self._n_chosen += 1
+            self.chosen_files += row["files"]
+            self._print(row, judged_exposure.verdict)
+            sys.stdout.flush()
+        elif row["grade"] == Grade.CANNOT_TELL:
+            self._leave_out(row)
 
     def add_problem(self, problem: FileProblem) -> None:
         """Print a file that was not judged."""
-        self._add(describe_problem(problem))
+        self.problems.append(problem)
+        if self._grades is None:
+            self._print(describe_problem(problem), None)
+        else:
+            self._leave_out(describe_problem(problem))
 
-    def finish(self) -> None:
-        """Print the totals."""
-        grades = (*(judgement.value for judgement in Judgement), SKIPPED_GRADE, ERROR_GRADE)
+    def finish(self, reports: "Sequence[NightReport]") -> None:
+        """Print how each night went, and the totals."""
+        sys.stdout.flush()
+        if told := [report for report in reports if report.exposures]:
+            from rapid.stores.nightlog.text import wrap_sentences
+
+            print(*(f"\n{wrap_sentences([one.title, *one.sentences])}\n" for one in told), sep="", file=sys.stderr)
+        sky, calibrations = (
+            [one.verdict.judgement.value for one in self.exposures if one.summary.is_sky is is_sky]
+            for is_sky in (True, False)
+        )
+        n_errors = sum(problem.is_error for problem in self.problems)
+        n_skipped = len(self.problems) - n_errors
         totals = [
-            f"{_grade_title(grade)}: {self._grade_counts[grade]}" for grade in grades if self._grade_counts[grade]
+            describe_grades(sky, "sky exposure") if self.exposures else "",
+            describe_grades(calibrations, "calibration") if calibrations and not self._sky_only else "",
+            f"{pluralize(n_skipped, 'file')} skipped" if n_skipped else "",
+            f"{pluralize(n_errors, 'file')} could not be judged" if n_errors else "",
+            describe_choice(self._n_chosen, self._grades) if self._grades and self.exposures else "",
         ]
-        sys.stdout.flush()
-        print(", ".join(totals) or "There are no sky exposures.", file=sys.stderr)
+        if self.exposures or len(self.problems) > 1:
+            print("; ".join(filter(None, totals)), file=sys.stderr)
 
-    def _add(self, row: Row) -> None:
-        self._grade_counts[row["grade"]] += 1
-        self._print(row)
-        sys.stdout.flush()
+    @staticmethod
+    def _leave_out(row: Row) -> None:
+        print_note(f"{row['file']} is left out ({_grade_title(row['grade'])}): {row['cause']}")
 
     @abstractmethod
-    def _print(self, row: Row) -> None:
+    def _print(self, row: Row, verdict: Verdict | None) -> None:
         """Print one row."""
 
 
 class TableOutput(GradeOutput):
-    """Prints an aligned table. The FWHM is in pixels if the camera's pixel scale is unknown."""
+    """Prints an aligned table, without the advice of the verdicts, which comes too late. Files are named within their folder."""
 
-    def __init__(self, cameras: Sequence[CameraFiles], problems: Sequence[FileProblem], *, sky_only: bool) -> None:
+    def __init__(self, cameras: Sequence[CameraFiles], *, sky_only: bool) -> None:
         super().__init__(sky_only=sky_only)
-        exposures = (exposure.files for camera in cameras for exposure in camera.exposures)
-        names = [self._format_name(files[0], len(files)) for files in exposures] or [
-            as_operand(problem.path) for problem in problems
-        ]
+        exposures = [exposure.files for camera in cameras for exposure in camera.exposures]
+        parents = [files[0].parent for files in exposures]
+        is_comparable = len({parent.is_absolute() for parent in parents}) == 1
+        self._folder = Path(os.path.commonpath(parents) if is_comparable else "")
+        names = [self._format_name(files[0], len(files)) for files in exposures]
         self._file_column_width = max(len(name) for name in ("File", *names))
-        self._print_line("File", "Grade", "FWHM", "Cause and action")
+        self._is_empty = not exposures
+        if exposures:
+            self._print_line("File", "Grade", ("FWHM", "Ellip.", "Transp."), "Reason")
 
-    @staticmethod
-    def _format_name(path: Path | str, n_files: int) -> str:
-        return one_line(as_operand(path)) + (f" (+{n_files - 1})" if n_files > 1 else "")
+    def _format_name(self, path: Path, n_files: int) -> str:
+        name = path.relative_to(self._folder) if self._folder in path.parents else path
+        return one_line(as_operand(name)) + (f" (+{n_files - 1})" if n_files > 1 else "")
 
-    def _print_line(self, file: str, grade: str, fwhm: str, text: str) -> None:
-        print(f"{file:{self._file_column_width}}  {grade:11}  {fwhm:>8}  {one_line(text)}".rstrip())
+    def _print_line(
+        self, file: str, grade: str, numbers: tuple[str, str, str], reason: str, *, cut: bool = False
+    ) -> None:
+        start = f"{file:{self._file_column_width}}  {grade:11} {numbers[0]:>7}  {numbers[1]:>6}  {numbers[2]:>7}  "
+        width = shutil.get_terminal_size().columns if sys.stdout.isatty() else MAX_LINE_LENGTH
+        room = max(min(width, MAX_LINE_LENGTH) - len(start), MIN_REASON_LENGTH)
+        print((start + one_line(f"{reason[: room - 1]}…" if cut and len(reason) > room else reason)).rstrip())
 
-    def _print(self, row: Row) -> None:
-        if row["image_type"] in {"bias", "dark", "flat"}:
-            fwhm = f"({row['image_type']})"
-        elif row["fwhm_arcsec"]:
-            fwhm = f"{row['fwhm_arcsec']:.2f}″"
+    def _print(self, row: Row, verdict: Verdict | None) -> None:
+        if self._is_empty:
+            print_note(f"{row['file']}: {row['cause']}")
+            return
+        name, grade = self._format_name(Path(row["file"]), row["n_files"]), _grade_title(row["grade"])
+        if verdict is None:
+            self._print_line(name, grade, ("", "", ""), row["cause"])
+        elif row["image_type"] in {"bias", "dark", "flat"}:
+            self._print_line(name, grade, (f"({row['image_type']})", "", ""), row["cause"], cut=True)
         else:
-            fwhm = f"{row['fwhm_px']:.1f} px" if row["fwhm_px"] else "-"
-        text = row["cause"][:1].upper() + row["cause"][1:] if row["verdict"] else row["cause"]
-        text += f" Action: {row['action']}" if row["action"] else ""
-        self._print_line(self._format_name(row["file"], row["n_files"]), _grade_title(row["grade"]), fwhm, text.strip())
+            fwhm, unit = (row["fwhm_arcsec"], "″") if row["fwhm_arcsec"] else (row["fwhm_px"], "px")
+            numbers = (
+                format_fwhm(fwhm, unit) if fwhm else "-",
+                "-" if row["ellipticity"] is None else f"{row['ellipticity']:.2f}",
+                "-" if row["transparency"] is None else format_percent(row["transparency"]),
+            )
+            self._print_line(name, grade, numbers, _shorten_reason(verdict) or row["cause"], cut=True)
+
+
+def _shorten_reason(verdict: Verdict) -> str:
+    """Return the first sentence of the reason, because the columns have the numbers, and the titles of further causes."""
+    first = verdict.reason.partition(". ")[0].removesuffix(".")
+    further = ", ".join(dict.fromkeys(uncapitalise(cause.kind.spec.title) for cause in verdict.further_causes))
+    return first and first[:1].upper() + first[1:] + (f"; also {further}." if further else ".")
 
 
 class CsvOutput(GradeOutput):
     """Prints CSV with a header line."""
 
-    def __init__(self, *, sky_only: bool) -> None:
-        super().__init__(sky_only=sky_only)
+    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None) -> None:
+        super().__init__(sky_only=sky_only, grades=grades)
         self._write(COLUMNS)
 
     @staticmethod
     def _write(cells: Sequence[object]) -> None:
         csv.writer(sys.stdout, lineterminator="\n").writerow(map(spreadsheet_safe_cell, cells))
 
-    def _print(self, row: Row) -> None:
+    def _print(self, row: Row, _verdict: Verdict | None) -> None:
         self._write([row[column] for column in COLUMNS])
 
 
 class JsonOutput(GradeOutput):
     """Prints one JSON list at the end."""
 
-    def __init__(self, *, sky_only: bool) -> None:
-        super().__init__(sky_only=sky_only)
+    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None) -> None:
+        super().__init__(sky_only=sky_only, grades=grades)
         self._rows: list[Row] = []
 
-    def _print(self, row: Row) -> None:
+    def _print(self, row: Row, _verdict: Verdict | None) -> None:
         self._rows.append(row)
 
-    def finish(self) -> None:
+    def finish(self, reports: "Sequence[NightReport]") -> None:
         """Print the list and the totals."""
         print_json(self._rows)
-        super().finish()
+        super().finish(reports)
 
 
-class KeptFilesOutput(GradeOutput):
-    """Prints the exact names of the files whose exposures are Good or Usable, each followed by a terminator."""
+class FileListOutput(GradeOutput):
+    """Prints the exact names of the chosen files, as `rapid night keep` does."""
 
-    def __init__(self, *, terminator: bytes, sky_only: bool) -> None:
-        super().__init__(sky_only=sky_only)
-        self._file_list = FileList(null=terminator == b"\0")
+    def __init__(self, *, null: bool, sky_only: bool, grades: frozenset[Grade]) -> None:
+        super().__init__(sky_only=sky_only, grades=grades)
+        self._file_list = ChosenFileList(null=null)
 
     @property
     def has_errors(self) -> bool:
-        """Whether a file could not be judged, or its name could not be printed because it contains the terminator."""
+        """Whether a file could not be judged, or its name could not be printed because it contains a line break."""
         return super().has_errors or not self._file_list.is_complete
 
-    def _print(self, row: Row) -> None:
-        if row["grade"] not in {*KEPT_GRADES, Judgement.BAD}:
-            print_note(f"{row['file']} is left out of the files to keep ({_grade_title(row['grade'])}): {row['cause']}")
-        for name in row["files"] if row["grade"] in KEPT_GRADES else ():
-            self._file_list.add(name)
+    def _print(self, row: Row, _verdict: Verdict | None) -> None:
+        self._file_list.add_exposure(row["files"], Grade(row["grade"]), row["cause"][:1].upper() + row["cause"][1:])

@@ -1,5 +1,6 @@
 """The night that the commands of `rapid night` are about."""
 
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated
@@ -16,20 +17,29 @@ OptionalDayObs = Annotated[
 ]
 
 
-def find_newest_night(stores: Stores) -> int:
-    """Return the newest night with exposures. A raw with a wrong date in the future does not make a night the newest.
+def choose_night(stores: Stores, day_obs: int | None) -> int:
+    """Return the night that a date means, or else the newest night with exposures.
+
+    The date in file names may be that of the morning. A raw with a wrong date in the future does not make a night the
+    newest.
 
     Raises
     ------
     NotFoundError
-        Raised if the camera has no exposures.
+        Raised if no date is given, and the camera has no exposures.
     """
     from rapid.definitions.exposure.times import last_night
+    from rapid.stores.results.named_exposures import find_night_of_date
 
-    day_obs = last_night((day for day, _ in stores.results.nights(stores.camera.name)), now=datetime.now(UTC))
+    nights = [day for day, _ in stores.results.nights(stores.camera.name)]
     if day_obs is None:
-        raise NotFoundError("night", "with exposures")
-    return day_obs
+        if (newest := last_night(nights, now=datetime.now(UTC))) is None:
+            raise NotFoundError("night", "with exposures")
+        return newest
+    if (night := find_night_of_date(stores.results, stores.camera.name, day_obs)) is None:
+        return day_obs
+    print(f"rapid: the exposures dated {day_obs} belong to the night of {night}", file=sys.stderr)
+    return day_obs if day_obs in nights else night
 
 
 def find_requirements(stores: Stores) -> Path | None:

@@ -1,101 +1,106 @@
-"""`rapid night keep`: list or link the raws that are worth keeping. Raws are never moved or changed."""
+"""`rapid night keep`: list or link the raws of a night by their grade. Raws are never moved or changed."""
 
-import os
+import csv
 import sys
-from collections import Counter
-from collections.abc import Sequence
-from enum import StrEnum
 from pathlib import Path
-from typing import Annotated
 
 import typer
 
+from rapid.base.text.plain_text import spreadsheet_safe_cell
 from rapid.base.text.plurals import pluralize
-from rapid.cli.file_lists import FileList, NullOption
-from rapid.cli.night_choice import OptionalDayObs, find_newest_night, find_requirements
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path
+from rapid.cli.file_choice import (
+    KEPT_GRADES,
+    AsCsv,
+    ChosenFileList,
+    Grade,
+    GradesOption,
+    KeepOption,
+    LinkOption,
+    RejectsOption,
+    SkyOnlyOption,
+    choose_grades,
+    describe_choice,
+    describe_grades,
+    link_files,
+)
+from rapid.cli.file_lists import NullOption
+from rapid.cli.night_choice import OptionalDayObs, choose_night, find_requirements
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
-from rapid.errors import NotFoundError, RefusedError
+from rapid.errors import NotFoundError
 
-
-class Grade(StrEnum):
-    """The grades of `payloads.verdict.verdict.Judgement`, repeated here so that ``--help`` need not import it."""
-
-    GOOD = "good"
-    USABLE = "usable"
-    CANNOT_TELL = "cannot_tell"
-    BAD = "bad"
+CSV_COLUMNS = ("file", "grade", "cause", "exposure_id", "filter", "target")
 
 
 def keep(
     day_obs: OptionalDayObs = None,
-    grades: Annotated[
-        list[Grade] | None, typer.Option("--grade", help="Grade to keep; may be repeated. Default: good and usable.")
-    ] = None,
-    link: Annotated[
-        Path | None, typer.Option(parser=parse_path, help="Create symbolic links to the raws in this folder.")
-    ] = None,
+    keepers: KeepOption = False,
+    rejects: RejectsOption = False,
+    grades: GradesOption = None,
+    sky_only: SkyOnlyOption = True,
+    link: LinkOption = None,
     null: NullOption = False,
+    as_csv: AsCsv = False,
     as_json: AsJson = False,
     camera: CameraName = None,
     data: DataFolderOption = None,
 ) -> None:
-    """Print the raws of a night that are worth keeping. A grade set by an observer replaces the computed one.
+    """Print the raws of a night that are worth keeping, or the rejects with their reasons.
 
-    Each exposure is graded with hindsight, against the whole night.
+    Each exposure is graded with hindsight, against the whole night. A grade set by an observer replaces the computed one.
 
     Example: rapid night keep 20261120 --link keepers
     """
     from rapid.stores.nightlog.keepers import graded_exposures, list_raw_files
 
-    if null and as_json:
-        raise typer.BadParameter("choose only one of --null and --json")
-    kept_grades = {grade.value for grade in grades or (Grade.GOOD, Grade.USABLE)}
+    if null + as_csv + as_json > 1:
+        raise typer.BadParameter("choose only one of --null, --csv and --json")
+    chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
     with Stores(camera, data=data) as stores:
-        camera_name = stores.camera.name
-        nights = [day for day, _ in stores.results.nights(camera_name)]
-        if day_obs is not None and day_obs not in nights:
+        results, camera_name, day_obs = stores.results, stores.camera.name, choose_night(stores, day_obs)
+        if day_obs not in (nights := [day for day, _ in results.nights(camera_name)]):
             raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
         exposures = graded_exposures(
-            stores.results, camera_name, day_obs or find_newest_night(stores), requirements=find_requirements(stores)
+            results, camera_name, day_obs, requirements=find_requirements(stores), sky_only=sky_only
         )
-        files_by_kept_exposure = {
+        chosen = {
             exposure: [
-                _find_current_path(uri)
-                for uri in list_raw_files(stores.results, camera_name, exposure.exposure_id)
-                if uri
+                _find_current_path(uri) for uri in list_raw_files(results, camera_name, exposure.exposure_id) if uri
             ]
             for exposure in exposures
-            if exposure.grade.value in kept_grades
+            if exposure.grade.value in chosen_grades
         }
-    files = [file for exposure_files in files_by_kept_exposure.values() for file in exposure_files]
+    files = [file for exposure_files in chosen.values() for file in exposure_files]
     if link is not None:
         link_files(files, link)
-    file_list = FileList(null=null)
+    file_list = ChosenFileList(null=null)
     if as_json:
-        print_json(
-            [{**vars(exposure), "files": exposure_files} for exposure, exposure_files in files_by_kept_exposure.items()]
+        print_json([{**vars(exposure), "files": exposure_files} for exposure, exposure_files in chosen.items()])
+    elif as_csv:
+        rows = (
+            (file, one.grade.value, one.reason, one.exposure_id, one.physical_filter, one.object_name)
+            for one, exposure_files in chosen.items()
+            for file in exposure_files or [""]
         )
+        writer = csv.writer(sys.stdout, lineterminator="\n")
+        writer.writerows(map(spreadsheet_safe_cell, row) for row in (CSV_COLUMNS, *rows))
     else:
-        for file in files:
-            file_list.add(file)
+        for exposure, exposure_files in chosen.items():
+            file_list.add_exposure(exposure_files, Grade(exposure.grade.value), exposure.reason)
+    notes = [
+        f"{one.name} is {one.grade.word} with hindsight, and was {one.grade_at_the_time.word} at the time"
+        for one in exposures
+        if one.is_regraded
+    ]
     if missing_files := [file for file in files if "://" not in file and not Path(file).exists()]:
-        print(
-            f"rapid: cannot find {pluralize(len(missing_files), 'raw')}, such as {missing_files[0]!r}", file=sys.stderr
-        )
-    for exposure in exposures:
-        if exposure.is_regraded:
-            change = f"is {exposure.grade.word} with hindsight, and was {exposure.grade_at_the_time.word} at the time"
-            print(f"rapid: {exposure.exposure_id} {change}", file=sys.stderr)
-    omitted_grade_counts = Counter(
-        exposure.grade.word for exposure in exposures if exposure not in files_by_kept_exposure
-    )
-    omitted_note = "".join(f", {count} {title} left out" for title, count in omitted_grade_counts.items())
-    print(
-        f"rapid: {len(files_by_kept_exposure)} of {pluralize(len(exposures), 'sky exposure')} kept{omitted_note}",
-        file=sys.stderr,
-    )
+        notes.append(f"cannot find {pluralize(len(missing_files), 'raw')}, such as {missing_files[0]!r}")
+    if n_without_raws := sum(not exposure_files for exposure_files in chosen.values()):
+        notes.append(f"no raw is known for {pluralize(n_without_raws, 'exposure')}; --csv lists their ids and reasons")
+    totals = describe_grades((one.grade.value for one in exposures), "sky exposure" if sky_only else "exposure")
+    sys.stdout.flush()
+    for note in (*notes, f"{totals}; {describe_choice(len(chosen), chosen_grades)}"):
+        print(f"rapid: {note}", file=sys.stderr)
     if not file_list.is_complete:
         raise typer.Exit(1)
 
@@ -105,32 +110,3 @@ def _find_current_path(uri: str) -> str:
     from rapid.outside.arrival.compressed_copies import compressed_uris
 
     return next((candidate for candidate in (uri, *compressed_uris(uri)) if Path(candidate).exists()), uri)
-
-
-def link_files(files: Sequence[str], folder: Path) -> None:
-    """Create a symbolic link to each file. If file names repeat, the links get the files' subfolders too.
-
-    Raises
-    ------
-    RefusedError
-        Raised before any link is made, if a file is not on this machine or if a link would replace something else.
-    """
-    if missing_files := [file for file in files if not Path(file).is_file()]:
-        raise RefusedError(
-            f"cannot find {pluralize(len(missing_files), 'raw')} among the local files, such as {missing_files[0]}; nothing is linked"
-        )
-    targets = [Path(file).absolute() for file in files]
-    has_duplicate_names = len({target.name for target in targets}) < len(targets)
-    links = {
-        folder / (target.relative_to(os.path.commonpath(targets)) if has_duplicate_names else target.name): target
-        for target in targets
-    }
-    new_links = {
-        link: target for link, target in links.items() if not (link.is_symlink() and link.readlink() == target)
-    }
-    if conflict := next((link for link in new_links if os.path.lexists(link)), None):
-        raise RefusedError(f"{conflict} exists and is not a link to its raw; nothing is linked. Choose an empty folder")
-    folder.mkdir(parents=True, exist_ok=True)
-    for link, target in new_links.items():
-        link.parent.mkdir(parents=True, exist_ok=True)
-        link.symlink_to(target)

@@ -15,6 +15,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState, request_schema
 from rapid.board.requests.selection import Selection
 from rapid.board.requests.time_span import LAST_HALF_HOUR
+from rapid.cli.exposure_names import resolve_exposure, resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption, Timeout, WaitOption
 from rapid.cli.output import print_json
@@ -72,7 +73,7 @@ def submit(
         int | None, typer.Option("--count", help="With --group: number of exposures; MAXINDEX by default.")
     ] = None,
     sequence: Annotated[
-        int | None, typer.Option(help="Select the whole sequence that this exposure belongs to.")
+        str | None, typer.Option(help="Select the whole sequence that this exposure belongs to.")
     ] = None,
     begin: Annotated[
         str | None,
@@ -112,7 +113,9 @@ def submit(
         | ({"reuse": False} if reprocess else {})
     )
     if sequence is not None:
-        fields["sequence"] = sequence
+        fields["sequence"] = resolve_exposure(sequence, camera)
+    if "exposures" in fields:
+        fields["exposures"] = resolve_exposures(fields["exposures"], camera)
     if begin or end:
         fields["time"] = (begin or LAST_HALF_HOUR[0], end or LAST_HALF_HOUR[1])
     type_filter = {"image_type": image_type} if image_type else {}
@@ -322,7 +325,10 @@ def _format_details(record: RequestRecord) -> str:
             best_focus_text = f"{focus['best_focus_position']:.0f} +- {focus['best_focus_position_error']:.0f} {unit}"
         else:
             best_focus_text = f"{focus['best_focus_mm']:.4f} +- {focus['best_focus_error_mm']:.4f} mm"
-        lines.append(f"  best focus {best_focus_text}, from {pluralize(int(focus['n_points'] or 0), 'exposure')}")
+        caveat = ", but the minimum is not bracketed" if focus.get("is_outside_sweep") else ""
+        lines.append(
+            f"  best focus {best_focus_text}, from {pluralize(int(focus['n_points'] or 0), 'exposure')}{caveat}"
+        )
     if report := result.analysis:
         lines.append(f"  {one_line(report.text)}")
         formatted_numbers = {

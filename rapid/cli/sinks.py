@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_exposure
+from rapid.cli.exposure_names import resolve_exposure
+from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.sinks_compare import compare
 from rapid.cli.stores import Stores
@@ -200,7 +201,7 @@ sinks_app.command("compare")(compare)
 
 @sinks_app.command("export")
 def export(
-    exposure: Annotated[int, typer.Argument(parser=read_exposure, metavar="EXPOSURE", help="Exposure id.")],
+    exposure: Annotated[str, typer.Argument(help="Exposure: its id, file name, time or number.")],
     pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
     camera: CameraName = None,
     data: DataFolderOption = None,
@@ -212,15 +213,17 @@ def export(
     from rapid.publish.metric_stores.documents import make_documents
     from rapid.publish.metric_stores.verify_job import to_verify_text
 
-    documents = []
+    exposure_id, documents = resolve_exposure(exposure, camera, data), []
     with Stores(camera, data=data) as stores:
         camera_name, results = stores.camera.name, stores.results
-        for summary in results.summary_versions(camera_name, exposure):
-            newest = results.latest_summary(camera_name, exposure, pipeline=summary.pipeline, run=summary.run)
+        for summary in results.summary_versions(camera_name, exposure_id):
+            newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)
             if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
                 continue
-            detector_results = results.results(exposure, camera=camera_name, run=summary.run, pipeline=summary.pipeline)
+            detector_results = results.results(
+                exposure_id, camera=camera_name, run=summary.run, pipeline=summary.pipeline
+            )
             documents += make_documents(summary, detector_results)
     if not documents:
-        raise NotFoundError("summary of exposure", exposure, camera_name)
+        raise NotFoundError("summary of exposure", exposure_id, camera_name)
     print(to_verify_text(documents))

@@ -7,6 +7,7 @@ from pathlib import Path
 from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
 from rapid.board.requests.models import PROMPT
+from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import read_exposure
 from rapid.cli.status_labels import label_detector_state, label_exposure
 from rapid.cli.stores import Stores
@@ -20,21 +21,23 @@ from rapid.stores.results.models import DetectorStatus
 
 
 def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
-    """Describe the progress of an exposure id or a file. The path may be relative to the folder of raws.
+    """Describe the progress of an exposure or a file. The path may be relative to the folder of raws.
 
     Raises
     ------
     NotFoundError
         Raised if there is no such file.
     """
-    if file_or_exposure.isdecimal():
-        return list(_describe_exposure(read_exposure(file_or_exposure), stores))
     raws_folder = Path(stores.settings.raws).absolute()
     path = next(
         (path.absolute() for path in (Path(file_or_exposure), raws_folder / file_or_exposure) if path.is_file()), None
     )
-    if path is None:
-        raise NotFoundError("file", file_or_exposure, advice="Give the path of a raw, or the id of an exposure")
+    if path is None or file_or_exposure.isdecimal():
+        camera, data = stores.settings.camera, stores.settings.data
+        texts = resolve_exposures([file_or_exposure], camera, data)
+        if not texts[0].isdecimal():
+            raise NotFoundError("file", file_or_exposure, advice="Give the path of a raw, or the name of an exposure")
+        return [line for text in texts for line in _describe_exposure(read_exposure(text), stores)]
     if classify_file(str(path), stores.camera) is not FileKind.RAW:
         return [f"{path.name} is ignored: its name is hidden, or not that of a raw of {stores.camera.name}"]
     inspection = inspect_file(str(path), kind=FileKind.RAW, camera=stores.camera)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plurals import pluralize
+from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -36,9 +37,7 @@ def _require_folder(settings: "RoleSettings") -> Path:
 
 @app.command("build")
 def build(
-    exposures: Annotated[
-        list[str], typer.Option("--exposure", "-e", help="Exposure id or range FIRST-LAST; may be repeated.")
-    ],
+    exposures: Annotated[list[str], typer.Option("--exposure", "-e", help=EXPOSURES_HELP)],
     templates: Templates = None,
     band: Annotated[str | None, typer.Option(help="Only this band; all bands by default.")] = None,
     detectors: Annotated[
@@ -79,7 +78,7 @@ def build(
     folder, camera_definition = _require_folder(stores.settings), stores.camera
     if max_exposures < min_exposures:
         raise ConfigurationError("max_exposures", f"{max_exposures} is less than the {min_exposures} of min_exposures")
-    exposure_ids = read_spec({"select": {"exposures": exposures}}).select.listed()
+    exposure_ids = read_spec({"select": {"exposures": resolve_exposures(exposures, camera, data)}}).select.listed()
     with stores:
         results = stores.results  # fails before the folder is created if there is no store
         store = make_store(folder, scale_arcsec=_choose_scale(folder, scale, camera_definition))

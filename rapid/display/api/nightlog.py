@@ -23,7 +23,9 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, LogError, collect_flags, collect_overrides
+from rapid.stores.nightlog.night import name_entries
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.store import ResultsStore
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
 IncludeHistory = Annotated[bool, Query(description="Include retracted and replaced entries.")]
@@ -84,7 +86,7 @@ def log_routes(
         Returns the computed grade of an exposure, which is stored together with the observer's.
     """
     router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
-    camera = reader.camera.name
+    camera, results = reader.camera.name, ResultsStore(store.engine)
 
     async def announce_change(entry: LogEntry, action: str) -> None:
         event_data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
@@ -93,7 +95,9 @@ def log_routes(
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of a night, and the current flag of each exposure."""
-        entries = await reader.query_results(lambda: store.entries(camera, day_obs=day_obs, history=history))
+        entries = await reader.query_results(
+            lambda: name_entries(results, store.entries(camera, day_obs=day_obs, history=history))
+        )
         return _make_view(day_obs, entries)
 
     @router.get("/api/log/{day_obs}/csv", summary="The night log as CSV", response_class=Response)
@@ -106,7 +110,9 @@ def log_routes(
     @router.get("/api/exposures/{exposure_id}/log", summary="The night log of an exposure")
     async def exposure_log(exposure_id: ExposureId, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of an exposure."""
-        entries = await reader.query_results(lambda: store.entries(camera, exposure_id=exposure_id, history=history))
+        entries = await reader.query_results(
+            lambda: name_entries(results, store.entries(camera, exposure_id=exposure_id, history=history))
+        )
         return _make_view(exposure_id_to_day_obs(exposure_id), entries)
 
     @router.post("/api/log", status_code=201, summary="Write a comment, set a flag", responses=WRITE_ERRORS)

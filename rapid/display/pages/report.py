@@ -3,19 +3,18 @@
 from fastapi import APIRouter, Request, Response
 from starlette.responses import HTMLResponse
 
-from payloads.night.story import Chapter, make_chapters
+from payloads.night.digest import NightDigest, digest_night
+from payloads.night.story import Chapter
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
 from rapid.stores.nightlog.hindsight import HindsightCache
-from rapid.stores.nightlog.models import collect_overrides
-from rapid.stores.nightlog.night import Night
+from rapid.stores.nightlog.night import grade_night
 from rapid.stores.nightlog.page import render_report
 from rapid.stores.nightlog.report import night_report
 from rapid.stores.nightlog.report_models import NightReport
-from rapid.stores.nightlog.store import NightLog
 from rapid.stores.nightlog.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
@@ -36,17 +35,24 @@ def report_routes(
         report_data = await reader.query_results(lambda: make_report(day_obs))
         return report_data.model_copy(update={"story": await prune_story(products, report_data.story)})
 
+    async def read_digest(day_obs: int) -> NightDigest:
+        summaries, camera = await read_night_summaries(reader, day_obs), reader.camera
+        return await reader.query_results(
+            lambda: digest_night(
+                grade_night(results, camera.name, day_obs, hindsight.get(day_obs).revise(summaries)), camera
+            )
+        )
+
     @router.get("/api/nights/{day_obs}/story", summary="The fault periods of a night")
     async def fault_periods(day_obs: DayObs) -> list[Chapter]:
-        """Return the night's fault periods in time order, with their exposures and a few thumbnails."""
-        summaries = await read_night_summaries(reader, day_obs)
-        night_log = NightLog(results.engine)
+        """Return the night's fault periods as in its report, with their exposures and a few thumbnails."""
+        return await prune_story(products, (await read_digest(day_obs)).story)
 
-        def read_fault_periods() -> list[Chapter]:
-            entries = night_log.entries(reader.camera.name, day_obs=day_obs)
-            return make_chapters(Night.of(summaries, observer_overrides=collect_overrides(entries)))
-
-        return await prune_story(products, await reader.query_results(read_fault_periods))
+    @router.get("/api/nights/{day_obs}/digest", summary="How a night went")
+    async def digest(day_obs: DayObs) -> NightDigest:
+        """Return the start of the report: three sentences, good time, lost time and fault periods. It lists no exposures."""
+        night = await read_digest(day_obs)
+        return night.model_copy(update={"story": await prune_story(products, night.story), "exposures": []})
 
     @router.get("/night/{day_obs}/report", include_in_schema=False, response_class=HTMLResponse)
     async def report_page(request: Request, day_obs: DayObs, download: str = "") -> Response:  # noqa: ARG001 - parsed by the router's dependency
@@ -60,7 +66,7 @@ def report_routes(
                 # A saved page is opened elsewhere, so its links must be absolute.
                 link_to=str(request.url).partition("/night/")[0] if is_download else "../..",
                 problems=() if is_download else url_parameters.problems,
-                pictures=make_thumbnails(report_data.story, products),
+                pictures=make_thumbnails(report_data, products),
             )
 
         html = await reader.query_results(render)

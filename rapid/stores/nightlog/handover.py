@@ -8,10 +8,10 @@ from statistics import median
 from pydantic import Field
 
 from payloads.measured import as_finite_float
-from payloads.night.exposures import begin_utc
+from payloads.night.exposures import begin_utc, measured_transparency
 from payloads.night.models import ReportModel
-from payloads.verdict.verdict import LimitedQuantity
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
@@ -28,6 +28,7 @@ class Measurement(ReportModel):
 
     exposure_id: int
     seq_num: int
+    short_name: str = ""
     at: datetime | None = Field(description="Start of the exposure, UTC.")
     value: float
 
@@ -38,6 +39,8 @@ class PatternPeriod(ReportModel):
     pattern: str
     first: int = Field(description="Sequence number of the first exposure.")
     last: int = Field(description="Sequence number of the last exposure.")
+    first_name: str = ""
+    last_name: str = ""
 
 
 class Handover(ReportModel):
@@ -58,14 +61,6 @@ class Handover(ReportModel):
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
     notes: list[LogEntry] = Field(default_factory=list, description="Entries of the night log that have a text.")
-
-
-def measured_transparency(summary: ExposureSummary) -> float | None:
-    """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses earlier exposures."""
-    checks = summary.verdict.checks if summary.verdict is not None else ()
-    from_verdict = next((check.value for check in checks if check.requirement == LimitedQuantity.TRANSPARENCY), None)
-    from_catalogue = as_finite_float(summary.metrics.get("transparency_median"))
-    return from_verdict if from_catalogue is None else from_catalogue
 
 
 def read_exclusions(
@@ -125,8 +120,11 @@ def make_handover(
     focuser = camera.headers.focus
     unit_mm = focuser.unit_mm if focuser else 1.0
     # If the size of a focuser's step is unknown, a sweep gives only the position in steps.
-    best_focus_steps = _last_metric(sorted_summaries, "best_focus_position")
+    bracketed = [summary for summary in sorted_summaries if not summary.metrics.get("best_focus_outside_sweep")]
+    best_focus_steps = _last_metric(bracketed, "best_focus_position")
     best_focus = best_focus_steps and best_focus_steps.model_copy(update={"value": best_focus_steps.value * unit_mm})
+    noted = {entry.exposure_id for entry in entries}
+    names = {summary.exposure: _name(summary) for summary in exposures if summary.exposure in noted}
     return Handover(
         n_detectors=len(camera.detectors),
         open_alerts=[alert for alert in alerts if alert.is_open],
@@ -142,22 +140,36 @@ def make_handover(
             )
         ),
         focus_offset_um=_last_metric(sorted_summaries, "wavefront_focus_offset_um", "star_focus_offset_um"),
-        best_focus_mm=_last_metric(sorted_summaries, "best_focus_mm") or best_focus,
+        best_focus_mm=_last_metric(bracketed, "best_focus_mm") or best_focus,
         focuser_unit=focuser.unit_name if focuser else "mm",
         focuser_unit_mm=unit_mm,
         transparency=_last(transparencies),
         median_transparency=median(measurement.value for measurement in transparencies) if transparencies else None,
         min_transparency=min(transparencies, key=lambda measurement: measurement.value, default=None),
-        notes=[entry for entry in entries if entry.text and entry.is_active],
+        notes=[
+            entry.model_copy(update={"short_name": names.get(entry.exposure_id or 0, "")})
+            for entry in entries
+            if entry.text and entry.is_active
+        ],
     )
 
 
 def _measurements(values: Mapping[int, float | None], summaries: Sequence[ExposureSummary]) -> list[Measurement]:
     return [
-        Measurement(exposure_id=summary.exposure, seq_num=summary.seq_num, at=begin_utc(summary), value=value)
+        Measurement(
+            exposure_id=summary.exposure,
+            seq_num=summary.seq_num,
+            short_name=_name(summary),
+            at=begin_utc(summary),
+            value=value,
+        )
         for summary in summaries
         if (value := values.get(summary.exposure)) is not None
     ]
+
+
+def _name(summary: ExposureSummary) -> str:
+    return short_name_exposure(summary.exposure, summary.info)
 
 
 def _last(measurements: Sequence[Measurement]) -> Measurement | None:
@@ -185,5 +197,12 @@ def _list_pattern_periods(exposures: Sequence[ExposureSummary]) -> list[PatternP
         )
     ]
     return [
-        PatternPeriod(pattern=pattern, first=group[0].seq_num, last=group[-1].seq_num) for pattern, group in periods
+        PatternPeriod(
+            pattern=pattern,
+            first=group[0].seq_num,
+            last=group[-1].seq_num,
+            first_name=_name(group[0]),
+            last_name=_name(group[-1]),
+        )
+        for pattern, group in periods
     ]

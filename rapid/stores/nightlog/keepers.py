@@ -6,19 +6,16 @@ from pathlib import Path
 
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.models import is_on_sky
-from rapid.stores.exclusions.bad_exposures import BadExposureStore
+from rapid.definitions.exposure.names import name_exposure
 from rapid.stores.nightlog.hindsight import judge_whole_night
-from rapid.stores.nightlog.models import collect_overrides
-from rapid.stores.nightlog.night import select_main_pipeline_summaries
-from rapid.stores.nightlog.store import NightLog
+from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summaries, select_main_pipeline_summaries
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 
 @dataclass(frozen=True)
 class GradedExposure:
-    """An exposure of the sky with its grade.
+    """An exposure with its grade.
 
     Attributes
     ----------
@@ -32,7 +29,9 @@ class GradedExposure:
     """
 
     exposure_id: int
+    name: str
     grade: Judgement
+    reason: str
     is_overridden: bool
     physical_filter: str | None
     object_name: str | None
@@ -41,41 +40,37 @@ class GradedExposure:
 
 
 def graded_exposures(
-    results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None
+    results: ResultsStore, camera: str, day_obs: int, *, requirements: Path | None = None, sky_only: bool = True
 ) -> list[GradedExposure]:
-    """Return the exposures of the sky in a night, in the order in which they were taken.
+    """Return the exposures of a night, in the order in which they were taken.
 
     Raises
     ------
     ConfigurationError
         Raised if ``requirements``, the site's file, is not valid.
     """
-    overrides = collect_overrides(NightLog(results.engine).entries(camera, day_obs=day_obs))
-    exclusions = BadExposureStore(results.engine)
     hindsight = judge_whole_night(results, camera, day_obs, requirements=requirements)
-    summaries = select_main_pipeline_summaries(results.summaries(camera, day_obs=day_obs, limit=None, run="prompt"))
-    summaries.sort(key=lambda summary: str(summary.info.get("begin") or ""))
+    stored = select_main_pipeline_summaries(load_compact_exposure_summaries(results, camera, day_obs, run="prompt"))
+    night = grade_night(results, camera, day_obs, hindsight.revise(stored))
     graded = []
-    for stored, summary in zip(summaries, hindsight.revise(summaries), strict=True):
-        if not is_on_sky(summary.image_type, summary.info):
-            continue
-        computed_grade = _read_grade(summary)
-        grade = overrides.get(summary.exposure, computed_grade)
-        if any(
-            exclusion.detector is None for exclusion in exclusions.list_exclusions(camera, exposure=summary.exposure)
-        ):
-            grade = Judgement.BAD
-        graded.append(
-            GradedExposure(
-                exposure_id=summary.exposure,
-                grade=grade,
-                is_overridden=grade is not computed_grade,
-                physical_filter=summary.metadata.physical_filter,
-                object_name=summary.metadata.object_name,
-                grade_at_the_time=_read_grade(stored),
-                is_regraded=grade is computed_grade and grade is not _read_grade(stored),
+    for before, summary in sorted(
+        zip(stored, night.exposures, strict=True), key=lambda pair: str(pair[0].info.get("begin") or "")
+    ):
+        computed_grade, grade = _read_grade(summary), night.get_grade(summary) or Judgement.CANNOT_TELL
+        if summary.is_sky or not sky_only:
+            graded.append(
+                GradedExposure(
+                    exposure_id=summary.exposure,
+                    name=name_exposure(summary.exposure, summary.info),
+                    grade=grade,
+                    reason=night.explain_grade(summary),
+                    is_overridden=grade is not computed_grade,
+                    physical_filter=summary.metadata.physical_filter,
+                    object_name=summary.metadata.object_name,
+                    grade_at_the_time=_read_grade(before),
+                    is_regraded=grade is computed_grade and grade is not _read_grade(before),
+                )
             )
-        )
     return graded
 
 

@@ -45,6 +45,9 @@ class LogEntry(FrozenModel):
     day_obs: int
     exposure_id: int | None = Field(default=None, description="The exposure; None for a comment on the night.")
     seq_num: int | None = None
+    short_name: str = Field(
+        default="", exclude_if=lambda name: not name, description="What people call the exposure; it is not stored."
+    )
     author: str
     created_at: datetime = Field(description="UTC.")
     text: str = ""

@@ -4,7 +4,7 @@ Three reports use them: the HTML report (`rapid.stores.nightlog.report`), the nu
 (`rapid.stores.nightlog.rollup`) and RubinTV's (`rapid.publish.rubintv.night_report`). `payloads.night` aggregates them.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 
 from payloads.night import totals
@@ -13,12 +13,18 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
+from rapid.stores.exclusions.bad_exposures import BadExposureStore
+from rapid.stores.nightlog.models import LogEntry, collect_overrides
+from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
+from rapid.stores.results.named_exposures import read_short_names
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 NOT_MISSING = frozenset({DetectorState.FINISHED, DetectorState.EXCLUDED, DetectorState.SUPERSEDED})
 """States of detectors that have a result, or need none."""
+
+MAX_EXCLUSIONS = 100_000
 
 
 class Night(totals.Night[ExposureSummary]):
@@ -30,6 +36,30 @@ class Night(totals.Night[ExposureSummary]):
     ) -> "Night":
         """Build a night from the newest summaries of all pipelines. ``observer_overrides`` are keyed by exposure id."""
         return cls(tuple(select_main_pipeline_summaries(summaries)), observer_overrides or {})
+
+
+def grade_night(results: ResultsStore, camera: str, day_obs: int, summaries: Iterable[ExposureSummary]) -> Night:
+    """Return a night with the grades that observers have set, by an override or a flag, or by excluding an exposure."""
+    entries = NightLog(results.engine).entries(camera, day_obs=day_obs)
+    grades = collect_overrides(entries)
+    reasons = {
+        exposure_id: f"Graded {grade.word} by {entry.author}" + (f": {entry.text}" if entry.text else ".")
+        for entry in sorted(entries, key=lambda entry: entry.id)
+        for exposure_id, grade in collect_overrides([entry]).items()
+        if exposure_id in grades
+    }
+    for exclusion in BadExposureStore(results.engine).list_exclusions(camera, day_obs=day_obs, limit=MAX_EXCLUSIONS):
+        if exclusion.detector is None:
+            grades[exclusion.exposure] = Judgement.BAD
+            reasons[exclusion.exposure] = f"Excluded by {exclusion.author}: {exclusion.reason}"
+    return Night(tuple(select_main_pipeline_summaries(summaries)), grades, reasons)
+
+
+def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[LogEntry]:
+    """Return the log entries of one camera with the names of their exposures."""
+    exposure_ids = [entry.exposure_id for entry in entries if entry.exposure_id is not None]
+    names = read_short_names(results, entries[0].camera, exposure_ids) if exposure_ids else {}
+    return [entry.model_copy(update={"short_name": names.get(entry.exposure_id or 0, "")}) for entry in entries]
 
 
 def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:

@@ -1,15 +1,32 @@
 """The report of a night as one HTML file that loads nothing else: it can be mailed and archived."""
 
+import re
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
 
-from payloads.night.chart import draw_svg_chart
+from payloads.night.chart import NightAxis, draw_series, draw_timeline
+from payloads.night.contact_sheet import MAX_LISTED, MAX_PICTURES, choose_comparison, sample_rejects
+from payloads.night.wording import format_day, format_duration, format_fwhm, format_minutes, format_percent
+from payloads.verdict.verdict import Judgement
 from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.report_models import NightReport
 
-MISSING_VALUE = "—"
+MISSING_VALUE = "–"
+
+TIMELINE_QUANTITIES = frozenset({"psf_fwhm_arcsec_median", "transparency_median"})
+"""The series that the timeline shows, and that need no chart of their own."""
+
+
+@dataclass(frozen=True)
+class IllustratedReport:
+    """A report with its thumbnails: ``data:`` URLs by exposure id, from `rapid.stores.nightlog.thumbnails`."""
+
+    report: NightReport
+    pictures: Mapping[int, str]
 
 
 def _format_number(value: float | None, decimals: int = 2) -> str:
@@ -17,20 +34,12 @@ def _format_number(value: float | None, decimals: int = 2) -> str:
 
 
 def _format_percent(value: float | None) -> str:
-    return MISSING_VALUE if value is None else f"{100 * value:.1f} %"
+    return MISSING_VALUE if value is None else format_percent(value)
 
 
-def _format_duration(hours: float) -> str:
-    """Return a duration in seconds, minutes or hours.
-
-    Examples
-    --------
-    >>> _format_duration(0.01), _format_duration(0.03), _format_duration(2.5)
-    ('36 s', '108 s', '2.5 h')
-    """
-    if hours < 2 / 60:  # the same threshold as on the display's pages
-        return f"{3600 * hours:.0f} s"
-    return f"{60 * hours:.0f} min" if hours < 1.5 else f"{hours:.1f} h"
+def _bind_units(text: str) -> str:
+    """Return a text in which no line can break between a number and its unit."""
+    return re.sub(r"(?<=\d) (?=%|(?:s|min|h|px|mag|UTC)\b)", "\N{NO-BREAK SPACE}", text)
 
 
 _ENVIRONMENT = Environment(
@@ -40,7 +49,15 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters |= {"number": _format_number, "percent": _format_percent, "duration": _format_duration}
+_ENVIRONMENT.filters |= {
+    "number": _format_number,
+    "percent": _format_percent,
+    "duration": format_duration,
+    "minutes": format_minutes,
+    "fwhm": format_fwhm,
+    "day": format_day,
+    "bind_units": _bind_units,
+}
 
 
 def render_handover(handover: Handover, *, link_to: str | None, next_pattern: str = "") -> str:
@@ -75,18 +92,28 @@ def render_report(
     pictures
         Thumbnails as ``data:`` URLs by exposure id, from `rapid.stores.nightlog.thumbnails`.
     """
-    charts = [
-        (series, draw_svg_chart(series, begin=report.efficiency.night_begin, end=report.efficiency.night_end))
-        for series in report.series
-    ]
-    day = str(report.day_obs)
-    iso_date = f"{day[:4]}-{day[4:6]}-{day[6:]}"
-    return _ENVIRONMENT.get_template("report.html").render(
-        handover_html=render_handover(report.handover, link_to=link_to or None),
-        report=report,
-        charts=charts,
-        day=iso_date,
-        link_to=link_to,
-        problems=problems,
-        pictures=pictures or {},
-    )
+    return render_reports([IllustratedReport(report, pictures or {})], link_to=link_to, problems=problems)
+
+
+def render_reports(
+    nights: Sequence[IllustratedReport], *, link_to: str = "", problems: Sequence[str] = (), with_handover: bool = True
+) -> str:
+    """Return the reports of one or more nights as one HTML file. The options are those of `render_report`."""
+    laid_out = [_lay_out(night, link_to=link_to, with_handover=with_handover) for night in nights]
+    return _ENVIRONMENT.get_template("report.html").render(nights=laid_out, link_to=link_to, problems=problems)
+
+
+def _lay_out(night: IllustratedReport, *, link_to: str, with_handover: bool) -> dict[str, Any]:
+    report, comparison = night.report, choose_comparison(night.report)
+    axis = NightAxis(report.exposures) if report.exposures else None
+    other_series = (series for series in report.series if series.quantity not in TIMELINE_QUANTITIES)
+    return {
+        "report": report,
+        "pictures": night.pictures,
+        "timeline": axis and draw_timeline(report, axis),
+        "charts": [chart for series in other_series if axis and (chart := draw_series(series, report, axis))],
+        "shown_rejects": sample_rejects(report, MAX_PICTURES if night.pictures else MAX_LISTED),
+        "comparison": comparison if comparison and comparison.exposure_id in night.pictures else None,
+        "unjudged": [one for one in report.exposures if one.grade in {None, Judgement.CANNOT_TELL}],
+        "handover": with_handover and render_handover(report.handover, link_to=link_to or None),
+    }

@@ -1,29 +1,34 @@
 """The report of a night: exposures, use of the dark hours, quality, missing results with reasons, comments."""
 
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any
 
 from payloads.night.calibrations import summarize_calib_exposures, summarize_masters
+from payloads.night.digest import digest_night
 from payloads.night.efficiency import compute_efficiency
+from payloads.night.exposures import measured_transparency
 from payloads.night.quality import count_exposures, make_time_series, summarize_quality
-from payloads.night.story import make_chapters
+from payloads.night.wording import format_day
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
-from rapid.stores.nightlog.handover import make_handover, measured_transparency, read_exclusions
+from rapid.stores.nightlog.handover import make_handover, read_exclusions
 from rapid.stores.nightlog.hindsight import Hindsight
-from rapid.stores.nightlog.models import collect_flags, collect_overrides
-from rapid.stores.nightlog.night import NOT_MISSING, Night, load_compact_exposure_summaries
+from rapid.stores.nightlog.models import collect_flags
+from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
 from rapid.stores.nightlog.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import CalibRecord, DetectorState, ExposureSummary, QuarantineRecord
+from rapid.stores.results.named_exposures import find_night_of_date
 from rapid.stores.results.store import ResultsStore
 
 
@@ -35,6 +40,7 @@ def night_report(
     run: str = "prompt",
     now: datetime | None = None,
     hindsight: Hindsight | None = None,
+    stored_summaries: Sequence[ExposureSummary] | None = None,
 ) -> NightReport:
     """Return the current report of a night; it is empty for a night without exposures.
 
@@ -42,6 +48,8 @@ def night_report(
     ----------
     hindsight
         The verdicts to report in place of the stored ones; None for the stored ones.
+    stored_summaries
+        The night's summaries; by default they are read from ``results``.
 
     Raises
     ------
@@ -50,14 +58,18 @@ def night_report(
     """
     now = now or datetime.now(UTC)
     hindsight = hindsight or Hindsight()
-    stored_summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
+    if stored_summaries is None:
+        stored_summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run=run)
     summaries = [_with_transparency(summary) for summary in hindsight.revise(stored_summaries)]
     failures = results.failures(camera.name, day_obs=day_obs, limit=None)
     quarantined_raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
     comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
     nearby_calibs = results.calibs(camera.name, state=None, near_night=day_obs)
     calibs = [calib for calib in nearby_calibs if _night_of_calib(calib) == day_obs]
-    night = Night.of(summaries, observer_overrides=collect_overrides(comments))
+    night = grade_night(results, camera.name, day_obs, summaries)
+    digest = digest_night(night, camera)
+    if not summaries and (meant_night := find_night_of_date(results, camera.name, day_obs)):
+        digest.sentences.append(f"The exposures with this date belong to the night of {format_day(meant_night)}.")
     detector_names = {detector.id: detector.name for detector in camera.detectors}
     quality_statistics = summarize_quality(night.exposures)
     all_filter_statistics = {
@@ -69,19 +81,20 @@ def night_report(
     alerts = AlertStore(results.engine).of_night(camera, day_obs)[::-1]
     exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
+        **dict(digest),
         camera=camera.name,
         day_obs=day_obs,
         made_at=now,
         run=run,
         software_version=__version__,
+        imported_from=next(filter(None, (summary.imported_from for summary in night.exposures)), None),
         n_exposures=len(night.exposures),
         n_complete=night.n_complete,
         n_partial=night.n_partial,
         n_failed=night.n_failed,
         efficiency=compute_efficiency(camera, day_obs, night.sky),
         verdicts=night.verdicts,
-        lost=night.lost,
-        story=make_chapters(night),
+        names={summary.exposure: name_exposure(summary.exposure, summary.info) for summary in night.exposures},
         corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
         regraded=_list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
         hindsight_problem=hindsight.problem,

@@ -4,13 +4,20 @@ from datetime import datetime
 
 from pydantic import Field
 
-from payloads.night.models import CalibVerdict, Count, Efficiency, LostTime, ReportModel, Series, Spread
+from payloads.night.digest import NightDigest
+from payloads.night.models import CalibVerdict, Count, Efficiency, ReportModel, Series, Spread
 from payloads.night.story import Chapter
+from payloads.night.wording import format_day, join_with_and
 from payloads.verdict.verdict import Judgement
-from rapid.stores.alerts.models import Alert
+from rapid.base.text.plurals import pluralize
+from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.nightlog.corrections import ObserverVerdict
 from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.models import Flag, LogEntry
+
+MAX_MAIN_PERIODS = 8
+MIN_EXPOSURES_OF_PERIOD = 3
+MAX_ALERTS_NAMED = 3
 
 
 class MissingReport(ReportModel):
@@ -46,7 +53,7 @@ class Regraded(ReportModel):
     reason_at_the_time: str
 
 
-class NightReport(ReportModel):
+class NightReport(NightDigest):
     """The report of a night."""
 
     camera: str
@@ -54,18 +61,14 @@ class NightReport(ReportModel):
     made_at: datetime = Field(description="UTC.")
     run: str
     software_version: str
+    imported_from: str | None = Field(default=None, description="The source of measurements imported without pixels.")
     n_exposures: int
     n_complete: int
     n_partial: int
     n_failed: int
     efficiency: Efficiency
     verdicts: dict[str, int] = Field(default_factory=dict, description="Exposures of the sky by verdict.")
-    lost: list[LostTime] = Field(
-        default_factory=list, description="Lost effective exposure time by cause, the largest first."
-    )
-    story: list[Chapter] = Field(
-        default_factory=list, description="The timeline of the night: each period with its problem, in order of time."
-    )
+    names: dict[int, str] = Field(default_factory=dict, description="The name of each exposure, by its id.")
     corrected: list[ObserverVerdict] = Field(default_factory=list, description="The observer overrides.")
     regraded: list[Regraded] = Field(default_factory=list, description="The exposures that hindsight has regraded.")
     hindsight_problem: str = Field(
@@ -85,3 +88,34 @@ class NightReport(ReportModel):
     calibrations: list[CalibVerdict]
     comments: list[LogEntry]
     flags: dict[int, Flag]
+
+    @property
+    def title(self) -> str:
+        """The camera and the night."""
+        return f"{self.camera}, night of {format_day(self.day_obs)}"
+
+    @property
+    def main_periods(self) -> list[Chapter]:
+        """The periods that cost most, in order of time. A short one without a reject is none of them."""
+        notable = [period for period in self.story if period.n_bad or len(period.exposures) >= MIN_EXPOSURES_OF_PERIOD]
+        worst = sorted(notable, key=lambda one: (-one.hours, -one.n_bad, -one.n_usable))[:MAX_MAIN_PERIODS]
+        return [period for period in notable if period in worst]
+
+    def list_warnings(self) -> list[str]:
+        """Return a sentence for each thing that somebody should look at before the next night."""
+        firing = [alert for alert in self.handover.open_alerts if alert.problem.severity is not Severity.NONE]
+        warnings = [f"Still firing: {alert.problem.text}" for alert in firing[:MAX_ALERTS_NAMED]]
+        if len(firing) > MAX_ALERTS_NAMED:
+            warnings.append(f"In all, {len(firing)} alerts are firing.")
+        rejected = (one for one in self.calibrations if one.subject == "master" and one.state == "rejected")
+        if names := list(dict.fromkeys(f"{one.kind} {one.physical_filter or ''}".strip() for one in rejected)):
+            warnings.append(f"The master {join_with_and(names)} failed the verification.")
+        if n_incomplete := self.n_failed + self.n_partial:
+            warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")
+        if self.quarantined:
+            warnings.append(
+                f"{pluralize(len(self.quarantined), 'file')} could not be used, such as {self.quarantined[0]}"
+            )
+        if self.hindsight_problem:
+            warnings.append(f"These are the grades that the observers saw, without hindsight: {self.hindsight_problem}")
+        return warnings

@@ -1,12 +1,13 @@
-"""Make thumbnails of mosaics for the timeline of a night's report."""
+"""Make thumbnails of mosaics for a night's periods with problems and for the report's contact sheet."""
 
 import base64
-from collections.abc import Iterable
+import contextlib
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from payloads.night.story import Chapter
+from payloads.night.contact_sheet import list_pictured
+from payloads.night.digest import NightDigest
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.products.store import ProductsStore
@@ -17,13 +18,16 @@ else:
     cv2 = lazy_module("cv2")
 
 SIDE_PX = 160
-"""Length of the longer side. Clouds and trails are still visible, and thirty thumbnails add 200 kB to a report."""
+"""Length of the longer side on the display. A report has twice as much, for paper and for dense screens."""
 
-MAX_THUMBNAILS = 30
-"""Maximum number of thumbnails in a report, which may be mailed."""
+MAX_FULLY_DECODED_BYTES = 1_000_000
+"""Size from which a mosaic is decoded at a quarter of its resolution, which is faster and still more than enough."""
+
+SKY_GREY_LEVEL, MIN_GREY_RANGE = 28, 96
+"""The sky is made nearly black, as observers expect. Without stars, the contrast grows only so far."""
 
 
-def thumbnail(products: ProductsStore, key: str) -> bytes:
+def thumbnail(products: ProductsStore, key: str, *, side_px: int = SIDE_PX) -> bytes:
     """Return a small JPEG version of the image product with this key.
 
     Raises
@@ -32,21 +36,27 @@ def thumbnail(products: ProductsStore, key: str) -> bytes:
         Raised if there is no such image, or if it cannot be read.
     """
     data = np.frombuffer(products.get(key), np.uint8)
-    image = cv2.imdecode(data, cv2.IMREAD_REDUCED_GRAYSCALE_4) if data.size else None
+    mode = cv2.IMREAD_GRAYSCALE if data.size < MAX_FULLY_DECODED_BYTES else cv2.IMREAD_REDUCED_GRAYSCALE_4
+    image = cv2.imdecode(data, mode) if data.size else None
     if image is None:
         raise NotFoundError("picture", key)
-    scale = min(SIDE_PX / max(image.shape), 1.0)
-    small = cv2.resize(image, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA) if scale < 1.0 else image
-    return bytes(cv2.imencode(".jpg", small, [cv2.IMWRITE_JPEG_QUALITY, 80])[1])
+    scale = min(side_px / max(image.shape), 1.0)
+    size = max(round(scale * image.shape[1]), 1), max(round(scale * image.shape[0]), 1)
+    small = np.asarray(cv2.resize(image, size, interpolation=cv2.INTER_AREA), np.float32)
+    sky = float(np.median(small))
+    gain = (255 - SKY_GREY_LEVEL) / max(float(small.max()) - sky, MIN_GREY_RANGE)
+    grey_levels = np.clip(SKY_GREY_LEVEL + gain * (small - sky), 0, 255).astype(np.uint8)
+    return bytes(cv2.imencode(".jpg", grey_levels, [cv2.IMWRITE_JPEG_QUALITY, 75])[1])
 
 
-def make_thumbnails(story: Iterable[Chapter], products: ProductsStore) -> dict[int, str]:
-    """Return thumbnails for the night's timeline as ``data:`` URLs, by exposure id; missing images are left out."""
-    product_keys = {picture.exposure_id: picture.product for chapter in story for picture in chapter.pictures}
+def make_thumbnails(digest: NightDigest, products: ProductsStore) -> dict[int, str]:
+    """Return the thumbnails of a contact sheet as ``data:`` URLs, by exposure id; missing images are left out."""
     thumbnails = {}
-    for exposure_id, key in list(product_keys.items())[:MAX_THUMBNAILS]:
-        try:
-            thumbnails[exposure_id] = f"data:image/jpeg;base64,{base64.b64encode(thumbnail(products, key)).decode()}"
-        except RapidError:
-            continue  # deleted, or its store is unavailable; the report is valid without it
+    for exposure in list_pictured(digest):
+        if exposure.picture is not None:
+            with contextlib.suppress(
+                RapidError
+            ):  # deleted, or its store is unavailable; the report is valid without it
+                jpeg = thumbnail(products, exposure.picture, side_px=2 * SIDE_PX)
+                thumbnails[exposure.exposure_id] = f"data:image/jpeg;base64,{base64.b64encode(jpeg).decode()}"
     return thumbnails

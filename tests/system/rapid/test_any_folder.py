@@ -84,7 +84,7 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
     assert [exposure["files"] for exposure in json.loads(process.stdout)] == [[str(raws / "light.fits")]]
     assert [link.readlink() for link in (tmp_path / "keepers").iterdir()] == [raws / "light.fits"]
     judged = run_rapid("night", "judge", "--camera", "Small", cwd=tmp_path).stdout
-    assert re.findall(r"(?m)^\d{6} (\S+): ", judged) == list(lights)
+    assert re.findall(r"(?m)^(\S+\.fits) ", judged) == list(lights)
     assert judged.endswith("in the night of 20261120.\n")
     assert run_rapid("night", "report", "--camera", "Small", cwd=tmp_path).stdout.startswith(
         "Small 20261120: 10 exposures"

@@ -130,7 +130,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
     page = open_page(f"{url}/handover#token={TOKEN}")
     expect(page.locator("#handover-pattern")).to_contain_text("Pattern “ccd_checkerboard” for exposure 000008")
     expect(page.locator("#handover-focus")).to_contain_text("Focus position −0.060 mm in 000008")
-    expect(page.locator("#handover-transparency")).to_contain_text("Lowest 0.40 in 000003")
+    expect(page.locator("#handover-transparency")).to_contain_text("Lowest 40 % in 000003")
     expect(page.locator("#handover-notes")).to_contain_text("<b>Cirrus")
     page.locator("#comment-text").fill("The dome is closed.")
     page.get_by_role("button", name="Save").click()
@@ -143,7 +143,7 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
         "R22_S00 unstable bias",
         "Pattern “ccd_checkerboard” for exposure 000008",
         "The dome is closed.",
-        "Lowest 0.40",
+        "Lowest 40 %",
     ):
         expect(page.locator("#handover")).to_contain_text(text)
     report = httpx.get(f"{url}/api/nights/{DAY_OBS}/report", timeout=TIMEOUT_S).json()

@@ -6,6 +6,7 @@ import io
 import json
 import os
 import pty
+import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -166,6 +167,27 @@ def test_the_files_worth_keeping_are_printed_exactly(tmp_path):
     assert b"--null" in process.stderr
 
 
+def test_the_rejects_are_listed_with_their_reasons_and_one_report_has_every_camera_and_night(night, tmp_path):
+    other_night = SKY | {"DATE-OBS": "2026-11-22T22:00:00", "INSTRUME": "Heron 8"}
+    other = write_raw(tmp_path / "other.fits", 70, make_sky(SHAPE), **other_night)
+    files = ("M 31 #0.fits", "M 31 #1.fits", "empty.fits", str(other))
+    process = run_judge(night.folder, *files, "--rejects", "--report", str(tmp_path / "r.html"))
+    assert (process.returncode, process.stdout) == (0, b"empty.fits\n")
+    messages, page = process.stderr.decode(), (tmp_path / "r.html").read_text(encoding="utf-8")
+    assert "empty.fits: Bad. No stars" in messages
+    assert "4 sky exposures: 3 Good, 1 Bad; 1 chosen (Bad)" in messages
+    for sentence in ("A mixed night: 2 of 3 exposures were Good and 1 Bad", "A good night: its one exposure was Good"):
+        assert sentence in messages
+        assert sentence in page
+    assert "Report of 2 nights" in page
+    assert re.findall(r'<img src="data:image/jpeg[^>]* alt="(.*?)"', page)[1:] == ["empty.fits"]
+
+
+def test_a_missing_path_gets_one_message_and_no_table(tmp_path):
+    process = run_judge(tmp_path, "nope")
+    assert (process.returncode, process.stdout, len(process.stderr.splitlines())) == (1, b"", 1)
+
+
 def read_screen(descriptor: int) -> bytes:
     """Return all that is written to a terminal until it is closed."""
     shown = b""
@@ -287,7 +309,7 @@ def test_the_files_of_a_mosaic_are_one_exposure_and_a_damaged_one_counts_against
 
 @pytest.mark.parametrize(
     ("arguments", "status", "message"),
-    [((".",), 1, b"FITS file"), ((".", "--csv", "--keep"), 2, b"only one"), ((".", "--camera", "Nope"), 1, b"Nope")],
+    [((".",), 1, b"FITS file"), ((".", "--csv", "--json"), 2, b"only one"), ((".", "--camera", "Nope"), 1, b"Nope")],
     ids=["empty folder", "two formats", "unknown camera"],
 )
 def test_a_mistake_is_named(arguments, status, message, tmp_path):

@@ -1,25 +1,26 @@
 // The night as a story: a card for every time in which something was wrong, with small pictures.
 
 import { below, el, getJSON } from "../shared/dom.js";
-import { seq, span, utcMs } from "../shared/format.js";
+import { span, utcMs } from "../shared/format.js";
 
 const minute = (iso) => (iso ? new Date(utcMs(iso)).toISOString().slice(11, 16) : "");
 
 function chapter(one, onPick) {
   const n = one.exposures.length;
   const time = one.begin ? `${[...new Set([minute(one.begin), minute(one.end)])].join("–")} ` : "";
-  const text = one.text.charAt(0).toLowerCase() + one.text.slice(1);
+  const text = one.text.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
   const lost = one.hours ? `, ${span(one.hours * 3_600_000)} of exposure lost` : "";
   return el("article", { class: "chapter" },
     el("button", { class: "plain", title: "Show these exposures in the table", onclick: () => onPick(one.first, one.last) },
       el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : one.n_usable ? "usable" : "good_but" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),
-    el("div", {}, one.pictures.map((picture) => el("a", { href: `/exposure/${picture.exposure_id}`, title: seq(picture.seq_num) },
-      el("img", { src: below(`/thumbnails/${picture.product.split("/").map(encodeURIComponent).join("/")}`), alt: `Exposure ${seq(picture.seq_num)}`, loading: "lazy" })))));
+    el("div", {}, one.pictures.map((picture) => el("a", { href: `/exposure/${picture.exposure_id}`, title: picture.short_name },
+      el("img", { src: below(`/thumbnails/${picture.product.split("/").map(encodeURIComponent).join("/")}`), alt: `Exposure ${picture.short_name}`, loading: "lazy" })))));
 }
 
-/** Fill a box with the night's troubles; `onPick` gets the sequence numbers of one. */
+/** Fill a box with the night's three sentences and its troubles; `onPick` gets the sequence numbers of one. */
 export async function showStory(box, dayObs, onPick) {
-  const chapters = await getJSON(`/api/nights/${dayObs}/story`);
-  box.hidden = !chapters.length;
-  box.replaceChildren(...chapters.map((one) => chapter(one, onPick)));
+  const { story: chapters, sentences, targets } = await getJSON(`/api/nights/${dayObs}/digest`);
+  const digest = el("p", { class: "digest", style: "flex: 0 0 min(36em, 86vw); margin: 0" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
+  box.hidden = !targets.length;
+  box.replaceChildren(digest, ...chapters.map((one) => chapter(one, onPick)));
 }

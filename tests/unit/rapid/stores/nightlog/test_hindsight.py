@@ -84,7 +84,7 @@ def test_the_commands_recall_the_limits_with_which_the_system_ran(results, tmp_p
     assert json.loads(run_night(tmp_path, "report", "--json").stdout)["verdicts"] == {"good": 2, "bad": 1}
     kept = run_night(tmp_path, "keep", "--json")
     assert [row["exposure_id"] % 100_000 for row in json.loads(kept.stdout)] == [1, 3]
-    assert "2026112000002 is Bad with hindsight, and was Good at the time" in kept.stderr
+    assert "000002 is Bad with hindsight, and was Good at the time" in kept.stderr
     strict_limits.unlink()
     assert "without hindsight" in run_night(tmp_path, "report").stderr
     remember_requirements(tmp_path, None)

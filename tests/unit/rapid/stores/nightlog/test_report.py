@@ -163,7 +163,7 @@ def test_the_page_is_self_contained_and_escapes_comments(results):
     page = render_report(report)
     assert "&lt;script&gt;alert(1)" in page
     assert not re.search(r"<script|src=|<link(?! rel=\"icon\" href=\"data:,\")|url\(|@import", page)
-    assert page.count("<circle") >= 2
+    assert re.findall(r"<title>(\d+): (.*?)</title>", page) == [("000001", "0.8"), ("000002", "0.9")]
     assert "href=" not in page.split("<main>")[1]
     assert f'href="http://here/exposure/{DAY * 100_000 + 1}"' in render_report(report, link_to="http://here")
 

@@ -1,0 +1,46 @@
+"""Choose the exposures of a report's contact sheet."""
+
+from collections import Counter
+from collections.abc import Sequence
+
+from payloads.night.digest import NightDigest
+from payloads.night.graded import ReportedExposure
+from payloads.verdict.verdict import Judgement
+
+MAX_PICTURES = 59
+"""Maximum number of rejects with a picture. With the comparison they fill whole rows, and the report can still be mailed."""
+
+MAX_LISTED = 15
+"""Maximum number of rejects that are shown at first if there are no pictures."""
+
+
+def sample_rejects(digest: NightDigest, limit: int) -> list[ReportedExposure]:
+    """Return the rejects in time order. If they are too many, the causes share the limit, each spread over the night."""
+    rejects = digest.rejects
+    by_cause: dict[str, list[ReportedExposure]] = {}
+    for reject in rejects:
+        by_cause.setdefault(reject.cause, []).append(reject)
+    chosen: set[int] = set()
+    for index, members in enumerate(sorted(by_cause.values(), key=len)):
+        share = min((limit - len(chosen)) // (len(by_cause) - index), len(members))
+        chosen.update(members[(2 * n + 1) * len(members) // (2 * share)].exposure_id for n in range(share))
+    return [reject for reject in rejects if reject.exposure_id in chosen]
+
+
+def choose_comparison(digest: NightDigest) -> ReportedExposure | None:
+    """Return a Good exposure of typical sharpness, if possible of the target and filter that most rejects have."""
+    n_rejects = Counter((reject.target, reject.physical_filter) for reject in digest.rejects)
+    good = [one for one in digest.exposures if one.grade is Judgement.GOOD and not one.is_for_focus]
+    if not (good and n_rejects):
+        return None
+    most = max(n_rejects[one.target, one.physical_filter] for one in good)
+    return _find_median([one for one in good if n_rejects[one.target, one.physical_filter] == most])
+
+
+def list_pictured(digest: NightDigest) -> list[ReportedExposure]:
+    """Return all exposures whose pictures the contact sheet needs."""
+    return [*sample_rejects(digest, MAX_PICTURES), *filter(None, [choose_comparison(digest)])]
+
+
+def _find_median(exposures: Sequence[ReportedExposure]) -> ReportedExposure:
+    return sorted(exposures, key=lambda exposure: exposure.fwhm or 0.0)[len(exposures) // 2]

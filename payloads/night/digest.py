@@ -1,0 +1,161 @@
+"""Say how a night went. The display, the report, the terminal and the morning's message all show this one digest."""
+
+import statistics
+from collections import Counter
+from collections.abc import Sequence
+
+from pydantic import Field
+
+from payloads.night.exposures import NightExposure
+from payloads.night.graded import ReportedExposure, list_reported_exposures
+from payloads.night.models import LostTime, ReportModel
+from payloads.night.story import Chapter, make_chapters
+from payloads.night.targets import FOCUS_ROW, UNNAMED_ROW, TargetTime, add_up_targets, is_survey
+from payloads.night.totals import Night
+from payloads.night.wording import format_duration, format_fwhm, format_percent, join_with_and, uncapitalise
+from payloads.verdict.verdict import Judgement
+from rapid.base.text.plurals import pluralize
+from rapid.definitions.camera.models import Camera
+
+MAX_BAD_OF_GOOD_NIGHT, MIN_GOOD_OF_GOOD_NIGHT, MIN_BAD_OF_POOR_NIGHT = 0.1, 2 / 3, 0.5
+"""Fractions of the open-shutter time that make a night good or poor. Any other night is mixed."""
+
+MAX_NAMED = 2
+"""Number of targets, or of further causes, that a sentence names."""
+
+MIN_VALUES_FOR_RANGE = 5
+
+
+class NightDigest(ReportModel):
+    """How a night went."""
+
+    sentences: list[str] = Field(description="The night in three sentences: its yield, its losses and its conditions.")
+    is_survey: bool = Field(default=False, description="Whether `targets` has programs and bands.")
+    fwhm_unit: str = Field(default="″", description="Unit of the FWHM: ″, or px if the pixel scale is unknown.")
+    targets: list[TargetTime] = Field(default_factory=list, description="Time by target and filter.")
+    lost: list[LostTime] = Field(default_factory=list, description="Lost time by cause, the largest first.")
+    story: list[Chapter] = Field(
+        default_factory=list, description="The timeline of the night: each period with its problem, in order of time."
+    )
+    exposures: list[ReportedExposure] = Field(default_factory=list, description="The exposures of the sky.")
+
+    @property
+    def rejects(self) -> list[ReportedExposure]:
+        """The Bad exposures."""
+        return [exposure for exposure in self.exposures if exposure.grade is Judgement.BAD]
+
+
+def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
+    """Return the digest of a night."""
+    exposures = list_reported_exposures(night, has_pixel_scale=camera.has_pixel_scale)
+    by_program = is_survey(exposures, is_mosaic=len(camera.detectors) > 1)
+    digest = NightDigest(
+        sentences=[],
+        is_survey=by_program,
+        fwhm_unit="″" if camera.has_pixel_scale else "px",
+        targets=add_up_targets(exposures, by_program=by_program),
+        lost=night.lost,
+        story=make_chapters(night),
+        exposures=exposures,
+    )
+    if exposures:
+        digest.sentences = [_describe_yield(digest), _describe_losses(digest), _describe_conditions(digest)]
+    elif night.exposures:
+        digest.sentences = [
+            f"The night has {pluralize(len(night.exposures), 'calibration exposure')}, and none of the sky."
+        ]
+    else:
+        digest.sentences = ["No exposures were taken this night."]
+    return digest
+
+
+def _describe_yield(digest: NightDigest) -> str:
+    exposures = [exposure for exposure in digest.exposures if not exposure.is_for_focus] or digest.exposures
+    n_for_focus = len(digest.exposures) - len(exposures)
+    counts = Counter(exposure.grade or Judgement.CANNOT_TELL for exposure in exposures)
+    n_good, total = counts[Judgement.GOOD], pluralize(len(exposures), "exposure")
+    if n_good == len(exposures):
+        grades = f"all {total} were Good" if n_good > 1 else "its one exposure was Good"
+    else:
+        words = {Judgement.USABLE: "Usable", Judgement.BAD: "Bad", Judgement.CANNOT_TELL: "could not be judged"}
+        others = [f"{counts[grade]} {word}" for grade, word in words.items() if counts[grade]]
+        grades = join_with_and([f"{n_good} of {total} {'was' if n_good == 1 else 'were'} Good", *others])
+    fruitful = [row for row in digest.targets if row.good_minutes and row.target != FOCUS_ROW]
+    good_time = ""
+    if fruitful:
+        names = list(dict.fromkeys(row.target for row in fruitful))
+        subject = pluralize(len(names), "program" if digest.is_survey else "target")
+        if len(names) <= MAX_NAMED:
+            subject = join_with_and([name for name in names if name != UNNAMED_ROW]) if UNNAMED_ROW not in names else ""
+        good_time = f", which gives {format_duration(sum(row.good_minutes for row in fruitful) / 60)} of good time"
+        good_time += f" {'for' if digest.is_survey else 'on'} {subject}" if subject else ""
+    return f"{_rate(exposures)}: {grades}{good_time}" + (
+        f"; {n_for_focus} more measured the focus." if n_for_focus else "."
+    )
+
+
+def _rate(exposures: Sequence[ReportedExposure]) -> str:
+    """Return a night's quality in a few words. Exposures count by their length, if all have one."""
+    is_timed = all(exposure.exposure_time_s for exposure in exposures)
+    weights = [exposure.exposure_time_s if is_timed else 1.0 for exposure in exposures]
+
+    def fraction(*grades: Judgement | None) -> float:
+        return sum(weight for one, weight in zip(exposures, weights, strict=True) if one.grade in grades) / sum(weights)
+
+    if fraction(Judgement.BAD) >= MIN_BAD_OF_POOR_NIGHT:
+        return "A poor night"
+    if fraction(Judgement.CANNOT_TELL, None) > 0.5:
+        return "A night that is hard to judge"
+    is_good = fraction(Judgement.BAD) <= MAX_BAD_OF_GOOD_NIGHT and fraction(Judgement.GOOD) >= MIN_GOOD_OF_GOOD_NIGHT
+    return "A good night" if is_good else "A mixed night"
+
+
+def _describe_losses(digest: NightDigest) -> str:
+    losses = [loss for loss in digest.lost if loss.n_bad]
+    if not losses:
+        if not digest.lost:
+            return "No time was lost."
+        main_loss = max(digest.lost, key=lambda loss: loss.n_usable)
+        return f"No time was lost, and the main problem of the Usable ones was {_name_cause(main_loss)}."
+    main_loss, *others = losses
+    periods = [chapter for chapter in digest.story if chapter.cause == main_loss.cause and chapter.n_bad]
+    worst = max(periods, key=lambda chapter: (chapter.hours, chapter.n_bad), default=None)
+    when = ""
+    if worst is not None and worst.begin is not None and worst.end is not None:
+        first, last = f"{worst.begin:%H:%M}", f"{worst.end:%H:%M}"
+        when = f" at {first} UTC" if first == last else f" from {first} to {last} UTC"
+    if worst is not None and len(periods) > 1:
+        when = f" in {len(periods)} periods" + (f", the worst{when}" if when and worst.n_bad > 1 else "")
+    further = [f"{_name_cause(loss)} ({_describe_amount(loss)})" for loss in others[:MAX_NAMED]]
+    further += [pluralize(len(others) - MAX_NAMED, "smaller one")] if len(others) > MAX_NAMED else []
+    ending = f"; next came {join_with_and(further)}" if further else ""
+    return f"The main problem was {_name_cause(main_loss)}, which cost {_describe_amount(main_loss)}{when}{ending}."
+
+
+def _name_cause(loss: LostTime) -> str:
+    return uncapitalise(loss.text) if loss.cause else "something unexplained"
+
+
+def _describe_amount(loss: LostTime) -> str:
+    return format_duration(loss.hours) if loss.hours else pluralize(loss.n_bad, "exposure")
+
+
+def _describe_conditions(digest: NightDigest) -> str:
+    exposures = [exposure for exposure in digest.exposures if not exposure.is_for_focus]
+    fwhms = [exposure.fwhm for exposure in exposures if exposure.fwhm]
+    sharpness = "The FWHM was not measured"
+    if fwhms:
+        sharpness = f"The median FWHM was {format_fwhm(statistics.median(fwhms), digest.fwhm_unit)}"
+    if len(fwhms) >= MIN_VALUES_FOR_RANGE:
+        low, *_, high = (
+            format_fwhm(f, digest.fwhm_unit) for f in statistics.quantiles(fwhms, n=10, method="inclusive")
+        )
+        sharpness += f" (mostly {low} to {high})" if low != high else ""
+    transparencies = [exposure.transparency for exposure in exposures if exposure.transparency is not None]
+    if not transparencies:
+        return f"{sharpness}, and cloud was not checked."
+    median, lowest = format_percent(statistics.median(transparencies)), format_percent(min(transparencies))
+    details = [f"lowest {lowest}"] if lowest != median else []
+    if 2 * len(transparencies) < len(exposures):
+        details.append(f"measured in only {pluralize(len(transparencies), 'exposure')}")
+    return f"{sharpness}, and the median transparency was {median}" + (f" ({'; '.join(details)})." if details else ".")

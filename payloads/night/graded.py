@@ -1,0 +1,93 @@
+"""The sky exposures of a night as every report lists them: name, grade, reason and the main numbers."""
+
+from datetime import datetime
+
+from pydantic import Field
+
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.measured import as_finite_float
+from payloads.night.exposures import (
+    NightExposure,
+    begin_utc,
+    find_check,
+    get_exposure_time,
+    get_filter,
+    measured_transparency,
+)
+from payloads.night.models import ReportModel
+from payloads.night.totals import DEGRADED_GRADES, Night, is_for_focus
+from payloads.verdict.verdict import Judgement, LimitedQuantity
+from rapid.definitions.exposure.names import name_exposure, short_name_exposure
+
+
+class ReportedExposure(ReportModel):
+    """An exposure of the sky."""
+
+    exposure_id: int
+    name: str = Field(description="Its real sequence number, or else its file name.")
+    short_name: str
+    file_name: str | None = Field(description="File name of the raw; * replaces the detector if each has a file.")
+    begin: datetime | None = Field(description="UTC.")
+    exposure_time_s: float
+    target: str | None
+    program: str | None
+    physical_filter: str | None
+    band: str | None
+    is_for_focus: bool = Field(description="Whether it is out of focus on purpose, to measure the focus.")
+    grade: Judgement | None = Field(description="The observer's grade, else the computed one; null without a verdict.")
+    cause: str = Field(description="Kind of the main cause if it is Usable or Bad; empty if none was found.")
+    reason: str
+    fwhm: float | None = Field(description="In arcseconds, or in pixels if the camera's pixel scale is unknown.")
+    fwhm_limit: float | None = Field(description="The limit that applied to it, converted to its airmass and filter.")
+    ellipticity: float | None
+    ellipticity_limit: float | None
+    transparency: float | None
+    transparency_limit: float | None
+    picture: str | None = Field(description="Key of its mosaic among the products.")
+
+
+def list_reported_exposures(night: Night[NightExposure], *, has_pixel_scale: bool) -> list[ReportedExposure]:
+    """Return the exposures of the sky in the order in which they were taken."""
+    exposures = [_describe(exposure, night, has_pixel_scale=has_pixel_scale) for exposure in night.sky]
+    # A counter may have been set back during the night.
+    is_dated = all(exposure.begin is not None for exposure in exposures)
+    return sorted(exposures, key=lambda exposure: str(exposure.begin)) if is_dated else exposures
+
+
+def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | None:
+    """Return an exposure's FWHM in arcseconds, or in pixels if the camera's pixel scale is unknown."""
+    if has_pixel_scale:
+        return as_finite_float(exposure.metrics.get("psf_fwhm_arcsec_median"))
+    sigma_px = as_finite_float(exposure.metrics.get("psf_sigma_px_median"))
+    return sigma_px and SIGMA_TO_FWHM * sigma_px
+
+
+def _describe(exposure: NightExposure, night: Night[NightExposure], *, has_pixel_scale: bool) -> ReportedExposure:
+    metadata, grade = exposure.metadata, night.get_grade(exposure)
+    fwhm = measured_fwhm(exposure, has_pixel_scale=has_pixel_scale)
+    fwhm_check = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)
+    transparency_check = find_check(exposure, LimitedQuantity.TRANSPARENCY)
+    ellipticity_check = find_check(exposure, LimitedQuantity.ELLIPTICITY)
+    return ReportedExposure(
+        exposure_id=exposure.exposure,
+        name=name_exposure(exposure.exposure, exposure.info),
+        short_name=short_name_exposure(exposure.exposure, exposure.info),
+        file_name=metadata.file_name,
+        begin=begin_utc(exposure),
+        exposure_time_s=get_exposure_time(exposure),
+        target=metadata.object_name or None,
+        program=metadata.program or None,
+        physical_filter=get_filter(exposure),
+        band=metadata.band,
+        is_for_focus=is_for_focus(exposure),
+        grade=grade,
+        cause=night.find_main_cause(exposure) if grade in DEGRADED_GRADES else "",
+        reason=night.explain_grade(exposure),
+        fwhm=fwhm,
+        fwhm_limit=fwhm_check.limit * fwhm / fwhm_check.value if fwhm and fwhm_check and fwhm_check.value else None,
+        ellipticity=as_finite_float(exposure.metrics.get("psf_e_median")),
+        ellipticity_limit=ellipticity_check.limit if ellipticity_check else None,
+        transparency=measured_transparency(exposure),
+        transparency_limit=transparency_check.limit if transparency_check else None,
+        picture=exposure.products.get("mosaic_calibrated") or exposure.products.get("mosaic"),
+    )

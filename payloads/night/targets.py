@@ -1,0 +1,83 @@
+"""Add up the good time for each target and filter, or for each program and band of a survey."""
+
+import statistics
+from collections.abc import Sequence
+
+from pydantic import Field
+
+from payloads.night.graded import ReportedExposure
+from payloads.night.models import ReportModel
+from payloads.verdict.verdict import Judgement
+
+MAX_TARGETS_OF_A_PROGRAM = 12
+"""Number of targets per program above which they are the fields of a survey, which nobody follows one by one."""
+
+FOCUS_ROW, UNNAMED_ROW = "Focus exposures", "Unnamed"
+
+
+class TargetTime(ReportModel):
+    """The open-shutter time of one target and filter, or of one program and band, by grade."""
+
+    target: str
+    physical_filter: str | None
+    n_exposures: int
+    n_good: int
+    good_minutes: float
+    usable_minutes: float
+    bad_minutes: float
+    unjudged_minutes: float = Field(description="Time of the exposures without a verdict, or graded Cannot tell.")
+    median_fwhm: float | None = Field(description="Of the exposures that are Good or Usable.")
+
+    @property
+    def minutes(self) -> float:
+        """The whole open-shutter time."""
+        return self.good_minutes + self.usable_minutes + self.bad_minutes + self.unjudged_minutes
+
+
+def is_survey(exposures: Sequence[ReportedExposure], *, is_mosaic: bool) -> bool:
+    """Whether most exposures belong to programs, and their targets are mere fields: unnamed, many, or of a mosaic."""
+    in_programs = [exposure for exposure in exposures if exposure.program]
+    n_targets = len({exposure.target for exposure in in_programs if exposure.target})
+    n_programs = len({exposure.program for exposure in in_programs})
+    are_fields = is_mosaic or not n_targets or n_targets > MAX_TARGETS_OF_A_PROGRAM * n_programs
+    return 2 * len(in_programs) > len(exposures) and are_fields
+
+
+def name_target(exposure: ReportedExposure, *, by_program: bool) -> str:
+    """Return the target or program for which an exposure counts."""
+    if exposure.is_for_focus:
+        return FOCUS_ROW
+    return (exposure.program if by_program else exposure.target) or UNNAMED_ROW
+
+
+def add_up_targets(exposures: Sequence[ReportedExposure], *, by_program: bool) -> list[TargetTime]:
+    """Return the times by target and filter: targets in the order of the night, programs by their time, focus last."""
+    groups: dict[str, dict[str | None, list[ReportedExposure]]] = {}
+    for exposure in exposures:
+        physical_filter = (exposure.band if by_program else None) or exposure.physical_filter
+        by_filter = groups.setdefault(name_target(exposure, by_program=by_program), {})
+        by_filter.setdefault(physical_filter, []).append(exposure)
+    rows = {
+        target: [_add_up(target, physical_filter, members) for physical_filter, members in by_filter.items()]
+        for target, by_filter in groups.items()
+    }
+    order = sorted(rows, key=lambda name: (name == FOCUS_ROW, -by_program * sum(row.minutes for row in rows[name])))
+    return [row for target in order for row in rows[target]]
+
+
+def _add_up(target: str, physical_filter: str | None, members: Sequence[ReportedExposure]) -> TargetTime:
+    def minutes(*grades: Judgement | None) -> float:
+        return sum(exposure.exposure_time_s for exposure in members if exposure.grade in grades) / 60
+
+    fwhms = [one.fwhm for one in members if one.fwhm and one.grade in {Judgement.GOOD, Judgement.USABLE}]
+    return TargetTime(
+        target=target,
+        physical_filter=physical_filter,
+        n_exposures=len(members),
+        n_good=sum(exposure.grade is Judgement.GOOD for exposure in members),
+        good_minutes=minutes(Judgement.GOOD),
+        usable_minutes=minutes(Judgement.USABLE),
+        bad_minutes=minutes(Judgement.BAD),
+        unjudged_minutes=minutes(Judgement.CANNOT_TELL, None),
+        median_fwhm=statistics.median(fwhms) if fwhms else None,
+    )

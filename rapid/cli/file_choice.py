@@ -1,0 +1,138 @@
+"""The options with which `rapid judge` and `rapid night keep` choose files by their grade, and the list that they print."""
+
+import os
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from enum import StrEnum
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.base.text.plurals import pluralize
+from rapid.cli.file_lists import FileList
+from rapid.cli.options import parse_path
+from rapid.errors import RefusedError
+
+
+class Grade(StrEnum):
+    """The grades of `payloads.verdict.verdict.Judgement`, repeated here so that ``--help`` need not import it."""
+
+    GOOD = "good"
+    USABLE = "usable"
+    BAD = "bad"
+    CANNOT_TELL = "cannot_tell"
+
+    @property
+    def word(self) -> str:
+        """The grade as it is shown to users."""
+        return self.value.replace("_", " ").capitalize()
+
+
+KEPT_GRADES = frozenset({Grade.GOOD, Grade.USABLE})
+
+KeepOption = Annotated[
+    bool, typer.Option("--keep", help="Choose the files worth keeping: the Good and the Usable ones.")
+]
+RejectsOption = Annotated[bool, typer.Option("--rejects", help="Choose the Bad files, and give the reason for each.")]
+GradesOption = Annotated[
+    list[str] | None,
+    typer.Option("--grade", metavar="GRADE", help="Choose a grade: good, usable, bad or cannot_tell; may be repeated."),
+]
+LinkOption = Annotated[
+    Path | None, typer.Option(parser=parse_path, metavar="FOLDER", help="Link to the chosen files from this folder.")
+]
+SkyOnlyOption = Annotated[
+    bool,
+    typer.Option("--sky-only/--with-calibrations", help="Whether biases, darks and flats are left out of the list."),
+]
+AsCsv = Annotated[bool, typer.Option("--csv", help="Print as CSV.")]
+
+
+def choose_grades(texts: Sequence[str] | None, *, keep: bool, rejects: bool) -> frozenset[Grade]:
+    """Return the grades that the options choose; none if no option is given.
+
+    An exposure that cannot be judged is neither kept nor rejected, so that no script deletes it.
+
+    Examples
+    --------
+    >>> sorted(map(str, choose_grades(["Usable,Cannot tell"], keep=False, rejects=True)))
+    ['bad', 'cannot_tell', 'usable']
+    """
+    if keep and rejects:
+        raise typer.BadParameter("choose only one of --keep and --rejects")
+    grades = set(KEPT_GRADES if keep else [Grade.BAD] if rejects else [])
+    for word in (word for text in texts or () for word in text.split(",")):
+        try:
+            grades.add(Grade(re.sub(r"[\s-]+", "_", word.strip().lower())))
+        except ValueError:
+            raise typer.BadParameter(f"{word[:40]!r} is not one of {', '.join(Grade)}", param_hint="--grade") from None
+    return frozenset(grades)
+
+
+def describe_grades(grades: Iterable[str], noun: str) -> str:
+    """Return the number of exposures and that of each grade.
+
+    Examples
+    --------
+    >>> describe_grades(["bad", "good", "good"], "sky exposure")
+    '3 sky exposures: 2 Good, 1 Bad'
+    """
+    counts = Counter(grades)
+    by_grade = ", ".join(f"{counts[grade]} {grade.word}" for grade in Grade if counts[grade])
+    return pluralize(counts.total(), noun) + (f": {by_grade}" if by_grade else "")
+
+
+def describe_choice(n_chosen: int, grades: frozenset[Grade]) -> str:
+    """Return how many exposures were chosen, and by which grades."""
+    return f"{n_chosen} chosen ({' or '.join(grade.word for grade in Grade if grade in grades)})"
+
+
+class ChosenFileList(FileList):
+    """Prints the files of exposures, and why each one that is not worth keeping has its grade.
+
+    A terminal shows the reason beside the name. A pipe gets only the names, and the reasons go to standard error.
+    """
+
+    def add_exposure(self, files: Sequence[str], grade: Grade, reason: str) -> None:
+        """Print the files of one exposure."""
+        if grade in KEPT_GRADES or not sys.stdout.isatty():
+            for file in files:
+                self.add(file)
+        if grade not in KEPT_GRADES and files:
+            others = f" (+{len(files) - 1})" if len(files) > 1 else ""
+            sys.stdout.flush()
+            stream = sys.stdout if sys.stdout.isatty() else sys.stderr
+            print(one_line(f"{files[0]}{others}: {grade.word}. {reason}"), file=stream)
+
+
+def link_files(files: Sequence[str], folder: Path) -> None:
+    """Create a symbolic link to each file. If file names repeat, the links get the files' subfolders too.
+
+    Raises
+    ------
+    RefusedError
+        Raised before any link is made, if a file is not on this machine or if a link would replace something else.
+    """
+    if missing_files := [file for file in files if not Path(file).is_file()]:
+        raise RefusedError(
+            f"cannot find {pluralize(len(missing_files), 'raw')} among the local files, such as {missing_files[0]}; nothing is linked"
+        )
+    targets = [Path(file).absolute() for file in files]
+    has_duplicate_names = len({target.name for target in targets}) < len(targets)
+    links = {
+        folder / (target.relative_to(os.path.commonpath(targets)) if has_duplicate_names else target.name): target
+        for target in targets
+    }
+    new_links = {
+        link: target for link, target in links.items() if not (link.is_symlink() and link.readlink() == target)
+    }
+    if conflict := next((link for link in new_links if os.path.lexists(link)), None):
+        raise RefusedError(f"{conflict} exists and is not a link to its raw; nothing is linked. Choose an empty folder")
+    folder.mkdir(parents=True, exist_ok=True)
+    for link, target in new_links.items():
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(target)

@@ -1,0 +1,133 @@
+"""Find exposures and nights by the names that people use; `rapid.definitions.exposure.names` gives those names."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, date, datetime, timedelta
+from pathlib import PurePath
+
+from rapid.definitions.exposure.identifier_parsing import parse_day
+from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, short_name_exposure, strip_raw_ending
+from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.times import date_to_day_obs, last_night, tai_to_utc
+from rapid.errors import RefusedError
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.night import iter_summaries
+from rapid.stores.results.store import ResultsStore
+
+MAX_NIGHTS_SEARCHED = 30
+"""Number of recent nights in which a name without a night is looked up. Each costs the reading of its summaries."""
+
+_TIME = r"\d{1,2}:\d\d(?::\d\d)?"
+_NUMBER = r"\d{1,6}"
+_DATE = r"\d{4}-?\d\d-?\d\d"
+_WITH_NIGHT = re.compile(rf"({_DATE})\s*[/\s]\s*(.+)", re.ASCII)
+_RANGE = re.compile(rf"(.+?)\s*\.\.\s*([^/.].*)|({_TIME}|{_NUMBER})\s*[-–]\s*({_TIME}|{_NUMBER})", re.ASCII)
+
+
+def find_named_exposures(results: ResultsStore, camera: str, text: str) -> list[int]:
+    """Return the ids of the exposures that a name or a range of names stands for; none if there is no such exposure.
+
+    A name is a file name with or without its ending, a start time in UTC, or a sequence number. A night may precede it,
+    as in ``20261120/12``. Otherwise the newest night with this name is meant. A camera's counter starts again every
+    night, so its numbers are looked up only in the newest night.
+
+    Raises
+    ------
+    RefusedError
+        Raised if the name fits several exposures of its night.
+    """
+    text = text.strip().removesuffix(" UTC")
+    if ".." not in text and (raw_name := parse_raw_name(f"{strip_raw_ending(text)}.fits")) and raw_name.exposure_id:
+        return [raw_name.exposure_id]
+    nights = [day_obs for day_obs, _ in results.nights(camera)]
+    candidates = [(day_obs, text) for day_obs in _choose_nights(nights, text)]
+    if with_night := _WITH_NIGHT.fullmatch(text):
+        candidates = [(day_obs, with_night[2]) for day_obs in _find_nights_of_dates(nights, with_night[1])]
+    for day_obs, name in candidates:
+        exposures = list({one.exposure: one for one in iter_summaries(results, camera, day_obs=day_obs)}.values())[::-1]
+        if exposure_ids := _find_in_night(exposures, name):
+            return exposure_ids
+        is_number = re.fullmatch(r"[\d\s.–-]+", name) is not None
+        if is_number and exposures and has_real_seq_num(exposures[0].info):
+            break
+    return []
+
+
+def _choose_nights(nights: Sequence[int], text: str) -> list[int]:
+    """Return the nights to search: that of a date in the name, and the recent ones. A night in the future comes last."""
+    newest = last_night(nights, now=datetime.now(UTC)) or 0
+    recent = sorted(nights, key=lambda day_obs: (day_obs > newest, -day_obs))[:MAX_NIGHTS_SEARCHED]
+    return list(dict.fromkeys([*_find_nights_of_dates(nights, text), *recent]))
+
+
+def _find_nights_of_dates(nights: Sequence[int], text: str) -> Iterator[int]:
+    for written in re.findall(_DATE, text):
+        try:
+            day_obs = parse_day(written)
+            yield from (day for day in (day_obs, _day_before(day_obs)) if day in nights)
+        except (ValueError, OverflowError):
+            continue
+
+
+def _day_before(day_obs: int) -> int:
+    return date_to_day_obs(date.fromisoformat(f"{day_obs:08d}") - timedelta(days=1))
+
+
+def _find_in_night(exposures: Sequence[ExposureSummary], name: str) -> list[int]:
+    """Return the exposures of a name or a range, given those of a night in the order of their ids."""
+    matches = _match(exposures, name)
+    if len(matches) > 1:
+        listed = ", ".join(f"{one.exposure} ({name_exposure(one.exposure, one.info)})" for one in matches[:5])
+        raise RefusedError(f"{name[:80]} fits {len(matches)} exposures. Give one of their ids: {listed}")
+    if not matches and (ends := _RANGE.fullmatch(name)):
+        first, last = (_match(exposures, end) for end in filter(None, ends.groups()))
+        matches = [
+            one for one in exposures if first and last and first[0].exposure <= one.exposure <= last[-1].exposure
+        ]
+    return [one.exposure for one in matches]
+
+
+def _match(exposures: Sequence[ExposureSummary], name: str) -> list[ExposureSummary]:
+    if re.fullmatch(_TIME, name):
+        prefix = name if name.index(":") == 2 else f"0{name}"
+        begins = ((one, tai_to_utc(one.metadata.begin)) for one in exposures)
+        return [one for one, begin in begins if begin and f"{begin:%H:%M:%S}".startswith(prefix)]
+    files = [(one, file) for one in exposures if (file := one.metadata.file_name)]
+    wanted = PurePath(name).name if ".." not in name else name
+    by_file = [one for one, file in files if file == wanted] or [
+        one for one, file in files if strip_raw_ending(file).casefold() == strip_raw_ending(wanted).casefold()
+    ]
+    is_number = re.fullmatch(_NUMBER, name, re.ASCII) is not None
+    return by_file or [one for one in exposures if is_number and one.seq_num == int(name)]
+
+
+def read_short_names(results: ResultsStore, camera: str, exposure_ids: Iterable[int]) -> dict[int, str]:
+    """Return the short name of each exposure, by its id. One without results is called by its sequence number."""
+    versions = ((exposure_id, results.summary_versions(camera, exposure_id)) for exposure_id in set(exposure_ids))
+    return {
+        exposure_id: short_name_exposure(exposure_id, summaries[0].info if summaries else {})
+        for exposure_id, summaries in versions
+    }
+
+
+def find_night_of_date(results: ResultsStore, camera: str, day: int) -> int | None:
+    """Return the night before a date if that is the night that the date means; otherwise None.
+
+    Files and headers have the date in UTC, which in the Americas is that of the morning. The night before is meant if it
+    has exposures of this date and the date's own night has none, or if only its files have the date in their names.
+    """
+    nights = {day_obs for day_obs, _ in results.nights(camera)}
+    if (
+        before := next((night for night in _find_nights_of_dates(list(nights), str(day)) if night != day), None)
+    ) is None:
+        return None
+
+    def has_files_of_date(day_obs: int) -> bool:
+        names = (one.metadata.file_name or "" for one in iter_summaries(results, camera, day_obs=day_obs))
+        return any(str(day) in re.sub(r"[-_.]", "", name) for name in names)
+
+    if day in nights:
+        return before if not has_files_of_date(day) and has_files_of_date(before) else None
+    begins = (tai_to_utc(one.metadata.begin) for one in iter_summaries(results, camera, day_obs=before))
+    is_meant = any(begin and date_to_day_obs(begin.date()) == day for begin in begins) or has_files_of_date(before)
+    return before if is_meant else None

@@ -1,0 +1,98 @@
+"""A night in three sentences, its good time and its rejects: the same in the page and in the terminal."""
+
+import html
+import re
+from datetime import timedelta
+
+import pytest
+
+from payloads.night.contact_sheet import sample_rejects
+from payloads.night.digest import digest_night
+from payloads.verdict.models import Cause, CauseKind, Evidence
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.camera.store import load_camera
+from rapid.stores.exclusions.bad_exposures import BadExposureStore
+from rapid.stores.nightlog.keepers import graded_exposures
+from rapid.stores.nightlog.night import Night
+from rapid.stores.nightlog.page import render_report
+from rapid.stores.nightlog.report import night_report
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.nightlog.text import describe_report
+from tests.unit.rapid.stores.nightlog.test_report import CAMERA, DAY, NOW, results
+from tests.unit.rapid.stores.nightlog.test_story import BEGIN, make_exposure
+
+__all__ = ["results"]
+
+ONE_CCD = load_camera("LATISS")
+CLOUDS, FOCUS = CauseKind.CLOUDS, CauseKind.FOCUS
+
+
+def expose(seq_num, *kinds, judgement=Judgement.BAD, **info):
+    """Return an exposure of 60 s, one every two minutes from 02:26 UTC."""
+    summary = make_exposure(seq_num, *kinds, judgement=judgement)
+    summary.info |= {"begin": (BEGIN + timedelta(minutes=2 * seq_num)).isoformat(), "exposure_time_s": 60.0}
+    summary.info |= {"object_name": "M31", "physical_filter": "r_57", "band": "r"} | info
+    summary.metrics = {"psf_fwhm_arcsec_median": 1.0 + 0.1 * (seq_num % 2)}
+    return summary
+
+
+def test_three_sentences_give_the_yield_the_losses_and_the_conditions():
+    night = [*map(expose, range(4)), *(expose(n, CLOUDS) for n in (4, 5, 6)), expose(7, FOCUS)]
+    night += [expose(8, FOCUS, judgement=Judgement.USABLE), expose(9, object_name="M33", physical_filter="g_6")]
+    digest = digest_night(Night.of(night), ONE_CCD)
+    assert digest.sentences == [
+        "A mixed night: 5 of 10 exposures were Good, 1 Usable and 4 Bad, which gives 5 min of good time on M31 and M33.",
+        "The main problem was cloud, which cost 3 min from 02:34 to 02:39 UTC; next came defocus (60 s).",
+        "The median FWHM was 1.05″ (mostly 1.00″ to 1.10″), and the median transparency was 40 %.",
+    ]
+    times = [
+        (one.target, one.physical_filter, one.good_minutes, one.usable_minutes, one.bad_minutes)
+        for one in digest.targets
+    ]
+    assert times == [("M31", "r_57", 4, 1, 4), ("M33", "g_6", 1, 0, 0)]
+
+
+def test_a_survey_is_added_up_by_program_and_band_and_focus_exposures_apart():
+    night = [expose(n, program="deep" if n else "wide", object_name=f"field {n}") for n in range(3)]
+    night.append(expose(3, program="wide").model_copy(update={"image_type": "focus"}))
+    digest = digest_night(Night.of(night), CAMERA)
+    rows = [(row.target, row.physical_filter, row.good_minutes) for row in digest.targets]
+    assert rows == [("deep", "r", 2), ("wide", "r", 1), ("Focus exposures", "r", 1)]
+    assert digest.sentences[0].endswith("3 min of good time for deep and wide; 1 more measured the focus.")
+    assert not digest_night(Night.of(night), ONE_CCD).is_survey
+
+
+def test_a_period_begins_with_its_first_degraded_exposure():
+    thin = Cause(kind=CLOUDS, text="Thin", cost=0.2, evidence=(Evidence(what="A number", value=1.0),))
+    first = expose(0).model_copy(update={"verdict": Verdict(judgement=Judgement.GOOD, causes=(thin,))})
+    (period,) = digest_night(Night.of([first, expose(1, CLOUDS)]), ONE_CCD).story
+    assert period.line == "02:28–02:29 cloud, 1 exposure"
+
+
+def test_a_sample_of_many_rejects_has_every_cause():
+    digest = digest_night(Night.of([*(expose(n, CLOUDS) for n in range(40)), expose(40, FOCUS)]), ONE_CCD)
+    assert [reject.cause for reject in sample_rejects(digest, 5)] == ["clouds"] * 4 + ["focus"]
+
+
+@pytest.mark.parametrize("info", [{}, {"begin": None, "exposure_time_s": None, "object_name": None}])
+def test_page_terminal_and_list_of_raws_agree_and_count_what_observers_rejected(results, info):
+    for summary in (*(expose(n, **{"object_name": "<M31>"} | info) for n in (1, 2, 3)), expose(4, CLOUDS, **info)):
+        results.put_summary(summary)
+    first_id = DAY * 100_000 + 1
+    NightLog(results.engine).write(
+        "LSSTCam", DAY, author="ann", now=NOW, exposure_id=first_id, verdict=Judgement.BAD, text="Aircraft."
+    )
+    BadExposureStore(results.engine).exclude(
+        "LSSTCam", [first_id + 1], targets=[], reason="Torch.", author="bo", now=NOW
+    )
+    report = night_report(CAMERA, results, DAY, now=NOW)
+    rejects = [(one.name, one.reason) for one in report.rejects]
+    assert rejects[:2] == [("000001", "Graded Bad by ann: Aircraft."), ("000002", "Excluded by bo: Torch.")]
+    assert rejects == [
+        (one.name, one.reason) for one in graded_exposures(results, "LSSTCam", DAY) if one.grade == "bad"
+    ]
+    page = render_report(report)
+    assert "<M31>" not in page
+    assert page.count('aria-label="Timeline of 4 exposures"') == 1
+    for text in (html.unescape(page), describe_report(report)):
+        assert all(sentence in re.sub(r"\s+", " ", text) for sentence in report.sentences)
