@@ -2,6 +2,6 @@
 
 import os
 
-from rapid.base.runtime.line_process import SINGLE_THREAD_ENV
+from rapid.base.runtime.process_start import SINGLE_THREAD_ENV
 
 os.environ.update(SINGLE_THREAD_ENV)

@@ -15,7 +15,7 @@ from payloads.isr.inputs import AmpLayout
 from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
 from payloads.raw import rice
-from payloads.raw.segments import UndecodedSegments
+from payloads.raw.segments import StoredCounts, UndecodedSegments
 from payloads.vectors import N_LANES, prefetch, transpose
 
 ROWS_PER_SORT = 64
@@ -227,11 +227,34 @@ def read_segments(
             )  # fmt: skip
             tiles.check(status, int(row if rows is None else rows.take(row, mode="clip")))
             continue
+        if (stored := segments.view(amp)) is not None:
+            stored = stored._replace(integers=stored.integers[selection])
+            _store_in_blocks(stored, geometry, scratch, out.counts, out.serial[amp], out.parallel[amp])
+            continue
         pixels = scratch.get(segments.shape)
         if segments.decode(amp, pixels) is not None:
             return False
         _store_segment(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
     return True
+
+
+def _store_in_blocks(
+    stored: StoredCounts,
+    geometry: NDArray[np.int64],
+    scratch: "SegmentBuffer",
+    counts: NDArray[np.int32],
+    serial: NDArray[np.int32],
+    parallel: NDArray[np.int32],
+) -> None:
+    """Decode and copy an uncompressed segment in blocks of rows, which stay in the cache and need little memory."""
+    height, width = stored.integers.shape
+    buffer = scratch.get((ROWS_PER_SORT, width))
+    for block, y in enumerate(range(0, height, ROWS_PER_SORT)):
+        pixels = buffer[: height - y]
+        stored.decode_rows(slice(y, y + ROWS_PER_SORT), pixels)
+        block_geometry = geometry.copy()
+        block_geometry[[1, 8, 9]] -= y  # the rows of the segment, which now count from the block's first
+        _store_segment(pixels, block_geometry, counts, serial[block:], parallel)
 
 
 class SegmentBuffer:

@@ -6,6 +6,8 @@ It uses three of numba's extension points: ``numba.extending.overload`` for call
 
 import contextlib
 import functools
+import importlib
+import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -55,6 +57,22 @@ class CacheMissListener(event.Listener):  # type: ignore[misc] # numba has no ty
 event.register("numba:compile", CacheMissListener())
 
 
+@functools.cache
+def _import_array_math() -> None:
+    """Import numba's array functions without scipy.linalg, which would double the time that the first kernel takes.
+
+    Numba imports it only to learn whether ``np.convolve`` and ``np.correlate`` can use BLAS.
+    """
+    name = "scipy.linalg.cython_blas"
+    if name not in sys.modules and threading.active_count() == 1:  # another thread might import it meanwhile
+        sys.modules[name] = None  # type: ignore[assignment]  # as if it were not installed
+        try:
+            with contextlib.suppress(ImportError):
+                importlib.import_module("numba.np.arraymath")
+        finally:
+            del sys.modules[name]
+
+
 class Kernel:
     """A function that numba compiles, or loads from the cache, at the first call with each set of argument types.
 
@@ -98,6 +116,7 @@ class Kernel:
 
     def _make_dispatcher(self, folder: Path | None) -> Any:
         """Return a numba dispatcher that caches in ``folder``, or only in memory if that is None."""
+        _import_array_math()
         if folder is None:
             dispatcher = numba.njit(**self.options)(self.py_func)
         else:

@@ -6,7 +6,7 @@ and with it the detection threshold, by up to a factor of ten. `subtract_diffuse
 """
 
 import math
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import sep
@@ -23,6 +23,8 @@ MIN_CELL_BLOCKS = 8
 MIN_SAMPLED_CELL_BLOCKS = 32
 """Cells with at least this many blocks per side are measured on every second row and column. The remaining 256 blocks
 give the level to a twelfth of a block's noise, in a quarter of the time."""
+MIN_AVERAGED_CELL_BLOCKS, MIN_AVERAGED_IMAGE_BLOCKS = 128, 8_000_000
+"""In cells and images of at least these sizes, those blocks are first averaged in fours. That is as precise, and quicker."""
 MAX_SLOPE_FRACTION = 0.5
 """Maximum change of the sky across a cell, as a fraction of the scatter. With more, cells half as wide are used."""
 MAX_SCATTER_TO_NOISE = 2.0
@@ -92,16 +94,35 @@ def _measure_mesh(
     return BackgroundMesh(level_map, stride, level_map[::half, ::half].copy(), float(background.globalrms))
 
 
+def _average_in_fours(
+    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]
+) -> tuple[NDArray[np.float32], NDArray[np.bool_]]:
+    """Return the means of 2x2 blocks, and whether any of them is not sky. An odd last row or column counts twice."""
+
+    def add_fours(plane: NDArray[Any]) -> NDArray[Any]:
+        if plane.shape[0] % 2 or plane.shape[1] % 2:
+            plane = np.pad(plane, [(0, side % 2) for side in plane.shape], mode="edge")
+        rows = plane[::2] + plane[1::2]
+        return np.asarray(rows[:, ::2] + rows[:, 1::2])
+
+    return add_fours(blocks) * np.float32(0.25), add_fours(not_sky)
+
+
 def subtract_background(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int) -> BackgroundMesh:
     """Subtract the background in place, and return it. ``cell`` is the side of a cell [blocks]."""
-    mesh = _measure_mesh(blocks, not_sky, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
+    is_large = cell >= MIN_AVERAGED_CELL_BLOCKS and blocks.size >= MIN_AVERAGED_IMAGE_BLOCKS
+    if is_large:
+        mesh = _measure_mesh(*_average_in_fours(blocks[::2, ::2], not_sky[::2, ::2]), cell=cell // 4, stride=1)
+        mesh = mesh._replace(stride=4, scatter=2.0 * mesh.scatter)
+    else:
+        mesh = _measure_mesh(blocks, not_sky, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
     steps = np.concatenate([np.abs(np.diff(mesh.cell_levels, axis=axis)).ravel() for axis in (0, 1)])
     # The differences are all zero if the sky is clipped to a constant.
     difference_noise = _measure_noise_from_differences(blocks, not_sky) or math.inf
     noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * difference_noise)
     if steps.size and 2.0 * median(steps) > MAX_SLOPE_FRACTION * noise:
         # The sky is too steep for these cells: the steps of the map would be as large as the noise.
-        mesh = _measure_mesh(blocks, not_sky, cell=cell // 2, stride=1)
+        mesh = _measure_mesh(blocks, not_sky, cell=cell // 2, stride=2 if is_large else 1)
     subtract_level(blocks, mesh.level_map, mesh.stride)
     return mesh
 
@@ -120,8 +141,9 @@ def subtract_diffuse_light(
     weight = np.interp(math.sqrt(scatter**2 - noise**2) / (block_px * noise), DIFFUSE_LIGHT_RANGE, (0.0, 1.0))
     if not weight:
         return False
-    diffuse_light = _measure_mesh(blocks, not_sky, cell=cell, stride=mesh.stride, filter_cells=1).level_map
+    stride = min(mesh.stride, 2)  # small cells need all the blocks that they can get
+    diffuse_light = _measure_mesh(blocks, not_sky, cell=cell, stride=stride, filter_cells=1).level_map
     diffuse_light *= np.float32(weight)
-    subtract_level(blocks, diffuse_light, mesh.stride)
-    mesh.level_map[...] += diffuse_light
+    subtract_level(blocks, diffuse_light, stride)
+    mesh.level_map[...] += diffuse_light[:: mesh.stride // stride, :: mesh.stride // stride]
     return True

@@ -4,6 +4,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.row_blocks import iter_row_blocks
 from payloads.vectors import N_LANES, is_any, load
 
 N_BLOCKS_PER_GROUP = 64
@@ -139,6 +140,21 @@ def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, status, co
     return n_bad, n_saturated
 
 
+def _copy_and_flag(
+    image: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    tested_bits: int,
+    copy: NDArray[np.float32],
+    status: NDArray[np.uint8],
+) -> None:
+    """Copy an image that is not binned, and set the status of the few pixels that need a closer look to 1."""
+    for rows in iter_row_blocks(image.shape):
+        copy[rows] = image[rows]
+        is_flagged = np.logical_not(np.isfinite(copy[rows]), out=status[rows].view(np.bool_))
+        if len(mask):
+            is_flagged |= (mask[rows] & tested_bits) != 0
+
+
 def bin_image(
     image: NDArray[np.float32],
     mask: NDArray[np.int32],
@@ -173,6 +189,9 @@ def bin_image(
     n_bad, n_saturated
         Number of such pixels in complete blocks. Pixels that are not finite count as bad.
     """
+    if factor == 1 and not is_prebinned:
+        _copy_and_flag(image, mask, bad_bits | saturated_bit, binned, status)
+        is_prebinned = True
     column_sums, zero_row = (
         np.empty(N_BLOCKS_PER_GROUP * factor, np.float32),
         np.zeros(N_BLOCKS_PER_GROUP * factor, np.float32),

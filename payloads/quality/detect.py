@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from payloads.row_blocks import iter_row_blocks
 
 SMOOTHING_FILTER = np.array([1.0, 2.0, 1.0]) / 4.0
 """Smoothing filter along each axis: about the width of a star in the binned image, as in SExtractor's default."""
@@ -60,22 +61,17 @@ class SearchPlanes:
 
     Attributes
     ----------
-    image, smooth : ndarray of shape (height + 2, width + 2), float32
-        With a border of zeros, so that every pixel has all its neighbours.
     rank : ndarray of shape ((height + 2) * (width + 2),), int32
-        Brightness rank of each pixel during a search. It is all zeros between searches.
+        Brightness rank of each pixel during a search, with a border so that every pixel has all its neighbours. It is all
+        zeros between searches.
     """
 
-    image: NDArray[np.float32] = field(default_factory=lambda: np.zeros((2, 2), np.float32))
-    smooth: NDArray[np.float32] = field(default_factory=lambda: np.zeros((2, 2), np.float32))
     rank: NDArray[np.int32] = field(default_factory=lambda: np.zeros(4, np.int32))
 
     def allocate(self, height: int, width: int) -> None:
         """Allocate the arrays for an image size, unless they already have that size."""
-        shape = (height + 2, width + 2)
-        if self.image.shape != shape:
-            self.image, self.smooth = np.zeros((2, *shape), np.float32)
-            self.rank = np.zeros(self.image.size, np.int32)
+        if len(self.rank) != (size := (height + 2) * (width + 2)):
+            self.rank = np.zeros(size, np.int32)
 
 
 @kernel(allocates=False)
@@ -223,6 +219,42 @@ def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, l
     return n_sources
 
 
+def _find_bright_pixels(
+    image: NDArray[np.float32],
+    unusable: NDArray[np.bool_],
+    threshold: float,
+    relative_noise: NDArray[np.float32] | None,
+) -> tuple[NDArray[np.intp], NDArray[np.float32], NDArray[np.float32]]:
+    """Return the pixels that exceed the threshold after smoothing.
+
+    Returns
+    -------
+    indices, levels, values : ndarray of shape (n,)
+        Their indices in the image with a border of one pixel, their smoothed values, and their original ones.
+    """
+    height, width = image.shape
+    indices, levels, values = [np.zeros(0, np.intp)], [np.zeros(0, np.float32)], [np.zeros(0, np.float32)]
+    for rows in iter_row_blocks(image.shape):
+        outer_rows = slice(max(rows.start - 1, 0), min(rows.stop + 1, height))
+        pixels = image[outer_rows]
+        if unusable[outer_rows].any():
+            pixels = pixels.copy()
+            pixels[unusable[outer_rows]] = 0.0
+        smoothed = cv2.sepFilter2D(
+            pixels, cv2.CV_32F, SMOOTHING_FILTER, SMOOTHING_FILTER, borderType=cv2.BORDER_CONSTANT
+        )
+        inner_rows = slice(rows.start - outer_rows.start, rows.stop - outer_rows.start)
+        pixels, smoothed = pixels[inner_rows], smoothed[inner_rows]
+        is_bright = smoothed > threshold
+        if relative_noise is not None:
+            is_bright &= smoothed > threshold * relative_noise[rows]
+        y, x = np.divmod(np.flatnonzero(is_bright), width)
+        indices.append((rows.start + y + 1) * (width + 2) + x + 1)
+        levels.append(np.asarray(smoothed[y, x], np.float32))
+        values.append(pixels[y, x])
+    return np.concatenate(indices), np.concatenate(levels), np.concatenate(values)
+
+
 def detect(
     image: NDArray[np.float32],
     unusable: NDArray[np.bool_],
@@ -257,30 +289,18 @@ def detect(
     stride = width + 2
     planes = planes or SearchPlanes()
     planes.allocate(height, width)
-    padded, smoothed = planes.image, planes.smooth
-    np.copyto(padded[1:-1, 1:-1], image)
-    if unusable.any():
-        padded[1:-1, 1:-1][unusable] = 0.0
-    cv2.sepFilter2D(
-        padded, cv2.CV_32F, SMOOTHING_FILTER, SMOOTHING_FILTER, dst=smoothed, borderType=cv2.BORDER_CONSTANT
-    )
-    smoothed[0] = smoothed[-1] = smoothed[:, 0] = smoothed[:, -1] = 0.0
-    is_bright = smoothed > threshold_sigma * noise
-    if relative_noise is not None:
-        is_bright[1:-1, 1:-1] &= smoothed[1:-1, 1:-1] > threshold_sigma * noise * relative_noise
-    indices = np.flatnonzero(is_bright)
+    indices, levels, values = _find_bright_pixels(image, unusable, threshold_sigma * noise, relative_noise)
     if not len(indices):
         empty = np.zeros(0)
         return Detections(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
-    levels = smoothed.ravel()[indices]
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
     order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
-    indices, levels = indices[order], levels[order]
+    indices, levels, values = indices[order], levels[order], values[order]
     min_flux = MIN_PROMINENCE_SIGMA * noise * float(np.sum(SMOOTHING_FILTER**2))
     n = len(indices)
     sums = np.zeros((n, 10))
     n_sources = measure_sources(
-        indices, levels, padded.ravel()[indices], planes.rank, stride, min_flux, MIN_CONTRAST,
+        indices, levels, values, planes.rank, stride, min_flux, MIN_CONTRAST,
         np.empty((3, n), np.int64), np.empty((4, n)), np.empty((n, 2), np.int64), sums,
     )  # fmt: skip
     planes.rank[indices] = 0

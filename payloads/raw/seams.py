@@ -12,7 +12,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from payloads.measured import Metric
-from payloads.raw.segments import SegmentReader
+from payloads.raw.segments import SegmentReader, UndecodedSegments
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.fits_header import scan
 
@@ -27,7 +27,7 @@ MIN_SEAM_RATIO = 2.5
 def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float32]:
     """Return the step before each row. The first row is compared with the last."""
     windows = sliding_window_view(np.pad(levels, ((0, 0), (0, n_rows - 1)), mode="wrap"), n_rows, axis=1)
-    after = np.sort(windows)[..., n_rows // 2]
+    after = np.sort(np.ascontiguousarray(windows))[..., n_rows // 2]
     steps = after - np.roll(after, n_rows, axis=1)
     return np.asarray(np.sort(np.abs(steps), axis=0)[N_SEGMENTS // 2])
 
@@ -38,7 +38,10 @@ def find_seam(counts: NDArray[Any]) -> int | None:
     if n_samples < 4:
         return None
     columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * n_samples).astype(np.intp)
-    samples = np.sort(counts[:, columns].astype(np.float32).reshape(len(counts), N_SEGMENTS, n_samples))
+    # Sorting is several times faster along contiguous rows.
+    sampled = counts.take(columns, axis=1) if counts.flags.c_contiguous else counts[:, columns]
+    samples = sampled.astype(np.float32, order="C").reshape(len(counts), N_SEGMENTS, n_samples)
+    samples.sort()
     rows = np.flatnonzero((samples[..., -1] > samples[..., 0]).any(axis=1))  # Empty rows have no level.
     if len(rows) < 4 * LASTING_ROWS:
         return None
@@ -52,7 +55,9 @@ def find_seam(counts: NDArray[Any]) -> int | None:
 
 def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
     """Return the metrics of the seams in the raw of a detector with one amplifier; usually there is none."""
-    segments = SegmentReader().read(scan(raw), detector)
-    counts = segments.pixels[0][segments.amps[0].data.slices]
+    segments = UndecodedSegments(scan(raw), detector)
+    stored = segments.view(0)  # its offset does not change any step
+    pixels = SegmentReader().read_all(segments).pixels[0] if stored is None else stored.integers
+    counts = pixels[segments.amps[0].data.slices]
     seams = {"seam_row_px": find_seam(counts), "seam_column_px": find_seam(counts.T)}
     return {name: position for name, position in seams.items() if position is not None}

@@ -9,7 +9,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf, prod
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -44,6 +44,17 @@ class Segments:
 
     pixels: NDArray[Any]
     amps: tuple[Amp, ...]
+
+
+class StoredCounts(NamedTuple):
+    """The integers of an image as they are in its file, and the offset that converts them to counts (BZERO)."""
+
+    integers: NDArray[Any]
+    offset: int
+
+    def decode_rows(self, rows: slice, out: NDArray[np.int32]) -> None:
+        """Write the counts of some rows to ``out``, in one pass."""
+        np.add(self.integers[rows], np.int32(self.offset), out=out)
 
 
 def image_shape(hdu: Hdu) -> tuple[int, int]:
@@ -169,6 +180,16 @@ def _decode_uncompressed(structure: FitsStructure, hdu: Hdu, shape: tuple[int, .
     return np.frombuffer(structure.data, dtype=dtype, count=n, offset=start).reshape(shape)
 
 
+def _view_short_integers(structure: FitsStructure, hdu: Hdu) -> StoredCounts | None:
+    """Return the counts of an uncompressed image of 8 or 16 bits without copying them; None for any other image."""
+    bscale, bzero = _read_scaling(hdu.header)
+    if hdu.is_compressed_image or hdu.header["BITPIX"] not in {8, 16} or _read_blank(hdu) is not None:
+        return None
+    if bscale != 1.0 or not abs(bzero) <= 1 << 30 or bzero != int(bzero):
+        return None
+    return StoredCounts(_decode_uncompressed(structure, hdu, image_shape(hdu)), int(bzero))
+
+
 def _middle_plane(hdu: Hdu) -> int:
     """Return the plane to measure, which is the green one of a colour image or the middle one of a time series."""
     return hdu.n_planes // 2
@@ -249,6 +270,9 @@ def decode_image(
     if tiles is not None:
         tiles.decode(buffer, out)
         return _with_blanks(out, hdu)
+    if (stored := _view_short_integers(structure, hdu)) is not None:
+        stored.decode_rows(slice(None), out)
+        return None
     data: NDArray[Any]
     if hdu.is_compressed_image:
         data = _decode_astropy(structure, hdu, out.shape)
@@ -329,7 +353,7 @@ class SegmentExtractor:
             amp.serial_overscan.width if amp.serial_overscan else 0,
             amp.parallel_overscan.height if amp.parallel_overscan else 0,
         )
-        segment[...] = pixels[np.ix_(rows, columns)]
+        segment[...] = pixels.take(rows, axis=0).take(columns, axis=1)
         return None if segment is out else segment
 
 
@@ -387,6 +411,12 @@ class UndecodedSegments:
         if self._segment_extractor is not None or not hdu.is_compressed_image or _read_blank(hdu) is not None:
             return None
         return find_rice_tiles(self._structure, hdu)
+
+    def view(self, index: int) -> StoredCounts | None:
+        """Return a segment without decoding it; None unless it is a whole uncompressed image of short integers."""
+        if self._segment_extractor is not None:
+            return None
+        return _view_short_integers(self._structure, self._amp_hdu_pairs[index][1])
 
     def decode(self, index: int, out: NDArray[np.int32]) -> NDArray[Any] | None:
         """Decode a segment into ``out``; return its pixels instead if they are not all 32-bit integers.

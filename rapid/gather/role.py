@@ -5,19 +5,11 @@ A *gather job* is the task of making one version of one summary.
 
 import asyncio
 import contextlib
-import socket
-import threading
-import time
-from collections.abc import Callable, Iterable
-from datetime import UTC, datetime
+from collections.abc import Callable
 from pathlib import Path
 
 import structlog
 
-import rapid
-from payloads.array_pool import ArrayPool
-from payloads.focal_plane.field import field_metrics
-from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
@@ -25,30 +17,21 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
 from rapid.board.dispatch.verdicts import make_revision_data
-from rapid.definitions.camera.readout_modes import camera_in_mode
-from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.pipeline.models import base_pipeline_name, is_calib_build_pipeline
+from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner, find_base_summary
-from rapid.gather.decide import is_waiting_for_raws, summarise
+from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.late_exposures import LaterVerdictUpdater, refit_sweep
 from rapid.gather.metrics import GatherMetrics
-from rapid.gather.mosaics import add_mosaics
+from rapid.gather.summary_maker import SummaryMaker, SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
-from rapid.gather.verdict import add_verdict, update_verdicts_of_exposure
+from rapid.gather.verdict import update_verdicts_of_exposure
 from rapid.gather.wavefront import find_later_partners
-from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.provenance import summarise_provenance
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.retention.ledger import RecordingStore
 
 log = structlog.get_logger()
-
-SummaryStep = Callable[[ExposureSummary, ResultsStore, ProductsStore], None]
-"""A function that adds data to a summary in place. Steps run after the mosaic is drawn."""
 
 
 class Gatherer:
@@ -221,88 +204,6 @@ class Gatherer:
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""
         return self._summary_maker.make_summary(gather_job)
-
-
-class SummaryMaker:
-    """Makes summaries and their verdicts from stored results. It does not need Redis.
-
-    Parameters
-    ----------
-    steps, requirements
-        As for `Gatherer`.
-    """
-
-    def __init__(
-        self,
-        results: ResultsStore,
-        products: ProductsStore,
-        *,
-        steps: tuple[SummaryStep, ...],
-        requirements: Path | None,
-        draws_mosaics: bool = True,
-    ) -> None:
-        self._results = results
-        self._products = RecordingStore(products, results.engine)
-        self._steps = steps
-        self._requirements = requirements
-        self._draws_mosaics = draws_mosaics
-        self._drawing_lock, self._array_pool = threading.Lock(), ArrayPool()
-
-    def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
-        """Make and store one version of a summary."""
-        start = time.perf_counter()
-        summary = summarise(gather_job, run=gather_job.batch.run)
-        detector_results = self._results.results(
-            summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
-        )
-        if self._draws_mosaics and not is_calib_build_pipeline(gather_job.batch.pipeline):
-            with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
-                add_mosaics(summary, detector_results, self._products, self._array_pool)
-        self._add_field_metrics(summary, detector_results)
-        for step in self._steps:
-            self._run_step(step, summary)
-        add_verdict(summary, self._results, detector_results, requirements=self._requirements)
-        summary.timings["total_s"] = time.perf_counter() - start
-        summary.timings = {name: round(value, 4) for name, value in summary.timings.items()}
-        summary.gathered_at = datetime.now(UTC)
-        summary.provenance = summarise_provenance(
-            summary.pipeline,
-            (result for result in detector_results if result.detector in gather_job.finished),
-            software_version=rapid.__version__,
-            host=socket.gethostname(),
-        )
-        # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
-        # exception then keeps this process from writing the JSON document too.
-        self._results.put_summary(summary)
-        key = summary_key(summary, kind="summary", extension="json")
-        self._products.put(key, summary.model_dump_json().encode(), content_type="application/json")
-        if summary.version > 1 or any(result.provenance.afterburner for result in detector_results):
-            # Read the results again: while this version was being made, an afterburner may have finished and added its
-            # metrics to the previous version only.
-            summary = add_afterburner(summary, self._results, self._products) or summary
-        return summary
-
-    def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
-        name = getattr(step, "__name__", type(step).__name__)
-        start = time.perf_counter()
-        try:
-            step(summary, self._results, self._products)
-        except Exception as error:
-            if isinstance(error, RapidError) and error.retry is Retry.LATER:
-                raise
-            log.exception("summary step failed", step=name, exposure_id=summary.exposure)
-            summary.metrics[f"{name}_note"] = f"failed: {error}"
-        if (elapsed_s := time.perf_counter() - start) > 0.01:
-            summary.timings[f"{name}_s"] = elapsed_s
-
-    @staticmethod
-    def _add_field_metrics(summary: ExposureSummary, detector_results: Iterable[DetectorResult]) -> None:
-        if not ImageType(summary.image_type).is_sky:
-            return
-        camera = camera_in_mode(load_camera(summary.camera), summary.metadata.readout_mode)
-        summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
-        summary.metrics |= moon_metrics(summary.info, camera)
-        summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
 
 
 def make_event_data(summary: ExposureSummary) -> dict[str, object]:

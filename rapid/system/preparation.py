@@ -94,6 +94,15 @@ def report_worker_startup(
     redis_url: str, camera: str, *, n_workers: int, report: Callable[[str], None], stop: threading.Event
 ) -> None:
     """Report the workers' progress at every change, until all are ready or ``stop`` is set."""
+    from rapid.system.first_compilation import run_second_compiler
+
+    with run_second_compiler():
+        _follow_startup(redis_url, camera, n_workers=n_workers, report=report, stop=stop)
+
+
+def _follow_startup(
+    redis_url: str, camera: str, *, n_workers: int, report: Callable[[str], None], stop: threading.Event
+) -> None:
     startup = WorkerStartup(n_workers)
     with JobQueue(redis_url, camera, outage_s=POLL_S) as job_queue:
         while not stop.wait(POLL_S):

@@ -20,6 +20,9 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
+from rapid.base.runtime.line_process import has_secrets
+from rapid.base.runtime.process_start import is_starting
+from rapid.base.runtime.standby import Command, Standby, fork_standbys, release_standbys, take_standby
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
@@ -52,6 +55,9 @@ SHUTDOWN_TIMEOUT_S = 10.0
 
 VALKEY = "valkey"
 
+ROLES_WITH_A_CHILD = frozenset({"worker", "gather"})
+"""Roles that need a child process for the first exposure: for its payloads, and for its plots."""
+
 
 def rotate_log(log: Path) -> None:
     """Rotate a log that is too large by copying and truncating it. The role writes in append mode, so it need not reopen it."""
@@ -67,7 +73,7 @@ class RoleProcess:
 
     name: str
     arguments: list[str]
-    process: subprocess.Popen[str] | None = None
+    process: subprocess.Popen[str] | Standby | None = None
     restarts: int = 0
     started: float = 0.0
     first_line: str = ""
@@ -293,6 +299,9 @@ class Supervisor:
         """Start Valkey and all roles."""
         (self.data / "logs").mkdir(parents=True, exist_ok=True)
         remember_requirements(self.data, self.settings.requirements)
+        # A process that has only just started is a good template, unless it has checked a Butler's database.
+        if is_starting() and not needs_ingest(self.settings):
+            fork_standbys(len(self._roles))
         self._supervisor_pipe = SupervisorPipe()
         if self._valkey:
             self._start_valkey(self._valkey)
@@ -326,17 +335,28 @@ class Supervisor:
     def _spawn(self, role: RoleProcess) -> None:
         with self.get_log_path(role.name).open("a", encoding="utf-8") as log:
             role.log_offsets = role.log_offsets[1], log.tell()
-            role.process = self.start_process(
-                [sys.executable, "-m", "rapid", *role.arguments],
-                env=self._environment(role),
-                pass_fds=self._supervisor_pipe.pass_fds if self._supervisor_pipe else (),
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                text=True,
-                # Ctrl-C goes only to the supervisor, which stops the roles in order.
-                start_new_session=True,
-            )
+            environment = self._environment(role)
+            pass_fds = self._supervisor_pipe.pass_fds if self._supervisor_pipe else ()
+            # In a session of its own, so that Ctrl-C goes only to the supervisor, which stops the roles in order.
+            if (standby := take_standby()) is not None:
+                n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(environment))
+                command = Command("rapid", role.arguments, environment, has_own_session=True, n_standbys=n_children)
+                read_end, write_end = os.pipe()
+                standby.stdout = os.fdopen(read_end)
+                with os.fdopen(write_end, "w"):
+                    standby.start(command, {1: write_end, 2: log.fileno()} | {number: number for number in pass_fds})
+                role.process = standby
+            else:
+                role.process = self.start_process(
+                    [sys.executable, "-m", "rapid", *role.arguments],
+                    env=environment,
+                    pass_fds=pass_fds,
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.PIPE,
+                    stderr=log,
+                    text=True,
+                    start_new_session=True,
+                )
         role.started = time.monotonic()
         role.stdout_reader = threading.Thread(target=self._read_stdout, args=(role, role.process), daemon=True)
         role.stdout_reader.start()
@@ -347,7 +367,7 @@ class Supervisor:
             self._changed.notify_all()
 
     @staticmethod
-    def _read_stdout(role: RoleProcess, process: "subprocess.Popen[str]") -> None:
+    def _read_stdout(role: RoleProcess, process: "subprocess.Popen[str] | Standby") -> None:
         """Store the first line that a role prints, and discard the others."""
         if process.stdout is None:
             return
@@ -416,6 +436,7 @@ class Supervisor:
         """Ask every role to drain, wait for them to exit, and stop Valkey."""
         with self._start_lock:
             self._stopping.set()
+            release_standbys()
         # The head first, so that no new jobs are enqueued; the gather after the workers, so that it gets the last results.
         for kind in ("head", "worker", "display", "gather", "publish", "ingest"):
             self._terminate([role for role in self._roles if role.arguments[0] == kind])

@@ -28,7 +28,6 @@ from datetime import UTC, datetime
 from typing import Any, TextIO
 
 import cv2
-import numba
 import numpy as np
 import pydantic_core
 import structlog
@@ -434,7 +433,6 @@ def work(worker: "ChildWorker", commands: TextIO, send_reply: Callable[[ChildRep
 def main() -> None:
     """Run as ``python -m rapid.worker.child ANSWER_FD``."""
     cv2.setNumThreads(1)
-    numba.set_num_threads(1)
     with open_reply_pipe(watch_compilations) as send:
         if line := sys.stdin.readline():  # otherwise the parent is already gone
             settings = ChildSettings.model_validate_json(line)

@@ -32,6 +32,7 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 from unittest import mock
 
+from rapid.base.runtime import standby
 from rapid.base.runtime.line_process import LineProcess
 from rapid.system.supervisor import Supervisor
 from tests.support.paths import ROOT
@@ -180,6 +181,7 @@ def start_roles_with(start_process: type) -> Iterator[None]:
     with (
         mock.patch.object(Supervisor, "start_process", start_process),
         mock.patch.object(LineProcess, "start_process", staticmethod(start_child)),
+        mock.patch.object(standby, "is_enabled", new=False),
     ):
         yield
 
@@ -268,6 +270,7 @@ def _run_standby(connection: socket.socket, parents_end: socket.socket) -> None:
             os.setsid()
     _take_over(command, dict(zip(numbers, descriptors, strict=True)))
     Supervisor.start_process, LineProcess.start_process = staticmethod(_start_role), staticmethod(_start_child)
+    standby.is_enabled = False
     multiprocessing.current_process().daemon = False  # Otherwise it may have no standbys of its own.
     for _ in range(command.n_standbys):
         _standbys.append(_fork_standby(multiprocessing.get_context("fork")))

@@ -5,7 +5,7 @@ import importlib
 import os
 
 from rapid.base.runtime import plugins
-from rapid.base.runtime.line_process import SINGLE_THREAD_ENV
+from rapid.base.runtime.process_start import SINGLE_THREAD_ENV
 
 MODULES = (
     "tests.support.fork_server", "rapid.cli", "rapid.system.run", "rapid.system.logs", "rapid.head.role",

@@ -12,6 +12,8 @@ ROOT = Path(__file__).parents[2]
 TINY_ARGUMENTS = {
     "affected": "--days 3 --per-day 1 --busy 2",
     "combine": "--frames 5 --rows 32",
+    "first_verdict": "judge up --runs 1",
+    "ordinary": "small --frames 2",
     "season": "--exposures 40 --detectors 1",
     "start": "--names 400",
     "trends": "--metrics 1 --days 12 --only sqlite",

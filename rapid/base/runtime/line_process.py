@@ -16,14 +16,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 
 from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
-from rapid.base.runtime.process_start import end_startup
+from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.base.runtime.reply_timeout import reply_timeout
+from rapid.base.runtime.standby import Command, Standby, take_standby
 from rapid.errors import RapidError, Retry
-
-SINGLE_THREAD_ENV = dict.fromkeys(
-    ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "NUMBA_NUM_THREADS"), "1"
-)
-"""Environment that limits numerical libraries to one thread, because many processes share the cores."""
 
 SECRET_VARIABLES = ("RAPID_TOKEN", "RAPID_VALKEY_PASSWORD", "RAPID_INGEST_SECRET", "RAPID_PUBLISH_CONSDB_TOKEN")
 """Variables that are withheld from children, with their ``_FILE`` forms, because children run third-party science code."""
@@ -46,8 +42,49 @@ class ChildProcessFailedError(RapidError):
     retry = Retry.LATER
 
 
+def has_secrets(environment: Mapping[str, str]) -> bool:
+    """Return whether an environment has secrets that children must not get. A forked child would have them in memory."""
+    return any(name.upper().startswith(SECRET_VARIABLES) for name in environment)
+
+
+class _ForkedChild:
+    """A standby with the part of the interface of `asyncio.subprocess.Process` that `LineProcess` uses."""
+
+    def __init__(self, standby: Standby, stdin: asyncio.WriteTransport) -> None:
+        self._standby = standby
+        self.pid, self.kill = standby.pid, standby.kill
+        self.stdin = self._transport = stdin
+
+    @classmethod
+    async def start(cls, standby: Standby, command: Command, reply_pipe: int) -> "_ForkedChild":
+        read_end, write_end = os.pipe()
+        with os.fdopen(read_end), contextlib.ExitStack() as on_failure:
+            pipe = on_failure.enter_context(os.fdopen(write_end, "wb"))
+            standby.start(command, {0: read_end, 2: 2, reply_pipe: reply_pipe})
+            stdin, _ = await asyncio.get_running_loop().connect_write_pipe(asyncio.Protocol, pipe)
+            on_failure.pop_all()
+        return cls(standby, stdin)
+
+    @property
+    def returncode(self) -> int | None:
+        return self._standby.poll()
+
+    async def wait(self) -> int:
+        loop, has_ended = asyncio.get_running_loop(), asyncio.Event()
+        descriptor = self._standby.open_end_descriptor()
+        loop.add_reader(descriptor, has_ended.set)
+        try:
+            await has_ended.wait()
+        finally:
+            loop.remove_reader(descriptor)
+            os.close(descriptor)
+        return self._standby.wait()
+
+
 class LineProcess:
     """A child process that is started by the first request and handles one request at a time.
+
+    It is a standby (`rapid.base.runtime.standby`) if there is one, and otherwise a new interpreter.
 
     Parameters
     ----------
@@ -76,7 +113,7 @@ class LineProcess:
         self._has_low_priority = has_low_priority
         self._module = module
         self._default_env = default_env or {}
-        self._process: asyncio.subprocess.Process | None = None
+        self._process: asyncio.subprocess.Process | _ForkedChild | None = None
         self._replies: asyncio.StreamReader
         self._reply_pipe: asyncio.ReadTransport | None = None
 
@@ -131,7 +168,7 @@ class LineProcess:
         process, self._process = self._process, None
         if process is not None:
             await process.wait()
-            process._transport.close()  # type: ignore[attr-defined]  # otherwise its pipe stays open if the loop ends now
+            process._transport.close()  # type: ignore[union-attr]  # otherwise its pipe stays open if the loop ends now
 
     def _kill(self) -> None:
         if self._process is not None and self._process.returncode is None:
@@ -141,7 +178,7 @@ class LineProcess:
         if reply_pipe is not None:
             reply_pipe.close()
 
-    async def _start(self) -> asyncio.subprocess.Process:
+    async def _start(self) -> asyncio.subprocess.Process | _ForkedChild:
         await self.end()
         inherited_env = {
             name: value for name, value in os.environ.items() if not name.upper().startswith(SECRET_VARIABLES)
@@ -152,12 +189,17 @@ class LineProcess:
             self._reply_pipe, _ = await asyncio.get_running_loop().connect_read_pipe(
                 lambda: asyncio.StreamReaderProtocol(self._replies), os.fdopen(read_end, "rb")
             )
-            self._process = await self.start_process(
-                *(sys.executable, "-m", self._module, str(write_end)),
-                stdin=asyncio.subprocess.PIPE,
-                pass_fds=(write_end,),
-                env={**self._default_env, **inherited_env, **SINGLE_THREAD_ENV},
-            )
+            env = {**self._default_env, **inherited_env, **SINGLE_THREAD_ENV}
+            if (standby := take_standby()) is not None:
+                command = Command(self._module, [str(write_end)], env)
+                self._process = await _ForkedChild.start(standby, command, write_end)
+            else:
+                self._process = await self.start_process(
+                    *(sys.executable, "-m", self._module, str(write_end)),
+                    stdin=asyncio.subprocess.PIPE,
+                    pass_fds=(write_end,),
+                    env=env,
+                )
         finally:
             os.close(write_end)
         return self._process

@@ -210,6 +210,15 @@ def camera_name(name_or_path: str) -> str:
     return str(_read_yaml(path).get("name", path.stem))
 
 
+def list_camera_names(name: str) -> tuple[str, ...]:
+    """Return a camera's name and aliases. A packaged camera is not built for this, which takes long for a large one."""
+    path = _resolve_path(name, os.environ.get("RAPID_CAMERA_PATH", ""))
+    if path.parent == PACKAGED and "aliases" in (document := _read_yaml(path)):
+        return (document["name"], *document["aliases"])
+    camera = load_camera(name)
+    return (camera.name, *camera.aliases)
+
+
 def portable_definition(name_or_path: str) -> str:
     """Return a camera's definition as YAML that needs no other file; empty if this package defines the camera.
 

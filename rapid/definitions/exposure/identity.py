@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.definitions.camera.store import list_cameras, load_camera
+from rapid.definitions.camera.store import list_camera_names, list_cameras, load_camera
 from rapid.definitions.exposure.detector_files import read_detector_key
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, make_exposure_id
@@ -110,7 +110,7 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
             return load_camera(instrument)
         except NotFoundError:
             for candidate in list_cameras():
-                if _normalise(instrument) in _normalised_camera_names(load_camera(candidate)):
+                if _normalise(instrument) in _normalise_names(list_camera_names(candidate)):
                     return load_camera(candidate)
             raise WrongCameraError(
                 f"No description of camera {instrument!r}. `rapid camera new FILE` writes one.", instrument=instrument

@@ -1,8 +1,12 @@
 """Run the jobs of a batch (one pipeline on all detectors of an exposure) in child processes, without the job queue."""
 
 import asyncio
+import importlib
+import os
 from collections.abc import Mapping
 
+from rapid.base.runtime.line_process import has_secrets
+from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
 from rapid.board.dispatch.models import BatchSpec, GatherJob, Job
 from rapid.errors import RapidError
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
@@ -22,6 +26,20 @@ class JobFailedError(RapidError):
         self.code = code  # type: ignore[misc]  # the code of the error in the payload process
 
 
+def fork_payload_processes(n_processes: int) -> None:
+    """Load once what all payload processes need, and fork them for a `JobPool`. Call this before a store is opened."""
+    if not can_fork() or has_secrets(os.environ):
+        return
+    import numpy as np
+
+    from payloads.isr.statistics import clipped_statistics
+
+    for module in ("rapid.worker.child", "payloads.isr.payload", "payloads.quality.payload"):
+        importlib.import_module(module)
+    clipped_statistics(np.zeros(2, np.float32))  # numba imports most of itself at the first call of a kernel
+    fork_standbys(n_processes)
+
+
 class JobPool:
     """Payload processes that run jobs in the order of their submission. A job that crashes or hangs does not affect the others."""
 
@@ -39,6 +57,7 @@ class JobPool:
     async def close(self) -> None:
         """End the processes."""
         await asyncio.gather(*(child.kill() for child in self._children))
+        release_standbys()
 
     async def _run_job(self, batch: BatchSpec, detector: int) -> dict[str, Scalar] | RapidError:
         async with self._slots:

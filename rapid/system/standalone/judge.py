@@ -14,6 +14,7 @@ from itertools import groupby, product
 from pathlib import Path
 
 from payloads.verdict.verdict import Verdict
+from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
@@ -25,7 +26,7 @@ from rapid.errors import RapidError
 from rapid.gather.decide import summarise
 from rapid.gather.guiders import add_guider_metrics
 from rapid.gather.installed import load_plugin_steps
-from rapid.gather.role import SummaryMaker, SummaryStep
+from rapid.gather.summary_maker import SummaryMaker, SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
 from rapid.gather.wavefront import WavefrontStep
@@ -38,9 +39,10 @@ from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.first_compilation import assist_first_compilation
 from rapid.system.run import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
-from rapid.system.standalone.batches import JobOutcomes, JobPool, make_gather_job
+from rapid.system.standalone.batches import JobOutcomes, JobPool, fork_payload_processes, make_gather_job
 from rapid.system.standalone.calib_notes import CalibNotes
 from rapid.system.standalone.exposures import FileExposure, FileProblem
 from rapid.system.standalone.hindsight import HindsightReporter
@@ -130,6 +132,8 @@ async def judge_exposures(
         *load_plugin_steps(),
     )
     n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
+    fork_payload_processes(n_processes)
+    end_startup()
     with contextlib.closing(open_results(child_settings.results_url)) as results:
         products = open_products(child_settings.products_url)
         summary_maker = SummaryMaker(
@@ -139,9 +143,10 @@ async def judge_exposures(
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
         callbacks = replace(callbacks, on_verdict=hindsight.add)
         try:
-            await _CameraProcessor(camera, results, pool, summary_maker, callbacks).run(
-                exposures, builds_calibs=settings.build_calibs
-            )
+            async with assist_first_compilation(callbacks.on_note):
+                await _CameraProcessor(camera, results, pool, summary_maker, callbacks).run(
+                    exposures, builds_calibs=settings.build_calibs
+                )
         finally:
             await pool.close()
             hindsight.finish_night()
