@@ -117,6 +117,21 @@ class RequirementContext(FiniteFrozenModel):
     pixel_arcsec: float = Field(default=0.0, ge=0, description="Side of a pixel on the sky.")
 
 
+class Goal(FiniteFrozenModel):
+    """The value that a telescope aims for. The display shows it, but it changes neither a grade nor an action."""
+
+    require: LimitedQuantity
+    goal: float | None = Field(gt=0, description="In the unit of the limit; None for no goal.")
+    source: str = Field(min_length=1, max_length=500, description="Author or origin of the goal.")
+    cameras: Annotated[tuple[CameraName, ...], ONE_OR_MANY] = ()
+
+    @field_validator("goal")
+    @classmethod
+    def _validate_goal(cls, goal: float | None, info: ValidationInfo) -> float | None:
+        name = info.data.get("require")
+        return goal if goal is None or name is None else name.check_limit(goal)
+
+
 class Thresholds(FiniteFrozenModel):
     """The thresholds above which a cause is reported even though no requirement is missed."""
 
@@ -135,6 +150,7 @@ class Requirements(FiniteFrozenModel):
     dark_sky_e_s: dict[CameraName, dict[BandName, Annotated[float, Field(gt=0)]]] = Field(default_factory=dict)
     """Level of a dark sky by camera and band [electron/s per pixel]."""
     thresholds: Thresholds = Thresholds()
+    goals: tuple[Goal, ...] = ()
 
     def with_site_requirements(self, site_requirements: "Requirements") -> "Requirements":
         """Merge a site's requirements into these. Its dark skies replace those of the same camera and band."""
@@ -143,7 +159,15 @@ class Requirements(FiniteFrozenModel):
             for camera in self.dark_sky_e_s | site_requirements.dark_sky_e_s
         }
         entries = self.requirements + site_requirements.requirements
-        return Requirements(requirements=entries, dark_sky_e_s=skies, thresholds=site_requirements.thresholds)
+        goals = self.goals + site_requirements.goals
+        return Requirements(
+            requirements=entries, dark_sky_e_s=skies, thresholds=site_requirements.thresholds, goals=goals
+        )
+
+    def select_goals(self, camera: str) -> list[Goal]:
+        """Return a camera's goals. The last entry for each quantity counts, so a site's replaces a packaged one."""
+        goals = {entry.require: entry for entry in self.goals if not entry.cameras or camera in entry.cameras}
+        return [entry for entry in goals.values() if entry.goal is not None]
 
     def select_with_limits(
         self, purpose: RequirementContext, *, exposure_limits: Mapping[str, Any] | None = None

@@ -11,7 +11,7 @@ from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.stores import Stores, open_job_queue, whoami
 from rapid.errors import BadRequestError, ConfigurationError, RapidError
 
 if TYPE_CHECKING:
@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 
 MAX_FIRINGS_SHOWN = 10
 """Maximum number of alerts that `rapid alerts try` prints for each rule and night."""
+
+FAILED_TEST_NOTICE_S = 12 * 3600
+"""Time for which the display and `rapid status` show a failed test, unless a later one succeeds: about one night."""
 
 alerts_app = typer.Typer(help="Show, acknowledge and silence alerts; try rules and receivers.", no_args_is_help=True)
 
@@ -288,8 +291,10 @@ def try_on_nights(
 
 
 @alerts_app.command("test")
-def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
+def send_test(rules: RulesFile = None, camera: CameraName = None, data: DataFolderOption = None) -> None:
     """Send a test alert with a picture to each receiver.
+
+    If a system is running, its display and `rapid status` show a failure until the next test.
 
     Example: rapid alerts test --rules alerts.yaml
     """
@@ -298,17 +303,36 @@ def send_test(rules: RulesFile = None, camera: CameraName = None) -> None:
     from rapid.system.alerts import display_url, read_alerts
     from rapid.system.settings import make_settings
 
-    settings = make_settings(camera=camera, alerts=rules)
+    settings = make_settings(camera=camera, alerts=rules, data=data)
     receivers = read_alerts(settings).receivers
     if not receivers:
         raise ConfigurationError(
             "alerts", "there is no receiver: add `receivers:` to a file, and pass that file with --rules"
         )
-    has_failed = False
-    for receiver in receivers:
+    failures = {}
+    for number, receiver in enumerate(receivers, 1):
         is_sent, lines = try_receiver(
             receiver, camera=camera_name(settings.camera), display_url=display_url(settings), by=whoami()
         )
-        has_failed |= not is_sent
+        if not is_sent:
+            reason = f"the test at {datetime.now(UTC):%H:%M} UTC was {one_line('; '.join(lines))}"
+            failures[f"alert receiver {number} ({receiver.kind})"] = reason  # its address may be a secret
         print(*(one_line(f"{receiver.name}: {line}") for line in lines), sep="\n")
-    raise typer.Exit(1 if has_failed else 0)
+    _report_test(settings, failures)
+    raise typer.Exit(1 if failures else 0)
+
+
+def _report_test(settings: "RoleSettings", failures: dict[str, str]) -> None:
+    """Tell the running system, if there is one, which receivers have failed a test. This replaces the last report."""
+    from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
+
+    if "redis_url" not in settings.model_fields_set:
+        return
+    try:
+        with open_job_queue(settings.camera, settings.redis_url, settings.data) as job_queue:
+            job_queue.execute(report_unavailable_stores, "rapid alerts test", failures, ttl_s=FAILED_TEST_NOTICE_S)
+    except RapidError as error:
+        print(f"The display does not know the result of this test: {one_line(error.message)}")
+        return
+    if failures:
+        print("The display and `rapid status` show this failure until a test succeeds, for at most 12 hours.")

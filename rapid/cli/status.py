@@ -14,6 +14,7 @@ from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOpti
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
 from rapid.cli.status_labels import label_detector_state, label_exposure
+from rapid.cli.status_last_hour import RecentResults, read_recent_results
 from rapid.cli.stores import Stores, open_job_queue
 
 if TYPE_CHECKING:
@@ -87,7 +88,7 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     }
 
 
-def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None) -> list[str]:
+def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None, recent: RecentResults) -> list[str]:
     if not newest_exposure:
         return ["No exposure has arrived yet."]
     counts = ", ".join(
@@ -101,7 +102,9 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None)
     if newest_exposure["is_archival"]:
         lines.append("  It is from an archive, so it raises no alarm.")
     if (verdict := newest_exposure["verdict"]) is not None:
-        lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {verdict['text']}")
+        fwhm = recent.fwhms.get(verdict["exposure_id"])
+        text = f"{verdict['text']} FWHM {fwhm}." if fwhm and fwhm not in verdict["text"] else verdict["text"]
+        lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {text}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():
@@ -109,7 +112,7 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None)
     lines += [f"  excluded {' '.join(detector_names)}: {reason}" for reason, detector_names in names_by_reason.items()]
     for detector, amps in newest_exposure["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {reason}" for amp, reason in amps.items()]
-    return lines
+    return [*lines, f"Last hour, {recent.last_hour}"] if recent.last_hour else lines
 
 
 def _format_problems_and_alerts(problems: list[str], alerts: list[str] | None) -> list[str]:
@@ -212,6 +215,7 @@ def status(
         with Stores(camera, redis_url=redis, data=data) as stores:
             print_list(describe_progress(file_or_exposure, stores), str, as_json=as_json, if_empty="")
         return
+    from rapid.definitions.exposure.times import exposure_id_to_day_obs
     from rapid.system.settings import make_settings
 
     with open_job_queue(camera, redis, data) as job_queue:
@@ -226,6 +230,15 @@ def status(
         def read_disks(_interval_number: float) -> "list[DiskForecast]":
             return read_disk_forecasts(make_settings(camera=camera, redis_url=redis, data=data))
 
+        @lru_cache(maxsize=1)
+        def read_recent(exposure_id: int, _verdict_text: str) -> RecentResults:
+            results_url = make_settings(camera=camera, redis_url=redis, data=data).results
+            return read_recent_results(results_url, job_queue.instrument, exposure_id_to_day_obs(exposure_id))
+
+        def get_recent(newest_exposure: dict[str, Any]) -> RecentResults:
+            verdict = newest_exposure.get("verdict")
+            return read_recent(verdict["exposure_id"], verdict["text"]) if verdict else RecentResults()
+
         def render() -> str:
             disks = read_disks(time.monotonic() // DISK_REFRESH_S)
             problems = [
@@ -233,8 +246,11 @@ def status(
                 *(describe_disk(disk) for disk in disks if is_nearly_full(disk)),
             ]
             alerts = read_alerts(time.monotonic() // REFRESH_S)  # events can arrive many times per second
+            newest_exposure = _read_newest_exposure(job_queue)
+            if alerts and (verdict := newest_exposure.get("verdict")):
+                alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
             sections = [
-                _format_newest_exposure(_read_newest_exposure(job_queue), camera),
+                _format_newest_exposure(newest_exposure, camera, get_recent(newest_exposure)),
                 _format_problems_and_alerts(problems, alerts),
             ]
             sections += [[describe_disk(disk) for disk in disks if not is_nearly_full(disk)]]
@@ -243,7 +259,12 @@ def status(
 
         if not watch:
             if as_json:
-                details = {"newest": _read_newest_exposure(job_queue), "obstacles": _find_causes_of_delay(job_queue)}
+                newest_exposure = _read_newest_exposure(job_queue)
+                details = {
+                    "newest": newest_exposure,
+                    "last_hour": get_recent(newest_exposure).last_hour,
+                    "obstacles": _find_causes_of_delay(job_queue),
+                }
                 print_json({**dict(job_queue.status()), **details, "disks": [asdict(disk) for disk in read_disks(0.0)]})
             else:
                 print(render())

@@ -331,6 +331,7 @@ class MetricView(NoExtraFieldsModel):
     scale: str = Field(description="sequential, or diverging around `nominal`.")
     nominal: float | None = None
     range: tuple[float, float] | None = Field(default=None, description="Values of the first and the last colour.")
+    better: str = Field(default="", description="smaller or larger, if the metric measures the quality of an image.")
     description: str = ""
 
 
@@ -353,6 +354,13 @@ class DashboardTileView(NoExtraFieldsModel):
     since: str = Field(default="", description="Date from which the tolerance applies.")
 
 
+class GoalView(NoExtraFieldsModel):
+    """The value that the telescope aims for. It has no effect on verdicts."""
+
+    value: float = Field(description="In the unit of the requirement's limit.")
+    source: str
+
+
 class CameraView(NoExtraFieldsModel):
     """Data that pages need to draw a camera and label its metrics."""
 
@@ -367,6 +375,7 @@ class CameraView(NoExtraFieldsModel):
     tiles: dict[str, list[DashboardTileView]] = Field(
         description="Dashboard tiles for on-sky and for calibration exposures."
     )
+    goals: dict[str, GoalView] = Field(default_factory=dict, description="The telescope's goals, by requirement.")
     cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")
     image_viewer: str = Field(
         default="", description="URL template for an exposure in the site's image viewer; see the settings."

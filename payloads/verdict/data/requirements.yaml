@@ -80,6 +80,17 @@ requirements:
   - {require: effective_time, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Not taken for its depth., source: default limit}
   - {require: sky, limit: null, image_types: [focus, cwfs, stuttered, spot, engtest], reason: Bright stars are enough., source: default limit}
 
+# What a telescope aims for. The display shows a goal beside the limit; missing it changes neither a grade nor an action.
+goals:
+  - require: image_quality
+    goal: 0.69
+    cameras: [LSSTCam]
+    source: LSST Science Requirements Document (LPM-17), design specification S1 for the median in r and i, in a seeing of 0.6 arcsec
+  - require: ellipticity
+    goal: 0.04
+    cameras: [LSSTCam]
+    source: LSST Science Requirements Document (LPM-17), design specification SE1 for the median over the field
+
 # A dark sky at the zenith [electron/s per pixel], by camera and band.
 dark_sky_e_s:
   # fiducialSkyBackground of obs_lsst (config/lsstCam, 2024-10-21). The darkest real visits of February to July 2026 have

@@ -28,15 +28,22 @@ class UnavailableStore:
         return f"{self.reason} (seen by {self.processes[0]}{more_suffix})"
 
 
-def report_unavailable_stores(prefix: str, process: str, reasons: Mapping[str, str]) -> RedisOperation[None]:
-    """Replace a process's report with ``reasons``, which are keyed by store name. An empty mapping withdraws it."""
+def report_unavailable_stores(
+    prefix: str, process: str, reasons: Mapping[str, str], *, ttl_s: int = REPORT_TTL_S
+) -> RedisOperation[None]:
+    """Replace a process's report with ``reasons``, which are keyed by store name. An empty mapping withdraws it.
+
+    A command that cannot repeat its report gives a longer ``ttl_s``.
+    """
     key = f"{prefix}silent_stores"
     if not reasons:
         yield Command(("HDEL", key, process))
         return
     now_s, _ = yield Command(("TIME",))
-    yield Command(("HSET", key, process, to_json({"at_s": int(now_s), "reasons": reasons})))
-    yield Command(("EXPIRE", key, REPORT_TTL_S))
+    yield Command(("HSET", key, process, to_json({"at_s": int(now_s), "reasons": reasons, "ttl_s": ttl_s})))
+    # The key lives as long as its longest report. GT alone would not give a new key an expiry.
+    yield Command(("EXPIRE", key, ttl_s, "NX"))
+    yield Command(("EXPIRE", key, ttl_s, "GT"))
 
 
 def read_unavailable_stores(prefix: str) -> RedisOperation[list[UnavailableStore]]:
@@ -49,7 +56,7 @@ def read_unavailable_stores(prefix: str) -> RedisOperation[list[UnavailableStore
     by_store: dict[str, dict[str, str]] = {}
     for process, text in reports:
         report = json.loads(text)
-        if abs(int(now_s) - report["at_s"]) <= REPORT_TTL_S:
+        if abs(int(now_s) - report["at_s"]) <= report.get("ttl_s", REPORT_TTL_S):
             for name, reason in report["reasons"].items():
                 by_store.setdefault(name, {})[process.decode()] = reason
     return [UnavailableStore(name, tuple(reasons), next(iter(reasons.values()))) for name, reasons in by_store.items()]

@@ -10,6 +10,7 @@ from pydantic import BeforeValidator
 from starlette.exceptions import HTTPException
 from starlette.responses import StreamingResponse
 
+from payloads.last_hour import LastHour, describe_last_hour
 from payloads.night.rollup import NightRollup
 from rapid.base.http.error_responses import document_error_response
 from rapid.base.http.fair_queue import is_anonymous_request
@@ -20,6 +21,7 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent, heartbeat
 from rapid.display.live.processing_timeline import Timeline
 from rapid.display.live.reader import EventReader
+from rapid.display.live.summaries import read_night_summaries
 from rapid.display.models import (
     CameraView,
     DetectorView,
@@ -35,6 +37,8 @@ from rapid.display.models import (
     VerdictView,
 )
 from rapid.display.settings import DisplaySettings
+from rapid.stores.nightlog.models import collect_overrides
+from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import ExposureSummary
 
@@ -131,6 +135,18 @@ def api_routes(
     async def rollup(day_obs: DayObs) -> NightRollup:
         """Return counts by type and filter, missing results with reasons, and the distribution of the main metrics."""
         return await archive.rollup(day_obs)
+
+    @router.get("/api/nights/{day_obs}/last-hour", tags=["exposures"], summary="What changed in the last hour")
+    async def last_hour(day_obs: DayObs) -> LastHour | None:
+        """Describe the hour up to a night's newest exposure of the sky; null if it has fewer than two of them."""
+        summaries = await read_night_summaries(reader, day_obs)
+
+        def describe() -> LastHour | None:
+            overrides = collect_overrides(nightlog.entries(archive.camera.name, day_obs=day_obs))
+            night = Night.of(summaries, observer_overrides=overrides)
+            return describe_last_hour(night, has_pixel_scale=archive.camera.has_pixel_scale)
+
+        return await reader.query_results(describe)
 
     @router.get("/api/nights/{day_obs}/movie", tags=["exposures"], summary="URL of a night's movie")
     async def movie(day_obs: DayObs) -> MovieView | None:

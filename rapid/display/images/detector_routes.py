@@ -5,16 +5,18 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 from fastapi import APIRouter, Response
+from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads.focal_plane.binned_images import read_binned
 from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.stretch import choose_stretch
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DetectorId, ExposureId
-from rapid.display.images.image_cache import CachedImage
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
 from rapid.display.images.routes import PipelineName
@@ -70,12 +72,12 @@ def read_headers(uri: str) -> RawHeaders:
     return RawHeaders(file_name=file_name, hdus=hdus)
 
 
-def draw_preview(image: CachedImage, detector: Detector, *, is_sky: bool) -> bytes:
+def draw_preview(pixels: NDArray[np.float32], detector: Detector, *, is_sky: bool) -> bytes:
     """Return a detector's image as a JPEG, oriented like the mosaic."""
-    height, width = image.pixels.shape
+    height, width = pixels.shape
     factor = min(PREVIEW_SIDE_PX / max(height, width), 1.0)
     size = (max(round(width * factor), 1), max(round(height * factor), 1))
-    downsampled = np.asarray(cv2.resize(np.asarray(image.pixels), size, interpolation=cv2.INTER_AREA), np.float32)
+    downsampled = np.asarray(cv2.resize(pixels, size, interpolation=cv2.INTER_AREA), np.float32)
     downsampled = np.ascontiguousarray(orient_for_display(downsampled, detector))
     return to_jpeg(choose_stretch([downsampled], is_sky_image=is_sky).levels(downsampled))
 
@@ -109,12 +111,39 @@ def detector_routes(image_service: ImageService) -> APIRouter:
         async def make_jpeg() -> bytes:
             image = await image_service.image(detector_input, ProcessingStage.POST_ISR)
             return await asyncio.to_thread(
-                lambda: draw_preview(image, image_service.get_detector_definition(detector_input), is_sky=is_sky)
+                lambda: draw_preview(
+                    np.asarray(image.pixels), image_service.get_detector_definition(detector_input), is_sky=is_sky
+                )
             )
 
         return Response(
             await preview_cache.get((exposure_id, detector), make_jpeg, version=detector_input.version),
             media_type="image/jpeg",
         )
+
+    @router.get(
+        "/master.jpg",
+        summary="The binned image of a master calib",
+        response_class=Response,
+        responses={200: {"content": {"image/jpeg": {}}}},
+    )
+    async def master(exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None) -> Response:
+        """Return the master that was built with this exposure as its newest input. ``pipeline`` selects the build."""
+        results = (await image_service.archive.detector(exposure_id, detector)).results
+        keys = [
+            result.products["binned"]
+            for result in results
+            if is_calib_build_pipeline(result.pipeline)
+            and pipeline in {None, result.pipeline}
+            and "binned" in result.products
+        ]
+        if not keys:
+            raise NotFoundError("image of the master calib of exposure", exposure_id)
+
+        def draw() -> bytes:
+            pixels = read_binned(image_service.products.get(keys[0]))
+            return draw_preview(pixels, image_service.camera.by_id[detector], is_sky=False)
+
+        return Response(await asyncio.to_thread(draw), media_type="image/jpeg")
 
     return router

@@ -61,7 +61,7 @@ class ImageService:
         self.image_cache = image_cache
         self.pyramids = Pyramids(products, self.camera)
         self._reader = reader
-        self._products = products
+        self.products = products
         self._tiles: OrderedDict[tuple[ImageTask, int, int, int], bytes] = OrderedDict()
         self._n_tile_bytes = 0
         self._flux_scales: LruCache[tuple[int, str], FluxScale] = LruCache(MAX_CACHED_FLUX_SCALES)
@@ -182,7 +182,7 @@ class ImageService:
     def stars(self, detector_input: DetectorInput) -> Mapping[str, Any]:
         """Return the columns of a detector's star table; empty if it is missing or damaged. This call blocks."""
         try:
-            table = json.loads(self._products.get(detector_input.products["stars"]))
+            table = json.loads(self.products.get(detector_input.products["stars"]))
             return correct_positions(table, self.camera, self.camera.by_id[detector_input.detector])
         except (KeyError, NotFoundError, ValueError):
             return {}
@@ -221,7 +221,7 @@ class ImageService:
 
     def _read_binned_image(self, detector_input: DetectorInput) -> NDArray[np.float32] | None:
         try:
-            return read_binned(self._products.get(detector_input.products["binned"]))
+            return read_binned(self.products.get(detector_input.products["binned"]))
         except (KeyError, NotFoundError, ValueError):
             return None  # The binned image is missing or damaged, but the raw may still exist.
 

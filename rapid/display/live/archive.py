@@ -10,6 +10,7 @@ from typing import Any
 from payloads.night.rollup import NightRollup
 from payloads.night.totals import format_cause
 from payloads.verdict.models import CauseKind
+from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Judgement
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey
@@ -36,6 +37,7 @@ from rapid.display.models import (
     ExposureRow,
     ExposureView,
     FailureView,
+    GoalView,
     MetricView,
     MovieView,
     NightCount,
@@ -45,7 +47,7 @@ from rapid.display.models import (
     VerdictView,
 )
 from rapid.display.settings import DisplaySettings
-from rapid.errors import NotFoundError, StoreError
+from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore
@@ -447,10 +449,19 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         units=get_unit_suffixes(),
         columns=get_default_columns(),
         tiles=make_dashboard_tiles(settings.tolerances),
+        goals=_read_goals(camera, settings),
         cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
         image_viewer=settings.image_viewer,
     )
     return view if camera.has_pixel_scale else _relabel_in_pixels(view)
+
+
+def _read_goals(camera: Camera, settings: DisplaySettings) -> dict[str, GoalView]:
+    try:
+        goals = load_requirements(settings.requirements).select_goals(camera.name)
+    except ConfigurationError:  # The roles that judge report an invalid file, and the pages must still open.
+        return {}
+    return {entry.require.value: GoalView(value=entry.goal, source=entry.source) for entry in goals if entry.goal}
 
 
 def _relabel_in_pixels(view: CameraView) -> CameraView:

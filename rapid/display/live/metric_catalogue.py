@@ -44,6 +44,7 @@ def _make_metric_view(key: str, metric: MetricDescription, title: str) -> Metric
         scale="sequential" if metric.around is None else "diverging",
         nominal=metric.around,
         range=metric.range,
+        better=metric.report.better if metric.report is not None and metric.around is None else "",
     )
 
 
