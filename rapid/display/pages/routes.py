@@ -4,6 +4,7 @@ import asyncio
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime
+from functools import lru_cache
 from pathlib import Path as FilePath
 from typing import Annotated, Any
 from urllib.parse import urlencode
@@ -17,7 +18,7 @@ from payloads.analyses import analysis_names
 from rapid.board.dispatch.models import WorkerMode
 from rapid.board.requests.models import Combine, RequestPriority
 from rapid.definitions.calib_kinds import CALIB_KINDS
-from rapid.definitions.camera.store import load_guesses
+from rapid.definitions.camera.store import load_camera, load_guesses
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import leap_seconds
@@ -82,7 +83,10 @@ def read_day(text: str) -> int:
 def format_tile_value(tile: DashboardTileView, metrics: dict[str, Scalar]) -> str:
     """Return a tile's number as text; an em dash without a measurement."""
     number = next((value for key in tile.keys if isinstance(value := metrics.get(key), int | float)), None)
-    return MISSING_VALUE_TEXT if number is None else f"{number:.{tile.decimals}f}".replace("-", "−")
+    if number is None:
+        return MISSING_VALUE_TEXT
+    text = f"{100 * number:.0f}" if tile.id == "transparency" else f"{number:.{tile.decimals}f}"
+    return text.replace("-", "−")
 
 
 def choose_tile_set(view: ExposureView | None) -> str:
@@ -104,6 +108,16 @@ def wants_page(request: Request) -> bool:
     return "text/html" in request.headers.get("accept", "") and not path.startswith(("/api/", "/products/", "/static/"))
 
 
+@lru_cache(maxsize=16)
+def _has_one_ccd(camera: str) -> bool:
+    return len(load_camera(camera).detectors) == 1
+
+
+def is_small_site(settings: DisplaySettings) -> bool:
+    """Return whether the display serves a single CCD from one computer, so that few of its pages are needed."""
+    return settings.results_url.startswith("sqlite") and not settings.has_other_cameras and _has_one_ccd(settings.camera)
+
+
 def render_page(template: str, settings: DisplaySettings, *, status: int = 200, **data: Any) -> HTMLResponse:
     """Render a template as a page that caches must not keep."""
     text = _JINJA_ENVIRONMENT.get_template(template).render(
@@ -112,6 +126,7 @@ def render_page(template: str, settings: DisplaySettings, *, status: int = 200, 
         now_address=settings.now_page_path,
         address=get_page_parameters(),
         has_other_cameras=settings.has_other_cameras,
+        is_small_site=is_small_site(settings),
         **data,
     )
     return HTMLResponse(text, status_code=status, headers={"Cache-Control": "no-store"})

@@ -50,6 +50,8 @@ def test_an_alert_appears_on_every_page_and_is_acknowledged_by_name(open_page, s
     bar = page.locator("#alerts")
     expect(bar).to_be_hidden()
     raise_alerts(stage, BAD)
+    expect(bar).to_contain_text("SeriousPoor exposuresraised")  # The banner tells the rest.
+    page.goto(f"{url}/cluster")
     expect(bar).to_contain_text("Serious3 exposures in a row are not good. <b>raised")
     page.get_by_role("button", name="Acknowledge").click()
     sign_in(page)
@@ -60,7 +62,7 @@ def test_an_alert_appears_on_every_page_and_is_acknowledged_by_name(open_page, s
     assert Axe().run(page).response["violations"] == []
     raise_alerts(stage)
     expect(page.locator("#alerts")).to_be_hidden()
-    for path in (f"exposure/{BAD.exposure_id}", f"log/{DAY_OBS}", f"night/{DAY_OBS}/alerts", f"night/{DAY_OBS}/report"):
+    for path in (f"exposure/{BAD.exposure_id}", f"night/{DAY_OBS}/alerts", f"night/{DAY_OBS}/report"):
         page.goto(f"{url}/{path}")
         expect(page.locator("main")).to_contain_text(BAD.text)
     assert page.goto(f"{url}/alerts/99").status == 404
@@ -88,7 +90,8 @@ def test_a_new_alert_is_spoken_and_notified_once(open_page, stage: Stage, serve)
         calls += f"{stage.camera.name}: {severity}|3: Bad: 1.06 arcseconds.|"
         expect(page.locator("body")).to_have_attribute("data-calls", calls)
         raise_alerts(stage, BAD.model_copy(update={"severity": severity, "text": "Other words."}))
-        expect(page.locator("#alerts")).to_contain_text("Other words.")
+        expect(page.locator("#list")).to_contain_text("Other words.")
+        expect(page.locator("#alerts")).not_to_contain_text("Other words.")
     assert Axe().run(page).response["violations"] == []
     raise_alerts(stage)
     expect(page.locator("#alerts")).to_be_hidden()

@@ -46,7 +46,7 @@ def test_a_night_fills_live_newest_first_with_file_names_and_missing_start_times
     assert sequence_numbers(page) == [3, 2, 1]
     expect(page.locator("#timeline")).to_have_attribute("aria-label", "Timeline of 3 exposures in their order")
     newest = page.locator("#table tbody tr[data-id]").first
-    expect(newest.locator("td").nth(1)).to_have_text("<b>3.fits")
+    expect(newest.locator("td.file-name").last).to_have_text("<b>3.fits")
     expect(newest).to_contain_text("no start time")
     exposure_page = httpx.get(f"{url}/exposure/{DAY_OBS}00003", timeout=TIMEOUT_S).text
     assert "<bdi>&lt;b&gt;3.fits</bdi>" in exposure_page
@@ -110,7 +110,8 @@ def test_a_column_is_sorted_in_both_directions_by_its_header(open_page, stage, s
 
 def test_a_number_at_the_edge_of_the_table_is_whole_or_hidden(open_page, stage, serve):
     stage.put_night(1)
-    page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}", width=700)
+    columns = "seq_num,verdict,begin,reason,image_type,object_name,exposure_time_s,program,pipeline"
+    page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}?columns={columns}", width=700)
     number = page.locator("tr[data-id] td.num", has_text="30.0")
     expect(number).to_have_count(1)
     scroll = """(box, px) => {

@@ -63,7 +63,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
         page = open_page(f"{url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
         expect(page.locator("#copy-offset")).to_be_in_viewport(ratio=1)
         expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
-        expect(page.locator("#mosaic")).to_be_in_viewport(ratio=1)
+        expect(page.locator("#last-hour" if is_phone else "#mosaic")).to_be_in_viewport(ratio=1)
         expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
         expect(page.locator("#nav-system summary")).to_be_in_viewport(ratio=1)
         page.wait_for_function(
@@ -82,7 +82,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
         expect(page.locator("#mosaic")).to_be_in_viewport(ratio=1)
         assert page.locator("#mosaic").bounding_box()["height"] > 0.55 * height
         page.goto(f"{url}/night/{DAY_OBS}")
-        expect(page.locator("td[data-judgement=bad]")).to_have_text(["9.00", "1.60", "0.40"])
+        expect(page.locator("td[data-judgement=bad]")).to_have_text(["9.00", "1.60", "40"])
         expect(page.locator("td[data-judgement=bad]").last).to_be_in_viewport(ratio=1)
 
 

@@ -303,7 +303,7 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
         write_summary(stage, seq_num, metrics={"psf_fwhm_arcsec_median": 0.8}, verdict=verdict)
     url = serve(stage.settings)
     page = open_page(url)
-    expect(page.locator("[data-tile=transparency] .value")).to_contain_text("0.83")
+    expect(page.locator("[data-tile=transparency] .value")).to_have_text("83%")
     page.keyboard.press("n")
     expect(page.locator("td .mark")).to_have_text(["Good (with notes)", "Good"])
     expect(page.locator("#story .chapter")).to_contain_text("cloud, 1 exposure")

@@ -41,6 +41,7 @@ function showAlerts(alerts, night) {
   );
   find("#timeline").replaceChildren(alerts.length ? makeAlertTimeline(alerts) : "");
   find("#list").replaceChildren(firing.length ? makeAlertList(firing) : makeNote("No alert is firing."));
+  find("#resolved").toggleAttribute("data-empty", !resolved.length);
   find("#resolved").replaceChildren(
     resolved.length ? makeAlertList(resolved) : makeNote("No alert has been resolved this night."),
   );
@@ -67,6 +68,7 @@ async function load() {
     night,
   );
   const rows = el("ul", { class: "alert-list" }, silences.map(makeSilenceRow));
+  find("#silences").toggleAttribute("data-empty", !silences.length);
   find("#silences").replaceChildren(silences.length ? rows : makeNote("Nothing is silenced."));
 }
 

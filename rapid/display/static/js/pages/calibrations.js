@@ -2,12 +2,13 @@
 
 import { change, showWho } from "../shared/access.js";
 import { $, below, boot, el, getJSON, setText } from "../shared/dom.js";
-import { clock, DASH, number, seq, taiMs, utcMs } from "../shared/format.js";
+import { clock, DASH, number, taiMs, utcMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { askBuild, askLeaveOut, askRule, order, tellAffected } from "../widgets/masterorders.js";
 import { ask } from "../shared/orders.js";
 import { showTrend, startTrends } from "../widgets/trends.js";
 import { SIGNS, VerdictPlane, wordOf } from "../widgets/verdictplane.js";
+import { showCalibPicture } from "../widgets/calib_picture.js";
 import { testTitle } from "../shared/titles.js";
 
 const data = boot();
@@ -17,7 +18,8 @@ const followsNow = !query.get("day");
 let night = { subjects: [] };
 let chosen = query.get("of"); // "exposure:pipeline"
 let matrix = null;
-let detector = query.has("detector") ? Number(query.get("detector")) : null;
+const onlyCcd = data.camera.detectors.length === 1 ? data.camera.detectors[0].id : null;
+let detector = onlyCcd ?? (query.has("detector") ? Number(query.get("detector")) : null);
 
 const plane = new VerdictPlane($("#plane"), data.camera, { onPick: (id) => pickDetector(id) });
 const keyOf = (subject) => `${subject.exposure_id}:${subject.pipeline}`;
@@ -28,7 +30,7 @@ function remember() {
   const now = new URLSearchParams();
   if (!followsNow) now.set("day", dayObs);
   if (chosen) now.set("of", chosen);
-  if (detector !== null) now.set("detector", detector);
+  if (detector !== onlyCcd) now.set("detector", detector);
   history.replaceState(null, "", `${location.pathname}${now.size ? `?${now}` : ""}`);
 }
 
@@ -44,9 +46,9 @@ function showSubjects() {
     if (other) $(`#${id}`).href = below(`/calibrations?day=${other}`);
   }
   $("#subjects").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Seq", "Kind", "UTC", "CCDs", "Verification", "Problems"].map((text) => el("th", { scope: "col" }, text)))),
+    el("thead", {}, el("tr", {}, ["Exposure", "Kind", "UTC", "CCDs", "Verification", "Problems"].map((text) => el("th", { scope: "col" }, text)))),
     el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },
-      el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.seq_num}`, onclick: () => choose(keyOf(subject)) }, seq(subject.seq_num))),
+      el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.short_name}`, onclick: () => choose(keyOf(subject)) }, subject.short_name)),
       el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(subject.outcome)),
       el("td", { title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${subject.failures.slice(0, 3).join(", ")}${subject.failures.length > 3 ? " …" : ""}` : subject.warnings))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
 }
@@ -60,6 +62,7 @@ async function choose(key) {
 
 async function showMatrix() {
   const subject = night.subjects.find((one) => keyOf(one) === chosen) ?? night.subjects[0];
+  $("main").toggleAttribute("data-no-calibrations", !subject);
   if (!subject) {
     matrix = null;
     plane.show([]);
@@ -70,7 +73,8 @@ async function showMatrix() {
     return;
   }
   chosen = keyOf(subject);
-  setText($("#plane-note"), `${title(subject)} ${seq(subject.seq_num)}: reading…`);
+  if (onlyCcd !== null) showCalibPicture($("#calib-picture"), subject, onlyCcd, `${title(subject)}, ${subject.short_name}`);
+  setText($("#plane-note"), `${title(subject)} ${subject.short_name}: reading…`);
   matrix = await getJSON(`/api/calibrations/matrix/${subject.exposure_id}/${subject.pipeline}`);
   const select = $("#test");
   const before = select.value;
@@ -78,7 +82,7 @@ async function showMatrix() {
   select.value = matrix.tests.includes(before) ? before : "";
   plane.test = select.value;
   plane.show(matrix.detectors);
-  setText($("#plane-note"), `${title(matrix.subject)}, seq ${seq(subject.seq_num)}`);
+  setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}`);
   showLegend();
   if (detector !== null) await pickDetector(detector);
 }
@@ -105,7 +109,7 @@ async function pickDetector(id) {
   box.hidden = false;
   if (!matrix) return;
   const { exposure_id: exposure, pipeline } = matrix.subject;
-  const close = el("button", { type: "button", class: "push", "aria-label": "Close (Esc)", onclick: () => closeDetail() }, "✕");
+  const close = onlyCcd !== null ? "" : el("button", { type: "button", class: "push", "aria-label": "Close (Esc)", onclick: () => closeDetail() }, "✕");
   let found;
   try {
     found = await getJSON(`/api/calibrations/matrix/${exposure}/${pipeline}/${id}`);
@@ -120,7 +124,7 @@ async function pickDetector(id) {
   const cell = (test) => (test ? el("td", { class: "num cell", "data-outcome": test.outcome, title: [wordOf(test.outcome), test.uncertainty && `${significant(test.value)} ± ${significant(test.uncertainty)}`, test.error && `fails outside ${test.error}`, test.warn && `warns outside ${test.warn}`, test.reason, test.note].filter(Boolean).join("; ") },
     `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
   box.replaceChildren(
-    el("header", {}, el("h2", {}, `${found.name} ${title(found.subject)} ${seq(found.subject.seq_num)}`), word(found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
+    el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
     found.tests.length ? el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid tests" },
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Test"), el("th", { scope: "col" }, "Limit"), el("th", { scope: "col", class: "num" }, "CCD"), amps.map((amp) => el("th", { scope: "col", class: "num" }, amp)))),
       el("tbody", {}, names.map((test) => {
@@ -136,6 +140,7 @@ const significant = (value) => {
 };
 
 function closeDetail() {
+  if (onlyCcd !== null) return;
   detector = null;
   plane.picked = null;
   plane.paint();
@@ -154,15 +159,16 @@ function showMasters() {
   if ([...select.options].map((option) => option.value).join() !== ["", ...kinds].join() || !select.options.length) select.replaceChildren(el("option", { value: "" }, "all kinds"), ...kinds.map((kind) => el("option", { value: kind }, kind)));
   const shown = masters.filter((one) => !select.value || one.kind === select.value);
   setText($("#n-masters"), String(shown.length));
-  const counts = (table) => Object.entries(table).map(([name, n]) => `${n} ${name.replace("_", " ")}`).join(", ");
+  const counts = (table) => Object.entries(table).map(([name, n]) => `${onlyCcd === null ? `${n} ` : ""}${name.replace("_", " ")}`).join(", ");
+  select.hidden = kinds.length < 2;
   $("#masters").replaceChildren(
-    el("thead", {}, el("tr", {}, ["Kind", "Filter", "Valid from (UTC)", "Valid until", "Version", "Built", "Exposures", "State of the CCDs", "Verification", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
+    el("thead", {}, el("tr", {}, ["Kind", "Filter", "Valid from (UTC)", "Valid until", "Version", "Built", "Exposures", onlyCcd === null ? "State of the CCDs" : "State", "Verification", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, shown.length ? shown.flatMap((one) => {
       const key = `${one.kind} ${one.physical_filter} ${one.valid_from} ${one.version}`;
       const open = opened.has(key);
       const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "no end"), el("td", {}, String(one.version)),
         el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.states)}, in use`) : counts(one.states)), el("td", {}, counts(one.outcomes)),
-        el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, open ? "Hide CCDs" : "Show CCDs")));
+        el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, `${open ? "Hide" : "Show"} ${onlyCcd === null ? "CCDs" : "actions"}`)));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
     }) : el("tr", {}, el("td", { colspan: 10, class: "dim" }, "No calib has been built yet"))));
 }
@@ -230,6 +236,7 @@ async function loadMasters() {
 async function loadLeftOut() {
   const [exposures, rules] = await Promise.all([getJSON("/api/exposure-exclusions").catch(() => []), getJSON("/api/exclusion-rules").catch(() => [])]);
   const lines = [...listOf(exposures).map((one) => ["exposure", el("a", { href: `/exposure/${one.exposure}` }, `${one.exposure}${one.detector_name ? ` ${one.detector_name}` : ""}`), one]), ...listOf(rules).map((one) => ["rule", el("span", { class: "mono" }, (one.rule ?? one).expression), one.rule ?? one])];
+  $("#left-out").hidden = !lines.length;
   $("#left-out").replaceChildren(
     el("thead", {}, el("tr", {}, ["Type", "Exposure or rule", "Reason", "Author", "Since (UTC)", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, lines.length ? lines.map(([what, which, one]) => el("tr", {}, el("td", {}, what), el("td", {}, which), el("td", { class: "wrap" }, one.reason), el("td", {}, one.author), el("td", {}, one.created_at ? shownTime(one.created_at) : DASH),
@@ -284,7 +291,7 @@ const live = startLive({
     exclusions: () => live.later(),
     calibs: () => live.later(),
   },
-  keys: { z: zoom, Escape: closeDetail },
-  help: [["Z", "zoom to a raft, and back"]],
+  keys: onlyCcd === null ? { z: zoom, Escape: closeDetail } : {},
+  help: onlyCcd === null ? [["Z", "zoom to a raft, and back"]] : [],
 });
 showWho();

@@ -1,7 +1,7 @@
 // The page of all cameras, with the newest picture of each, its verdict and its age.
 
 import { $, el, elsewhere, getJSON } from "../shared/dom.js";
-import { day, markOf, seq, span, utcMs } from "../shared/format.js";
+import { day, markOf, span, utcMs } from "../shared/format.js";
 import { tooOld } from "../widgets/imageage.js";
 import { startLive } from "../shared/live.js";
 
@@ -15,7 +15,7 @@ function card(one) {
   return el("section", { class: "panel camera", "data-mark": mark, "aria-label": one.camera }, name,
     el("strong", { class: "word mark", "data-mark": mark }, word), el("p", {}, reason),
     one.picture_url ? el("img", { src: elsewhere(one.picture_url), alt: `Newest image of ${one.camera}` }) : el("div", { class: "none dim" }, "no image"),
-    el("p", { class: "dim" }, one.exposure_id ? `${day(one.day_obs)} ${seq(one.seq_num)}, ${age}` : ""));
+    el("p", { class: "dim" }, one.exposure_id ? `${day(one.day_obs)} ${one.short_name}, ${age}` : ""));
 }
 
 async function load() {

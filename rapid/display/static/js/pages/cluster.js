@@ -18,6 +18,7 @@ let view = null;
 const state = (name, word) => el("span", { class: "state", "data-state": name }, word ?? name);
 
 function fill(selector, heads, lines, empty) {
+  $(selector).toggleAttribute("data-empty", !lines.length);
   $(selector).replaceChildren(
     el("thead", {}, el("tr", {}, heads.map(([title, kind]) => (title ? el("th", { scope: "col", class: kind ?? "" }, title) : el("td"))))),
     el("tbody", {}, lines.length ? lines.map(({ cells, ...more }) => el("tr", more, cells.map((value, at) => el("td", { class: heads[at][1] ?? "", title: typeof value === "string" ? value : null }, value ?? DASH)))) : el("tr", {}, el("td", { colspan: heads.length, class: "dim" }, empty))));
@@ -120,7 +121,7 @@ function showLetters() {
 function showRest() {
   fill("#queues", [["Pool"], ["Newest exposure", "num"], ["Backlog", "num"], ["Idle workers", "num"]], view.queues.map((queue) => row(queue.pool, String(queue.current), String(queue.backlog), String(queue.free_workers))), "No queue yet");
   const step = { wait: "waiting for a worker", run: "processing one CCD", total: "from arrival to summary" };
-  fill("#latencies", [["Pipeline"], ["Step"], ["Samples", "num"], ["Median [s]", "num"], ["99th percentile [s]", "num"], ["Maximum [s]", "num"], ["Median and 99th percentile"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2), latencyBar(one, view.latencies))), "No job yet");
+  fill("#latencies", [["Pipeline"], ["Step"], ["Samples", "num"], ["Median [s]", "num"], ["99th percentile [s]", "num"], ["Maximum [s]", "num"], ["Median, 99 %"]], view.latencies.map((one) => row(one.name, step[one.step], String(one.n), number(one.p50_s, 2), number(one.p99_s, 2), number(one.max_s, 2), latencyBar(one, view.latencies))), "No job yet");
 }
 
 function showPublish() {
@@ -136,6 +137,7 @@ function showPublish() {
   const troubles = status?.troubles ?? [];
   const lines = [...dead.map(([name, letter]) => el("p", {}, el("span", { class: "state", "data-state": "failed" }, `${name} failed`), ` ${letter.key}: ${letter.error} `, el("span", { class: "dim" }, `${pluralize(letter.failures, "attempt")}, ${clock(utcMs(letter.at))} UTC`))),
     ...troubles.map((text) => el("p", {}, el("span", { class: "state", "data-state": "warn" }, text)))];
+  if (lines.length) $("#publish").removeAttribute("data-empty");
   const text = JSON.stringify([dead, troubles]);
   if ($("#publish-dead").dataset.text === text) return;
   $("#publish-dead").dataset.text = text;
@@ -160,6 +162,7 @@ async function load() {
 async function loadFailures() {
   const { failures } = await getJSON("/api/failures");
   setText($("#n-failures"), String(failures.length));
+  $("#failures").toggleAttribute("data-empty", !failures.length);
   $("#failures").replaceChildren(...(failures.length ? failures.map((failure) => el("details", {},
     el("summary", {}, el("span", { class: "state", "data-state": "failed" }, failure.job_id), ` ${failure.message} `, el("span", { class: "dim" }, failure.code)),
     failure.exposure_id ? el("a", { href: `/exposure/${failure.exposure_id}${failure.detector === null ? "" : `?detector=${failure.detector}`}` }, "Open the exposure") : "",

@@ -7,6 +7,8 @@ import { drawFailures } from "../widgets/failures.js";
 import { FocalPlane } from "../widgets/focalplane.js";
 import { clock, excludedWords, number, stateWord, taiMs } from "../shared/format.js";
 import { mountObserver, showObserver } from "../widgets/observer.js";
+import { isImported, markImported } from "../shared/imported.js";
+import { shownNumber, shownUnit } from "../shared/percent.js";
 import { quantityOf } from "../shared/quantities.js";
 import { drawLegend, MetricMenu } from "../widgets/metrics.js";
 import { Gantt } from "../widgets/gantt.js";
@@ -54,28 +56,32 @@ function showOverview() {
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])
-    .filter(([tile, value]) => !tile.is_optional || value !== undefined)
-    .map(([tile, value]) => count(tile.title, `${number(value, tile.decimals)}`, value === undefined ? "" : tile.unit,
+    .filter(([tile, value]) => !(tile.is_optional || tile.id === "focus" || isImported(row)) || value !== undefined)
+    .map(([tile, value]) => count(tile.title, shownNumber(value, tile), value === undefined ? "" : shownUnit(tile),
       value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : "", stateOf(tile, value ?? null, row.headline)?.state));
   const state = el("div", {}, el("h2", {}, "CCDs"), el("b", { class: "state", "data-state": row.state }, `${row.n_finished}/${row.n_expected + row.not_read_out.length}`),
     el("span", { class: "dim" }, [stateWord(row), row.version ? "" : "no summary yet", excludedWords(row)].filter(Boolean).join(", ")));
-  $("#counts").replaceChildren(state, ...numbers);
+  $("#counts").replaceChildren(...(isImported(row) || (camera.detectors.length === 1 && row.state === "complete" && !excludedWords(row)) ? [] : [state]), ...numbers);
 }
 
-/** The evidence is open unless the exposure is good. A click on the verdict opens and closes it. */
+/** The evidence is open unless the exposure is good. A click on the verdict opens it, with all checks. */
 async function showEvidence() {
   const found = await getJSON(`/api/exposures/${id}/verdict`);
-  $("#evidence").replaceChildren(...evidence(found, { isFolded: true }));
-  if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1);
+  $("#evidence").replaceChildren(...evidence(found, { isFolded: !isEvidenceChosen, goals: camera.goals }));
+  if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1 && !isImported(view.row));
   $("#verdict-actions").replaceChildren(...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
 }
 let isEvidenceChosen = false;
 for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => {
   isEvidenceChosen = true;
-  $("#evidence").hidden = !$("#evidence").hidden;
+  $("#evidence").hidden = false;
+  $("#evidence details")?.setAttribute("open", "");
+  $("#evidence").focus({ preventScroll: true });
+  ($("#evidence details") ?? $("#evidence")).scrollIntoView({ block: "nearest" });
 });
 
 function showPicture() {
+  if (isImported(view.row)) return;
   viewer.show(view.products, view.row);
   psf.show(view.products).catch((error) => setText($("#psf-note"), error.message));
   showPlots($("#plots"), view.products);
@@ -130,7 +136,7 @@ function showTable() {
     el("td", {}, el("span", { class: "state", "data-state": cell.state }, detectorStateTitle(cell.state))),
     shown.map((quantity) => el("td", { class: "num" }, number(cell.metrics[quantity.key], quantity.decimals))),
     el("td", { title: cell.reason }, cell.reason ?? ""))));
-  setText($("#count"), String(cells.length));
+  setText($("#count"), camera.detectors.length > 1 ? String(cells.length) : "");
 }
 
 /** Show the data of a detector below; the page stays where it is if they were asked for in a picture. */
@@ -193,6 +199,7 @@ function excluded() {
 }
 
 function showAll() {
+  markImported(view);
   menu.offer(view.detectors);
   plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
   plane.unread = new Set(view.row.not_read_out);

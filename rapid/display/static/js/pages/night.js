@@ -4,9 +4,12 @@ import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, elsewhere, getJSON, go, setText } from "../shared/dom.js";
 import { drawCalendar } from "../widgets/calendar.js";
 import { ColourScale } from "../shared/colours.js";
-import { ALSO_IN_FILE, chosenAtFirst, columnsOf, inFile } from "../shared/columns.js";
+import { ALSO_IN_FILE, columnsOf, inFile } from "../shared/columns.js";
+import { chooseColumns, describeCommonSetup, PHONE_PX } from "../shared/default_columns.js";
+import { isImported } from "../shared/imported.js";
+import { learnName } from "../shared/exposure_names.js";
 import { matcher } from "../shared/filters.js";
-import { DASH, markOf } from "../shared/format.js";
+import { clock, DASH, markOf, taiMs } from "../shared/format.js";
 import { partsOf, quantityOf } from "../shared/quantities.js";
 import { gently } from "../shared/live.js";
 import { MoviePlayer } from "../widgets/movie.js";
@@ -17,13 +20,15 @@ import { showStory } from "../widgets/story.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { describeMetric } from "../shared/titles.js";
 
-const ROW_PX = 29;
+const IS_PHONE = innerWidth <= PHONE_PX;
+const ROW_PX = IS_PHONE ? 51 : 35; // room for three or two lines of the reason
 const MARGIN = 12;
 const NOT_GOOD = "notes|usable|bad|cannot tell|not processed";
 const data = boot();
 const query = new URLSearchParams(location.search);
 const memory = `rapid.columns.${data.camera.name}`;
-let atFirst = chosenAtFirst(data.camera);
+let atFirst = chooseColumns(data.camera, []);
+$("#table").style.setProperty("--row", `${ROW_PX}px`);
 
 const timeline = new NightTimeline($("#night-timeline"), data.camera, (id) => go(`/exposure/${id}`));
 const LIMITED_BY = { psf_fwhm_arcsec_median: "image_quality", psf_e_median: "ellipticity", transparency_median: "transparency", sky_level_e_median: "sky" };
@@ -76,7 +81,7 @@ function drawHead() {
     !column.isNumber ? null : el("button", { class: "tint", "aria-pressed": String(coloured.has(column.key)), title: "Colour by value", "aria-label": `Colour ${column.title} by value`, onclick: () => tint(column) }, "◧")));
   const inputs = cells.map((column) => {
     const input = el("input", {
-      type: "search", "aria-label": `Filter ${column.title}`, placeholder: column.isNumber ? "range" : "search", value: filters.get(column.key) ?? "",
+      type: "search", "aria-label": `Filter ${column.title}`, placeholder: "filter", value: filters.get(column.key) ?? "",
       title: column.isNumber ? "Filter by a range (0.5..0.9), a bound (>0.8, <=1) or a number. Type - for missing values." : "Filter by text. Use | between alternatives, and ! to negate.",
     });
     input.addEventListener("input", () => {
@@ -192,11 +197,22 @@ function put(body, lines) {
   }
 }
 
+/** A phone has no room for a column of times, so the time stands below the name, unless it is the name. */
+function nameCell(row, name) {
+  const time = IS_PHONE && row.begin ? clock(taiMs(row.begin)) : name;
+  return el("td", { class: "file-name", title: row.file_name }, el("a", { href: `/exposure/${row.exposure_id}` }, el("bdi", { dir: "ltr" }, name)), time === name ? null : el("small", {}, time));
+}
+
 function cellOf(column, row) {
   const value = column.value(row);
   const text = column.text(value, row);
   if (column.key === "reason" && !row.headline.reason) return el("td");
-  if (column.key === "verdict") return el("td", { title: [row.headline.word, row.headline.reason, row.headline.advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, text));
+  if (column.key === "reason") return el("td", { title: text }, el("div", { class: "reason" }, text));
+  if (column.key === "verdict") {
+    const { word, grade, qualifier, reason, advice } = row.headline;
+    return el("td", { class: "grade", title: [word, reason, advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, grade, qualifier ? el("small", {}, ` (${qualifier})`) : null));
+  }
+  if (column.key === "seq_num" || column.key === "name") return nameCell(row, column.key === "name" && IS_PHONE ? row.short_name : text);
   if (column.key === "file_name" && row.is_single_file) return el("td", { class: "file-name", title: text }, el("bdi", { dir: "ltr" }, text));
   if (column.key === "viewer") return el("td", {}, el("a", { href: viewerAddress(row), target: "_blank", rel: "noopener" }, "open ↗"));
   if (column.key === "state") {
@@ -205,7 +221,6 @@ function cellOf(column, row) {
   }
   if (column.key === "observed" && value) return el("td", {}, el("span", { class: "mark", "data-mark": value }, text));
   if (column.key === "flag" && value) return el("td", {}, el("span", { class: "flag", "data-flag": value }, text));
-  if (column.key === "seq_num") return el("td", { class: "num" }, el("a", { href: `/exposure/${row.exposure_id}` }, text));
   const scale = scales.get(column.key);
   const style = scale && typeof value === "number" ? `background:${scale.colour(value)};color:${scale.ink(value)}` : null;
   const dim = text === DASH || (row.is_provisional && column.isMetric);
@@ -238,8 +253,8 @@ function download() {
     if (value === null || value === undefined) return "";
     return typeof value === "string" && /^[=+\-@\t\r]/.test(value) ? `'${value}` : String(value); // no formula from a header
   };
-  const hidden = columns.filter((column) => ALSO_IN_FILE.includes(column.key) && !chosen.includes(column.key));
-  const cells = [...visible().flatMap(inFile), ...hidden];
+  const hidden = columns.filter((column) => [...ALSO_IN_FILE, ...data.camera.columns].includes(column.key) && !chosen.includes(column.key));
+  const cells = [...visible(), ...hidden].flatMap(inFile);
   const lines = [["exposure_id", ...cells.map((column) => column.key)], ...shown.map((row) => [row.exposure_id, ...cells.map((column) => plain(column.value(row)))])];
   const file = new Blob([lines.map((line) => line.map((text) => quote(String(text))).join(",")).join("\n"), "\n"], { type: "text/csv" });
   const link = el("a", { href: URL.createObjectURL(file), download: `${data.camera.name}_${data.day_obs}.csv` });
@@ -267,23 +282,28 @@ const page = () => Math.max(1, Math.floor($("#scroll").clientHeight / ROW_PX) - 
 // ---- data -----------------------------------------------------------------------------------------
 
 function learn(list) {
-  if (atFirst.at(-1) === "file_name" && list.some((row) => row.is_single_file)) {
-    const isDefault = chosen === atFirst;
-    atFirst = chosenAtFirst(data.camera, true);
-    if (isDefault) chosen = atFirst;
-    columns = [];
-  }
   for (const row of list) {
+    learnName(row);
     const computed = row.computed ?? row.headline;
     rows.set(row.exposure_id, { ...row, computed, headline: withOverride(computed, observed[row.exposure_id]), flag: flags[row.exposure_id] ?? null, observed: observed[row.exposure_id] ?? null });
     drawn.delete(row.exposure_id);
   }
+  const all = [...rows.values()];
+  const wanted = chooseColumns(data.camera, all);
+  // The columns stay while somebody types into a filter.
+  if (wanted.join() !== atFirst.join() && !document.activeElement.matches("#table thead input")) {
+    if (chosen === atFirst) chosen = wanted;
+    atFirst = wanted;
+    columns = [];
+  }
+  setText($("#common"), describeCommonSetup(all));
+  $("#imported").hidden = !all.some(isImported);
   const found = columnsOf(rows.values(), (key) => quantityOf(key, data.camera), data.camera);
   const keep = found.map((column) => column.key).join() === columns.map((column) => column.key).join();
   if (!keep) {
     columns = found;
     drawChooser();
-    if (!$("#table thead").contains(document.activeElement)) drawHead();
+    if (!document.activeElement.matches("#table thead input")) drawHead();
   }
   arrange({ keep });
   timeline.show([...rows.values()]);

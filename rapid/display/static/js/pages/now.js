@@ -3,7 +3,7 @@
 import { sparkline, whenOf } from "../widgets/charts.js";
 import { $, below, boot, el, getJSON, go, hideTip, paintable, setText, theme } from "../shared/dom.js";
 import { FocalPlane } from "../widgets/focalplane.js";
-import { DASH, day, excludedWords, firstOf, number, seq, stateWord } from "../shared/format.js";
+import { DASH, day, excludedWords, firstOf, number, stateWord } from "../shared/format.js";
 import { lastTooOld, learnLast } from "../widgets/imageage.js";
 import { mountObserver, showObserver } from "../widgets/observer.js";
 import { quantityOf } from "../shared/quantities.js";
@@ -18,6 +18,9 @@ import { explainVerdict, insteadOf, showBefore, showVerdict } from "../widgets/v
 import { withOverride } from "../shared/override.js";
 import { EvidencePanel } from "../widgets/evidence_panel.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
+import { isImported, markImported } from "../shared/imported.js";
+import { learnName } from "../shared/exposure_names.js";
+import { mountLastHour } from "../widgets/last_hour.js";
 import { isSweep } from "../widgets/timeline_data.js";
 
 const TREND_MS = 30 * 60_000;
@@ -35,7 +38,7 @@ let headline = data.now.headline; // headline of the newest exposure, or of an e
 let problem = data.now.problem;
 let stream = null;
 let observed = {}; // observers' verdicts of the night, by exposure
-let pictured = null; // number of the exposure in the picture
+let pictured = null; // name of the exposure in the picture
 let kind = "mosaic"; // which mosaic is looked at
 
 const scaleBar = new ScaleBar($("#scale"));
@@ -55,6 +58,7 @@ const picture = new Picture($("#mosaic"));
 linkPictureAndPlane(picture, plane);
 const timeline = new NightTimeline($("#night-timeline"), camera, hold);
 const evidence = new EvidencePanel(camera);
+const updateLastHour = mountLastHour($("#last-hour"), () => dayObs);
 const isSingleCcd = camera.detectors.length === 1;
 const tilesOf = (row) => camera.tiles[row && !row.is_sky ? "calibration" : "sky"];
 let tiles = [];
@@ -72,6 +76,8 @@ function addressOf(exposureId) {
 }
 
 function learn(row) {
+  learnName(row);
+  if (row.version > (rows.get(row.exposure_id)?.version ?? 0)) updateLastHour();
   // An exposure read alone does not know its place in the night.
   if (row.day_obs === dayObs) rows.set(row.exposure_id, { ...row, place: Math.max(row.place, rows.get(row.exposure_id)?.place ?? 0) });
 }
@@ -92,13 +98,15 @@ function showHeader() {
   setText($("#day"), day(row?.day_obs ?? dayObs));
   $("#day").href = below(`/night/${row?.day_obs ?? dayObs ?? ""}`);
   $("#nav-night").href = $("#day").href;
-  setText($("#seq"), row ? seq(row.seq_num) : "——");
+  setText($("#seq"), row ? row.short_name : "——");
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
   for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
   if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
   const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, (isSingleCcd || row.is_single_file) && row.file_name, row.is_undated && "no start time"] : [];
   $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "));
   $("#facts").title = $("#facts").textContent;
+  markImported(shown);
+  $("main").toggleAttribute("data-starless", Boolean(row && !row.is_sky));
   $(".crumbs").classList.toggle("no-exposure", !row);
   showHeld(!follows);
 }
@@ -124,8 +132,8 @@ function showTiles() {
   }
   const row = shown?.row;
   boxes.forEach((box, at) => {
-    box.hidden = (tiles[at].is_optional || (isSingleCcd && tiles[at].id === "focus")) && !isMeasured(tiles[at]);
-    showTile(box, tiles[at], row);
+    box.hidden = (tiles[at].is_optional || isImported(row) || (tiles[at].id === "focus" && (isSingleCcd || order.some((one) => one.version)))) && !isMeasured(tiles[at]);
+    showTile(box, tiles[at], row, camera.goals);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
   showPipeline(row);
@@ -151,7 +159,7 @@ function showPipeline(row) {
   const box = $("#pipeline");
   const unread = row?.not_read_out ?? [];
   const wanted = row ? row.n_expected + unread.length : 0;
-  box.hidden = isSingleCcd; // the verdict already says if its only CCD has no result
+  box.hidden = isSingleCcd || isImported(row); // the verdict already says if its only CCD has no result
   setText($(".value span", box), row ? `${row.n_finished}/${wanted}` : DASH);
   const took = row?.took_s > 0 && row.took_s < LONG_S ? `in ${number(row.took_s, 1)} s` : "";
   const state = row ? el("span", { class: "state", "data-state": unread.length && row.state === "complete" ? "partial" : row.state }, stateWord(row)) : "";
@@ -207,8 +215,8 @@ function showMosaic() {
     button.setAttribute("aria-pressed", String(button.dataset.kind === (name ?? "mosaic")));
   });
   const partial = row && name && row.n_summarised < row.n_expected ? `partial, ${row.n_summarised} of ${row.n_expected} CCDs` : "";
-  if (url) pictured = row.seq_num;
-  setText($("#mosaic-note"), isComing ? `still showing ${seq(pictured)}` : partial);
+  if (url) pictured = row.short_name;
+  setText($("#mosaic-note"), isComing ? `still showing ${pictured}` : partial);
   $("#mosaic-open").hidden = !url;
   // Link to the zoomable mosaic.
   if (url) $("#mosaic-open").href = products[`${name}_tiles`] ? below(`/exposure/${row.exposure_id}`) : url;
@@ -344,6 +352,7 @@ function live() {
 async function loadObserved() {
   const log = await getJSON(`/api/log/${dayObs}`);
   observed = log.verdicts;
+  updateLastHour();
   timeline.annotate({ notes: log.entries });
   showJudgement();
   showNight();
@@ -414,14 +423,14 @@ startShell({
 $("#live").addEventListener("click", live);
 mountObserver(() => shown?.row);
 document.addEventListener("imageage", showJudgement);
-for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline));
+for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline, camera.goals));
 $("#fit-colours").addEventListener("click", () => {
   plane.fits = !plane.fits;
   $("#fit-colours").setAttribute("aria-pressed", String(plane.fits));
   plane.rescale();
 });
 document.querySelectorAll("#tiles [data-tile]").forEach((box) => {
-  const explain = (event) => explainTile(tiles.find((one) => one.id === box.dataset.tile), shown?.row, box, event);
+  const explain = (event) => explainTile(tiles.find((one) => one.id === box.dataset.tile), shown?.row, box, event, camera.goals);
   box.addEventListener("click", explain);
   box.addEventListener("keydown", (event) => (event.key === "Enter" || event.key === " ") && explain(event));
   for (const kind of ["pointerleave", "blur"]) box.addEventListener(kind, hideTip);

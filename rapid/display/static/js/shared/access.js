@@ -47,7 +47,7 @@ export function askForToken(complaint = "") {
     const name = el("input", { id: "token-name", autocomplete: "name", maxlength: 64, value: kept(NAME), placeholder: "your name, for the log" });
     const dialog = el("dialog", { "aria-label": "Token", class: "form" },
       el("h1", {}, "Sign in"),
-      el("p", { class: "dim" }, "Changes need this installation's token. It is kept until this tab is closed."),
+      el("p", { class: "dim" }, "Changes need this installation's token. It is kept until this tab is closed. The link that “rapid up” prints also signs you in."),
       el("form", { method: "dialog", onsubmit: () => { dialog.dataset.given = "yes"; } },
         el("label", { for: "token-name" }, "Name"), name,
         el("label", { for: "token" }, "Token"), token,

@@ -1,6 +1,8 @@
-// Perceptually uniform colours, readable without red and green: viridis for magnitudes, blue-white-red around a nominal.
+// The colours of maps. They avoid green, amber and red, which mean grades. The viewer also offers the usual colour maps.
 
 const MAPS = {
+  magnitude: "24396b 3a4c94 5f5fb0 8a76c2 b595d4",
+  signed: "62b4dc 3f7fae 2b3f63 7a62ac c08fd4",
   viridis:
     "440154 470d60 48186a 482374 472d7b 453781 424086 3e4989 3b528b 375b8d 33638d 2f6b8e 2c728e 297a8e 26828e 23898e 21918c " +
     "1f988b 1fa088 22a785 28ae80 32b67a 3fbc73 4ec36b 5ec962 70cf57 84d44b 98d83e addc30 c2df23 d8e219 ece51b fde725",
@@ -29,10 +31,11 @@ const LEAST_SPAN = 0.4; // least range as a fraction of the median, for numbers 
 
 /** The range of the values without a few outliers, and its colours. */
 export class ColourScale {
-  constructor(values, { scale = "sequential", nominal = null, range = null, map = "viridis", fits = false } = {}) {
+  constructor(values, { scale = "sequential", nominal = null, range = null, map = "magnitude", better = "", fits = false } = {}) {
     const sorted = values.filter(Number.isFinite).sort((a, b) => a - b);
     this.values = sorted;
-    this.map = scale === "diverging" ? "diverging" : map;
+    this.map = scale === "diverging" ? "signed" : map;
+    this.better = better; // The lighter colour is the worse one, whichever way a number gets worse.
     if (!sorted.length) {
       [this.low, this.high] = [0, 1];
       return;
@@ -46,7 +49,8 @@ export class ColourScale {
     }
     if (!fits) {
       // Noise must not use the whole palette, so that a uniform field looks uniform.
-      if (range) [low, high] = range;
+      // A usual range that this camera or night lies outside would give every value the last colour.
+      if (range && (scale === "diverging" || (at(0.5) >= range[0] && at(0.5) <= range[1]))) [low, high] = range;
       else if (scale !== "diverging") {
         const [middle, least] = [(low + high) / 2, LEAST_SPAN * Math.abs(at(0.5))];
         if (high - low < least) [low, high] = [middle - least / 2, middle + least / 2];
@@ -63,19 +67,24 @@ export class ColourScale {
     return (value - this.low) / (this.high - this.low);
   }
 
+  /** Red, green and blue at a fraction of the range. */
+  at(fraction) {
+    return rgb(this.map, this.better === "larger" ? 1 - fraction : fraction);
+  }
+
   colour(value) {
-    return `rgb(${rgb(this.map, this.fraction(value)).join(" ")})`;
+    return `rgb(${this.at(this.fraction(value)).join(" ")})`;
   }
 
   /** Black or white, for readable text on the value's colour. */
   ink(value) {
-    const [r, g, b] = rgb(this.map, this.fraction(value));
+    const [r, g, b] = this.at(this.fraction(value));
     return 0.299 * r + 0.587 * g + 0.114 * b > 140 ? "#0b0e12" : "#ffffff";
   }
 
   gradient(context, x0, x1) {
     const gradient = context.createLinearGradient(x0, 0, x1, 0);
-    for (let stop = 0; stop <= 32; stop += 1) gradient.addColorStop(stop / 32, `rgb(${rgb(this.map, stop / 32).join(" ")})`);
+    for (let stop = 0; stop <= 32; stop += 1) gradient.addColorStop(stop / 32, `rgb(${this.at(stop / 32).join(" ")})`);
     return gradient;
   }
 }

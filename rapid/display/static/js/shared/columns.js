@@ -1,6 +1,7 @@
 // The columns of a night's table: first facts of the exposure, then all metrics.
 
 import { clock, DASH, excludedWords, number, seq, stateWord, taiMs } from "./format.js";
+import { isPercent, shownNumber, shownUnit } from "./percent.js";
 
 const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null, description = "" } = {}) => ({
   found, key, title, description, unit, isNumber: decimals !== null, isMetric: false, value, text: text ?? ((found) => (decimals === null ? (found ?? DASH) : number(found, decimals))),
@@ -12,13 +13,14 @@ const wordOf = ({ grade, qualifier }) => (qualifier ? `${grade} (${qualifier})` 
 
 const FACTS = [
   plain("seq_num", "Seq", { description: "Sequence number of the exposure within the night.", decimals: 0, text: (value) => seq(value) }),
+  plain("name", "Exposure", { description: "The name of the exposure: its sequence number, or its file." }),
   plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value, row) => (row.is_undated ? "no start time" : clock(taiMs(value))) }),
   plain("image_type", "Type"),
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),
   plain("program", "Program"),
   plain("file_name", "File"),
-  plain("exposure_time_s", "Exposure", { unit: "s", decimals: 1 }),
+  plain("exposure_time_s", "Exposure time", { unit: "s", decimals: 1 }),
   plain("airmass", "Airmass", { decimals: 2 }),
   plain("azimuth_deg", "Azimuth", { unit: "°", decimals: 1 }),
   plain("elevation_deg", "Elevation", { unit: "°", decimals: 1 }),
@@ -37,29 +39,11 @@ const FACTS = [
   plain("took_s", "Processing time", { description: "Time from the arrival of the first raw to the verdict.", unit: "s", decimals: 1 }),
 ];
 
-const FACTS_AT_FIRST = ["seq_num", "verdict", "begin", "image_type", "physical_filter", "object_name"];
-const FACTS_AFTER_METRICS = ["reason", "state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name"];
-
 /** The columns of a file for one of the table: `begin` is TAI there, as everywhere in the data, so what the page shows stands beside it. */
 export const inFile = (column) => (column.key === "begin" ? [column, { key: "begin_utc", value: utcOf }] : [column]);
 
 /** Columns that a file has even if the table does not show them, at its end: scripts read them by name. */
-export const ALSO_IN_FILE = ["psf_fwhm_arcsec_median", "psf_e_median", "n_stars_median", "sky_level_e_median", "mean_e_median", "read_noise_median_electron_median"];
-
-/** The default columns of a table. */
-export function chosenAtFirst(camera, hasSingleFiles = false) {
-  if (hasSingleFiles) {
-    const keys = chosenAtFirst(camera).filter((key) => key !== "file_name");
-    keys.splice(innerWidth <= 680 ? 2 : 1, 0, "file_name");
-    return keys;
-  }
-  // A phone has room for few columns, so the measured numbers come first.
-  if (innerWidth <= 680) return [...FACTS_AT_FIRST.slice(0, 2), ...camera.columns, ...FACTS_AT_FIRST.slice(2), ...FACTS_AFTER_METRICS];
-  const ofCalibrations = camera.columns.filter((key) => camera.tiles.calibration.some(({ keys }) => keys.includes(key)));
-  const ofSky = camera.columns.filter((key) => !ofCalibrations.includes(key));
-  const [reason, ...rest] = FACTS_AFTER_METRICS;
-  return [...FACTS_AT_FIRST, ...(camera.image_viewer ? ["viewer"] : []), ...ofSky, reason, ...ofCalibrations, ...rest];
-}
+export const ALSO_IN_FILE = ["seq_num", "begin", "image_type", "physical_filter", "object_name", "reason", "state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name", "psf_fwhm_arcsec_median", "psf_e_median", "n_stars_median", "sky_level_e_median", "mean_e_median", "read_noise_median_electron_median"];
 
 export function columnsOf(rows, quantity, camera = {}) {
   const keys = new Set();
@@ -67,8 +51,9 @@ export function columnsOf(rows, quantity, camera = {}) {
   const metrics = [...keys].sort().map((key) => {
     const known = quantity(key);
     return {
-      key, title: known.title, description: known.description, unit: known.unit, isNumber: true, isMetric: true,
-      value: (row) => row.metrics[key] ?? null, text: (value) => number(value, known.decimals),
+      key, title: known.title, description: known.description, unit: shownUnit(known), isNumber: true, isMetric: true,
+      value: (row) => row.metrics[key] ?? null, text: (value) => shownNumber(value, known),
+      found: isPercent(known) ? (row) => (typeof row.metrics[key] === "number" ? 100 * row.metrics[key] : null) : null,
     };
   });
   const viewer = camera.image_viewer ? [plain("viewer", "Viewer", { value: () => null })] : [];

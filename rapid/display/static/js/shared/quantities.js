@@ -28,7 +28,7 @@ export function quantityOf(key, camera) {
 function ofMany(key, quantity, word) {
   if (word === "median" || word === "mean") return { ...quantity, key };
   const { title, unit, decimals, description } = quantity;
-  const plain = { key, title: `${title}, ${word}`, unit, decimals, description, scale: "sequential", nominal: null, range: null };
+  const plain = { key, title: `${title}, ${word}`, unit, decimals, description, scale: "sequential", nominal: null, range: null, better: "" };
   if (word === "detectors") return { ...plain, unit: "", decimals: 0 };
   return ["total", "min", "max"].includes(word) ? plain : { ...plain, decimals: decimals + 1 };
 }

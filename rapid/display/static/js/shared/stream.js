@@ -141,12 +141,14 @@ export function showHeld(held) {
 /** Return the name of a source on the pages. The API and the metrics call the job queue "board". */
 export const sourceTitle = ({ name }) => (name === "board" ? "job queue" : name);
 
+const isReceiver = (name) => name.startsWith("alert receiver");
+
 /** Name the unavailable sources, so that an outdated page does not look like a quiet night. */
 export function showSources(sources) {
   const banner = $("#sources");
   const down = sources.filter((source) => !source.is_up);
   banner.hidden = !down.length;
   // Receivers of alerts are listed too, but the page's data do not come through them.
-  document.body.dataset.sources = down.some(({ name }) => !name.startsWith("alert receiver")) ? "down" : "up";
-  setText(banner, down.map((source) => `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC`).join("; "));
+  document.body.dataset.sources = down.some(({ name }) => !isReceiver(name)) ? "down" : "up";
+  setText(banner, down.map((source) => (isReceiver(source.name) ? `Alerts do not reach ${source.name.replace("alert ", "")}: ${source.reason}` : `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC`)).join("; "));
 }

@@ -19,9 +19,12 @@
  * @property {number} seq_num
  * @property {string} name
  * @property {string} short_name
+ * @property {string} name
+ * @property {string} short_name
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky
+ * @property {string} pipeline
  * @property {number} place
  * @property {?string} file_name
  * @property {boolean} is_single_file
@@ -54,6 +57,9 @@
  * @property {{id: number, name: string, x_mm: number, y_mm: number, width_mm: number, height_mm: number}[]} detectors
  * @property {Record<string, Tile[]>} tiles
  * @property {Record<string, string>} cause_titles
+ * @property {Record<string, {value: number, source: string}>} goals
+ * @property {string[]} columns
+ * @property {string} image_viewer
  */
 
 /** @typedef {{author: string, text: string, exposure_id: ?number, created_at: string}} LogEntry */
@@ -64,7 +70,7 @@
 /**
  * @typedef {object} Evidence
  * @property {string} kind
- * @property {{title: string, value: ?number, limit: number, is_upper: boolean, unit: string, judgement: string, source: string}[]} checks
+ * @property {{requirement: string, title: string, value: ?number, limit: number, is_upper: boolean, unit: string, judgement: string, source: string}[]} checks
  * @property {Component[]} components
  * @property {?number} focus_correction_um
  */

@@ -1,7 +1,7 @@
 // The bar on every page with the most urgent firing alert.
 
 import { describeResponse, formatTime, isCalling, nameProblem, nameState } from "../shared/alerts.js";
-import { el, getJSON } from "../shared/dom.js";
+import { boot, el, getJSON } from "../shared/dom.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
 import { notify, RANKS, sound } from "./alertsound.js";
 import { showNightState } from "./night_state.js";
@@ -17,6 +17,19 @@ const rank = (alert) => RANKS.indexOf(alert.trouble.severity);
 const urgency = (alert) => (isCalling(alert) ? 20 : alert.trouble.is_recovering ? 0 : 10) + rank(alert);
 
 /**
+ * Whether the page itself tells the story of an alert, in its banner or in its list. The bar then only names it.
+ * @param {Alert} alert
+ */
+function isToldByPage({ id, trouble }) {
+  const { classList } = document.body;
+  if (classList.contains("alerts-page") || location.pathname.endsWith(`/alerts/${id}`)) return true;
+  const group = trouble.key.split(":")[0];
+  if (classList.contains("exposure-page")) return trouble.exposures.includes(boot().view.row.exposure_id);
+  const hasBanner = classList.contains("now-page") && !document.querySelector(".alone:not(.verdict)");
+  return hasBanner && (group === "exposures" || group === "no_image");
+}
+
+/**
  * @param {HTMLElement} bar
  * @param {Alert[]} alerts
  */
@@ -28,17 +41,21 @@ function show(bar, alerts) {
   // The text may say since when the problem lasts, which is earlier than the alert.
   const period = `raised ${formatTime(alert.begun_at)} UTC`;
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
+  const isBrief = isToldByPage(alert);
+  const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";
+  const text = isBrief ? nameProblem(trouble.key) + nExposures : trouble.text;
+  bar.toggleAttribute("data-brief", isBrief);
   bar.replaceChildren(
     el("b", {}, nameState(alert)),
     // An action must not stand above a good verdict, where somebody would follow it again.
     el(
       "span",
       { class: "text" },
-      trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : trouble.text,
+      trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : text,
     ),
     el("span", { class: "period" }, [period, describeResponse(alert)].filter(Boolean).join(", ")),
     trouble.is_recovering ? "" : makeAlertButtons(alert),
-    el("a", { href: `/alerts/${alert.id}` }, "Details"),
+    el("a", { href: `/alerts/${alert.id}` }, isBrief ? "Open" : "Details"),
     others.length ? el("a", { href: "/alerts" }, `${others.length} more`) : "",
   );
 }

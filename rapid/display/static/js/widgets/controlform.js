@@ -101,9 +101,9 @@ export class ControlForm {
     this.root.replaceChildren(
       this.add("pattern", "Pattern", pattern, { read: () => pattern.value.trim() }),
       el("datalist", { id: "pattern-names" }), el("div", { class: "saved", id: "common-patterns", role: "group", "aria-label": "Common patterns" }), this.saved,
-      el("p", { class: "dim" }, "Click a pattern to preview it; its number is the count of CCDs. “all” means the science CCDs, and “everything” adds wavefront sensors and guiders."),
+      el("p", { class: "dim mosaic-only" }, "Click a pattern to preview it; its number is the count of CCDs. “all” means the science CCDs, and “everything” adds wavefront sensors and guiders."),
       this.choice("visit_mode", "Alternation", visits),
-      el("p", { class: "dim" }, "A pattern marked 4/5 has two sets, of 4 and of 5 CCDs. Constant: always the first set. Alternating: switch after each exposure. By twos: after every second one."),
+      el("p", { class: "dim mosaic-only" }, "A pattern marked 4/5 has two sets, of 4 and of 5 CCDs. Constant: always the first set. Alternating: switch after each exposure. By twos: after every second one."),
       this.choice("worker_mode", "Worker mode", modes),
       el("p", { class: "dim" }, "The backlog is unfinished work on older exposures. Waiting: it is not processed. Consuming: idle workers process it. Preempting: likewise, but a new exposure interrupts them."),
       el("details", {}, el("summary", {}, "Pipelines by image type"),

@@ -2,11 +2,12 @@
 
 import { el, getJSON } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
+import { isImported } from "../shared/imported.js";
 import { makeComponentMap } from "./component_map.js";
 import { makeFieldMap } from "./field_map.js";
 import { mosaicOf, productUrl } from "./picture.js";
 import { makeStarStamps } from "./star_stamps.js";
-import { checkedValue, limitOf } from "./verdict.js";
+import { checkedValue, levelOf, limitOf } from "./verdict.js";
 import { makeActions } from "./verdict_actions.js";
 
 /** @import { Camera, Evidence, ExposureRow } from "../shared/types.js" */
@@ -15,15 +16,20 @@ import { makeActions } from "./verdict_actions.js";
 /** @param {string} text */
 const placeholder = (text) => el("p", { class: "placeholder" }, text);
 
-/** @param {Evidence["checks"]} checks */
-function makeCheckTable(checks) {
+/**
+ * @param {Evidence["checks"]} checks
+ * @param {Camera["goals"]} goals
+ */
+function makeCheckTable(checks, goals) {
   if (!checks.length) return [placeholder("No limits apply to this exposure.")];
+  /** @param {Evidence["checks"][number]} check */
+  const describeGoal = (check) => (goals[check.requirement] ? `, goal ${levelOf(goals[check.requirement].value, check)}` : "");
   const lines = checks.map((check) =>
     el(
       "tr",
       { title: check.source },
       el("th", { scope: "row" }, el("span", { class: "mark", "data-mark": check.judgement }, check.title)),
-      el("td", { class: "num" }, checkedValue(check), el("small", {}, limitOf(check))),
+      el("td", { class: "num" }, checkedValue(check), el("small", {}, limitOf(check), describeGoal(check))),
     ),
   );
   return [el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "checks" }, lines))];
@@ -84,9 +90,7 @@ export class EvidencePanel {
       for (const content of [this.content, this.fwhmMap]) content?.fill(() => [placeholder(text)]);
       return;
     }
-    this.fwhmMap?.fill(() =>
-      row.is_sky ? makeFieldMap(row.exposure_id, "fwhm") : [placeholder("Calibrations have no stars.")],
-    );
+    if (row.is_sky && !isImported(row)) this.fwhmMap?.fill(() => makeFieldMap(row.exposure_id, "fwhm"));
     await this.content.fill(async () => {
       /** @type {Evidence} */
       const evidence = await getJSON(`/api/exposures/${row.exposure_id}/evidence`);
@@ -105,15 +109,21 @@ export class EvidencePanel {
   makeView() {
     const { evidence, exposure } = this;
     if (!evidence || !exposure) return [];
-    const isAvailable = (/** @type {string} */ kind) => kind !== "components" || evidence.components.length > 0;
-    const kind = this.chosen && isAvailable(this.chosen) ? this.chosen : evidence.kind;
+    const { row } = exposure;
+    const hasStars = row.is_sky && !isImported(row);
+    const isAvailable = (/** @type {string} */ kind) =>
+      kind === "checks" || (kind === "components" ? evidence.components.length > 0 : hasStars);
+    // The tiles already have the numbers of a good exposure. The stars of a single CCD cost no further image.
+    const prefersStars = this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
+    const usual = evidence.kind === "checks" && prefersStars ? "stars" : evidence.kind;
+    const kind = [this.chosen, usual].find((name) => name && isAvailable(name)) ?? "checks";
     for (const button of this.buttons) {
       button.hidden = !isAvailable(button.value);
       button.setAttribute("aria-pressed", String(button.value === kind));
     }
     if (kind === "stars") return makeStarStamps(exposure.row.exposure_id);
-    if (kind === "transparency") return makeFieldMap(exposure.row.exposure_id, "transparency");
-    if (kind === "checks") return makeCheckTable(evidence.checks);
+    if (kind === "transparency" || kind === "fwhm") return makeFieldMap(exposure.row.exposure_id, kind);
+    if (kind === "checks") return makeCheckTable(evidence.checks, this.camera.goals);
     const mosaic = mosaicOf(exposure.products);
     return makeComponentMap(evidence.components, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
   }

@@ -1,9 +1,10 @@
 // A map of the FWHM or the transparency across the field.
 
-import { ColourScale, rgb } from "../shared/colours.js";
+import { ColourScale } from "../shared/colours.js";
 import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
-import { number, seq } from "../shared/format.js";
+import { nameOf } from "../shared/exposure_names.js";
+import { shownNumber } from "../shared/percent.js";
 import { hasPixelScale } from "../shared/sizes.js";
 
 /** @import { Rectangle } from "../shared/types.js" */
@@ -16,8 +17,9 @@ const MIN_LABELLED_CELL_EM = 3;
  * @param {Cell[]} cells
  * @param {ColourScale} scale
  * @param {HTMLCanvasElement} canvas
+ * @param {(value: number) => string} format
  */
-function draw(cells, scale, canvas) {
+function draw(cells, scale, canvas, format) {
   const { context, width, height } = fit(canvas);
   const colours = theme();
   const em = Number.parseFloat(getComputedStyle(canvas).fontSize);
@@ -39,7 +41,7 @@ function draw(cells, scale, canvas) {
     const values = sortedValues(group);
     if (w < MIN_LABELLED_CELL_EM * em || !values.length) continue;
     context.fillStyle = scale.ink(values[values.length >> 1]);
-    context.fillText(number(values[values.length >> 1], 2), x + w / 2, y + h / 2);
+    context.fillText(format(values[values.length >> 1]), x + w / 2, y + h / 2);
   }
 }
 
@@ -66,20 +68,22 @@ export async function makeFieldMap(exposureId, quantity) {
   const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
   const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
   const [low, high] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
-  const scale = Object.assign(new ColourScale(values), { low, high });
-  const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", ""];
-  const spread = `${title} ${number(min)} to ${number(max)}${unit}`;
+  const scale = Object.assign(new ColourScale(values), { low, high, better: isFwhm ? "smaller" : "larger" });
+  /** @param {number} value */
+  const format = (value) => shownNumber(value, { key: quantity, decimals: 2 });
+  const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", " %"];
+  const spread = `${title} ${[...new Set([format(min), format(max)])].join(" to ")}${unit}`;
   const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}` });
-  paintable(canvas, () => draw(cells, scale, canvas));
-  const gradient = [0, 0.25, 0.5, 0.75, 1].map((fraction) => `rgb(${rgb("viridis", fraction).join(" ")})`).join(",");
+  paintable(canvas, () => draw(cells, scale, canvas, format));
+  const gradient = [0, 0.25, 0.5, 0.75, 1].map((fraction) => `rgb(${scale.at(fraction).join(" ")})`).join(",");
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [
     el("div", { class: "fill" }, canvas),
-    el("div", { class: "colour-bar" }, number(scale.low), bar, `${number(scale.high)}${unit}`),
+    el("div", { class: "colour-bar" }, isFwhm ? format(low) : "worse", bar, `${format(high)}${unit}${isFwhm ? " worse" : ""}`),
     el(
       "p",
       { class: "caption" },
-      referenceId ? `${spread}, relative to exposure ${seq(referenceId % 100_000)}` : spread,
+      referenceId ? `${spread}, relative to ${nameOf(referenceId)}` : spread,
     ),
   ];
 }

@@ -3,7 +3,7 @@
 
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
-import { number } from "../shared/format.js";
+import { shownValue } from "../shared/percent.js";
 import { quantityOf } from "../shared/quantities.js";
 
 const FADE_MS = 280;
@@ -184,7 +184,7 @@ export class FocalPlane {
       lines.push(
         el("table", {}, shown.slice(0, 9).map(([key, value]) => {
           const quantity = quantityOf(key, this.camera);
-          return el("tr", {}, el("td", { class: "dim" }, quantity.title), el("td", { class: "num" }, `${number(value, quantity.decimals)} ${quantity.unit}`));
+          return el("tr", {}, el("td", { class: "dim" }, quantity.title), el("td", { class: "num" }, shownValue(value, quantity)));
         })),
       );
     }
@@ -282,8 +282,7 @@ export class FocalPlane {
       mark(context, look, cell.state, ...inner);
     }
     if (size > 60) {
-      const unit = this.quantity?.unit ? ` ${this.quantity.unit}` : "";
-      const word = cell.state === "finished" ? (this.quantity ? number(value, this.quantity.decimals) + unit : "") : cell.state;
+      const word = cell.state === "finished" ? (this.quantity ? shownValue(value, this.quantity) : "") : cell.state;
       label(context, look, ink, place, word, ...inner);
     }
   }

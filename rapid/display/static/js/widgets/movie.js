@@ -1,7 +1,8 @@
 // The night's movie of mosaics, with the number of the shown exposure.
 
 import { $, below, el, getJSON, setText } from "../shared/dom.js";
-import { day, seq } from "../shared/format.js";
+import { nameOf } from "../shared/exposure_names.js";
+import { day } from "../shared/format.js";
 
 export class MoviePlayer {
   constructor(panel, button, dayObs) {
@@ -68,7 +69,7 @@ export class MoviePlayer {
     const { exposures, frames_per_s: rate } = this.movie;
     const at = Math.min(Math.floor(time * rate + 1e-3), exposures.length - 1);
     const id = exposures[at];
-    setText(this.link, seq(id % 100_000));
+    setText(this.link, nameOf(id));
     this.link.href = below(`/exposure/${id}`);
     setText(this.note, `frame ${at + 1} of ${exposures.length}`);
   }

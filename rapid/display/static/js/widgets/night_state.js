@@ -31,7 +31,7 @@ function askForState(night) {
 
 /** @param {NightState} night */
 export function makeNightButton(night) {
-  const label = night.state === "observing" ? "Pause / End night" : `${STATE_NAMES[night.state]} · Resume the night…`;
+  const label = night.state === "observing" ? "Pause / End night" : `${STATE_NAMES[night.state]} · Resume…`;
   const attributes = { type: "button", "data-night": night.state, title: describeNightState(night) || null };
   return el("button", { ...attributes, onclick: () => askForState(night) }, label);
 }

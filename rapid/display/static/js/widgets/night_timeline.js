@@ -2,9 +2,10 @@
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { find } from "../shared/find.js";
-import { clock, firstOf, markOf, number, seq, taiMs, utcMs } from "../shared/format.js";
+import { clock, firstOf, markOf, taiMs, utcMs } from "../shared/format.js";
+import { shownNumber, shownValue } from "../shared/percent.js";
 import { pluralize } from "../shared/titles.js";
-import { findEvents, findFaultPeriods, makeSeries, placeOnAxis, valueRange } from "./timeline_data.js";
+import { findEvents, findFaultPeriods, findProblemLane, makeSeries, placeOnAxis, rankProblemLanes, valueRange } from "./timeline_data.js";
 import {
   drawAnnotations,
   drawLane,
@@ -24,17 +25,6 @@ const PICK_RADIUS_PX = 24;
 const DRAG_PX = 4;
 const ZOOM_STEP = 2;
 const DEFAULT_ORDER = ["seeing", "transparency", "focus", "ellipticity", "sky"];
-/** @type {Record<string, string>} The chart that shows a cause, if it is not one of the first two. */
-const LANE_OF_CAUSE = {
-  focus: "focus",
-  tracking: "ellipticity",
-  motion: "ellipticity",
-  wind_shake: "ellipticity",
-  moon: "sky",
-  twilight: "sky",
-  stray_light: "sky",
-  bright_sky: "sky",
-};
 
 export class NightTimeline {
   /** @type {TimedRow[]} */ rows = [];
@@ -60,6 +50,7 @@ export class NightTimeline {
     this.onPick = onPick;
     this.canvas = find("canvas", panel);
     this.laneButtons = find(".lanes", panel);
+    this.legend = find(".legend", panel);
     this.undatedNote = find(".undated-note", panel);
     this.paint = paintable(this.canvas, () => this.draw());
     find("[data-zoom=in]", panel).addEventListener("click", () => this.zoomBy(ZOOM_STEP));
@@ -112,20 +103,25 @@ export class NightTimeline {
     const rows = this.mainRows;
     const order = [
       ...this.chosen,
-      DEFAULT_ORDER[0],
-      LANE_OF_CAUSE[this.selected?.headline.cause ?? ""],
+      findProblemLane(this.selected),
+      this.selected?.headline.cause === "focus" ? "focus" : undefined,
+      ...rankProblemLanes(rows),
       ...DEFAULT_ORDER,
     ];
     /** @param {Tile} tile */
     const rank = (tile) => (order.includes(tile.id) ? order.indexOf(tile.id) : order.length);
     const tiles = this.camera.tiles[rows[0]?.row.is_sky === false ? "calibration" : "sky"];
     const series = tiles
-      .map((tile) => ({ tile, points: makeSeries(rows, tile) }))
+      .map((tile) => ({ tile, points: makeSeries(rows, tile, this.camera.goals) }))
       .filter(({ points }) => points.length);
     this.showLaneButtons(series.map(({ tile }) => tile));
     this.series = series.sort((a, b) => rank(a.tile) - rank(b.tile));
     this.periods = findFaultPeriods(this.rows, this.camera.cause_titles, this.isByOrder);
     this.events = findEvents(this.rows, this.notes);
+    const points = series.flatMap((one) => one.points);
+    find("[data-key=goal]", this.legend).hidden = !points.some(({ goal }) => goal !== null);
+    find("[data-key=sweep]", this.legend).hidden = !points.some(({ isSweep }) => isSweep);
+    find("[data-key=note]", this.legend).hidden = !this.events.some(({ kind }) => kind === "note");
     this.paint();
   }
 
@@ -229,13 +225,13 @@ export class NightTimeline {
     const { word, reason } = row.headline;
     const values = this.series.flatMap(({ tile }) => {
       const value = firstOf(row.metrics, tile.keys);
-      const text = `${number(value, tile.decimals)} ${tile.unit}`;
+      const text = shownValue(value, tile);
       return value === null
         ? []
         : [el("tr", {}, el("td", { class: "dim" }, tile.title), el("td", { class: "num" }, text))];
     });
     return [
-      el("div", {}, el("b", {}, seq(row.seq_num)), ` ${row.image_type} ${row.physical_filter ?? ""} ${start}`),
+      el("div", {}, el("b", {}, row.short_name), ` ${row.image_type} ${row.physical_filter ?? ""} ${start}`),
       ...(row.is_single_file ? [el("div", { style: "overflow-wrap: anywhere" }, row.file_name)] : []),
       el("div", { class: "mark", "data-mark": markOf(row.headline) }, [word, reason].filter(Boolean).join(": ")),
       el("table", {}, values),
@@ -274,7 +270,7 @@ export class NightTimeline {
       const visible = points.filter(isVisible);
       const range = valueRange(visible.length ? visible : points, tile);
       drawLane(frame, { tile, points: visible, range, top: top + index * step + 0.8 * em, height: step - 0.8 * em });
-      return `${tile.title} from ${number(range[0], tile.decimals)} to ${number(range[1], tile.decimals)}`;
+      return `${tile.title} from ${shownNumber(range[0], tile)} to ${shownNumber(range[1], tile)}`;
     });
     for (const button of this.laneButtons.querySelectorAll("button")) {
       button.setAttribute("aria-pressed", String(lanes.some(({ tile }) => tile.id === button.dataset.lane)));

@@ -29,6 +29,18 @@ function askWhy(entry) {
   dialog.showModal();
 }
 
+function tellRefusal(error) {
+  const isReadOnly = error.status === 403;
+  const dialog = el("dialog", { class: "form", "aria-label": "Your grade was not saved" },
+    el("h1", {}, "Your grade was not saved"),
+    isReadOnly ? el("p", {}, "You can read this display, but not change anything on it.") : null,
+    isReadOnly ? el("details", {}, el("summary", {}, "For the person who runs it"), el("p", { class: "dim" }, error.message)) : el("p", { class: "error" }, error.message),
+    el("form", { method: "dialog" }, el("button", {}, "Close")));
+  dialog.addEventListener("close", () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
 /** The buttons beside a verdict; `rowOf` gives the exposure on show. */
 export function mountObserver(rowOf) {
   const box = $("#observer");
@@ -41,7 +53,7 @@ export function mountObserver(rowOf) {
       if (rowOf()?.exposure_id === row.exposure_id) showObserver(row, { [row.exposure_id]: verdict });
       if (entry.verdict !== entry.judged) askWhy(entry);
     } catch (error) {
-      setText($("span", box), error.message);
+      if (error.status !== 401) tellRefusal(error); // With 401, the user has just closed the dialog to sign in.
     }
   });
 }

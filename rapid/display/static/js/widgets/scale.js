@@ -1,7 +1,7 @@
 // The colour scale under a focal plane: always drawn, with the histogram of the values on it.
 
 import { fit, paintable, theme } from "../shared/dom.js";
-import { number } from "../shared/format.js";
+import { shownValue } from "../shared/percent.js";
 
 export class ScaleBar {
   constructor(canvas) {
@@ -33,9 +33,10 @@ export class ScaleBar {
     context.font = `14px ${look.family}`;
     context.fillStyle = look.dim;
     context.textBaseline = "bottom";
-    const words = [colours.low, (colours.low + colours.high) / 2, colours.high].map((value) => `${number(value, quantity.decimals)} ${quantity.unit}`.trim());
+    const words = [colours.low, (colours.low + colours.high) / 2, colours.high].map((value) => shownValue(value, quantity));
     if (colours.values[0] < colours.low) words[0] = `≤ ${words[0]}`;
     if (colours.values.at(-1) > colours.high) words[2] = `≥ ${words[2]}`;
+    if (colours.better) words[1] = colours.better === "larger" ? "← worse" : "worse →";
     ["left", "center", "right"].forEach((align, at) => {
       context.textAlign = align;
       context.fillText(words[at], (at * width) / 2, height);

@@ -2,7 +2,8 @@
 
 import { $, el, getJSON, setText, showTip } from "../shared/dom.js";
 import { firstOf, number } from "../shared/format.js";
-import { limitOf } from "./verdict.js";
+import { isPercent, shownNumber, shownUnit, shownValue } from "../shared/percent.js";
+import { levelOf, limitOf } from "./verdict.js";
 
 /** Requirement of a verdict that limits a tile's number. */
 const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
@@ -16,13 +17,13 @@ export function stateOf(tile, value, headline) {
     return out ? { state: "bad", text: "✕ out of tolerance" } : { state: "ok", text: "● ok" };
   }
   const missed = headline.missed.find((one) => one.requirement === REQUIREMENTS[tile.id]);
-  if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${missed.text}` };
+  if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text}` };
   return tile.id === headline.cause && SIGNS[headline.mark] ? { state: headline.mark, text: `${SIGNS[headline.mark]} main cause` } : null;
 }
 
-export function showTile(box, tile, row) {
+export function showTile(box, tile, row, goals) {
   const value = firstOf(row?.metrics, tile.keys);
-  const text = number(value, Math.abs(value) < 10_000 ? tile.decimals : 0); // a tile has room for six characters
+  const text = shownNumber(value, tile, Math.abs(value) < 10_000 ? tile.decimals : 0); // a tile has room for six characters
   const span = $(".value span", box);
   if (span.textContent !== text) {
     span.textContent = text;
@@ -30,12 +31,14 @@ export function showTile(box, tile, row) {
     requestAnimationFrame(() => box.classList.add("fresh"));
   }
   const unit = $(".value small", box);
-  setText(unit, value === null ? "" : tile.unit);
+  setText(unit, value === null ? "" : shownUnit(tile));
   unit.dataset.unit = tile.unit;
   const note = $(".note", box);
   const notes = tile.notes.filter((quantity) => typeof row?.metrics?.[quantity.key] === "number" && (row.n_expected > 1 || !quantity.key.endsWith("_scatter")))
     .map((quantity) => `${quantity.title} ${number(row.metrics[quantity.key], quantity.decimals)}${/^[″°]?$/.test(quantity.unit) ? "" : " "}${quantity.unit}`);
   box.toggleAttribute("data-empty", value === null);
+  const goal = goals[REQUIREMENTS[tile.id]];
+  if (goal && value !== null && tile.id !== "sky") notes.splice(1, notes.length, `goal ${shownValue(goal.value, tile).replace(" ″", "″")}`);
   const judged = stateOf(tile, value, row?.headline);
   for (const node of [note, box]) {
     if (judged) node.dataset.state = judged.state;
@@ -50,19 +53,21 @@ export function showTile(box, tile, row) {
 }
 
 /** The verdict's limit for a tile, with its reason. */
-async function requirementOf(tile, row) {
+async function requirementOf(tile, row, goals) {
   if (!row?.version || !REQUIREMENTS[tile.id]) return [];
   const { verdict } = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
   const check = verdict?.checks.find((one) => one.requirement === REQUIREMENTS[tile.id]);
   if (!check) return [el("div", { class: "dim" }, "No limit applies to this exposure.")];
-  return [el("div", {}, `${check.title}: ${limitOf(check)}`), el("div", { class: "dim" }, check.source)];
+  const goal = goals[check.requirement];
+  return [el("div", {}, `${check.title}: ${limitOf(check)}`), el("div", { class: "dim" }, check.source),
+    ...(goal ? [el("div", {}, `Goal, which does not affect the grade: ${levelOf(goal.value, check)}`), el("div", { class: "dim" }, goal.source)] : [])];
 }
 
 /** Show the limit of a number, with its author and reason. */
-export async function explainTile(tile, row, box, event) {
+export async function explainTile(tile, row, box, event, goals) {
   if (!tile) return;
   const value = firstOf(row?.metrics, tile.keys);
-  const bound = (limit) => `${number(limit, tile.decimals)}${tile.unit && ` ${tile.unit}`}`;
+  const bound = (limit) => shownValue(limit, tile);
   const band = [tile.low !== null && `from ${bound(tile.low)}`, tile.high !== null && `up to ${bound(tile.high)}`].filter(Boolean).join(" ");
   const author = [tile.set_by && `set by ${tile.set_by}`, tile.since && `since ${tile.since}`].filter(Boolean).join(", ");
   const key = tile.keys.find((name) => typeof row?.metrics?.[name] === "number") ?? tile.keys[0];
@@ -71,6 +76,6 @@ export async function explainTile(tile, row, box, event) {
   const head = el("div", {}, el("b", {}, tile.title), ` ${value === null ? "not measured" : bound(value)}`);
   const own = [band && el("div", {}, `tolerance: ${band}`), tile.why && el("div", {}, tile.why), author && el("div", { class: "dim" }, author)].filter(Boolean);
   const tip = showTip(at, head, ...own, el("div", { class: "mono dim" }, key));
-  const required = await requirementOf(tile, row).catch(() => []);
+  const required = await requirementOf(tile, row, goals).catch(() => []);
   if (required.length && !tip.hidden && head.isConnected) showTip(at, head, ...own, ...required, el("div", { class: "mono dim" }, key));
 }

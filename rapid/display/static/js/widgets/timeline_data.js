@@ -4,14 +4,26 @@ import { firstOf, number, utcMs } from "../shared/format.js";
 import { pluralize } from "../shared/titles.js";
 import { whenOf } from "./charts.js";
 
-/** @import { ExposureRow, LogEntry, Tile } from "../shared/types.js" */
+/** @import { Camera, ExposureRow, LogEntry, Tile } from "../shared/types.js" */
 /** @typedef {{row: ExposureRow, time: number}} TimedRow */
-/** @typedef {TimedRow & {value: number, limit: ?number, baseline: ?number, judgement: string, isSweep: boolean}} Point */
+/** @typedef {TimedRow & {value: number, limit: ?number, baseline: ?number, goal: ?number, judgement: string, isSweep: boolean}} Point */
 /** @typedef {{begin: number, end: number, title: string, isBad: boolean}} FaultPeriod */
 /** @typedef {{time: number, kind: "focus" | "filter" | "calib" | "note", label: string, text: string}} NightEvent */
 
 /** @type {Record<string, string>} The requirement that limits the number of a tile. */
 const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
+/** @type {Record<string, string>} The chart that shows a cause best. For other causes, it is that of a missed limit. */
+const LANE_OF_CAUSE = {
+  tracking: "ellipticity",
+  motion: "ellipticity",
+  wind_shake: "ellipticity",
+  clouds: "transparency",
+  patchy_clouds: "transparency",
+  moon: "sky",
+  twilight: "sky",
+  stray_light: "sky",
+  bright_sky: "sky",
+};
 const MIN_FOCUS_MOVE_UM = 10; // active optics make smaller moves before every exposure
 const MIN_RANGE_FRACTION = 0.3; // of a number's usual range, so that a stable night looks stable
 const MAX_GAP_MS = 30 * 60_000;
@@ -55,9 +67,11 @@ export function placeOnAxis(rows) {
  * baseline are converted by the ratio of the two values.
  * @param {TimedRow[]} rows
  * @param {Tile} tile
+ * @param {Camera["goals"]} goals
  * @returns {Point[]}
  */
-export function makeSeries(rows, tile) {
+export function makeSeries(rows, tile, goals) {
+  const aim = goals[REQUIREMENTS[tile.id]];
   return rows.flatMap(({ row, time }) => {
     const value = firstOf(row.metrics, tile.keys);
     if (value === null) return [];
@@ -65,8 +79,36 @@ export function makeSeries(rows, tile) {
     const factor = check?.value && tile.id !== "transparency" && tile.id !== "ellipticity" ? value / check.value : 1;
     const limit = tile.high ?? tile.low ?? (check ? check.limit * factor : null);
     const baseline = typeof check?.baseline === "number" ? check.baseline * factor : null;
-    return [{ row, time, value, limit, baseline, judgement: check?.judgement ?? "", isSweep: isSweep(row) }];
+    const goal = aim && check ? aim.value * factor : null;
+    return [{ row, time, value, limit, baseline, goal, judgement: check?.judgement ?? "", isSweep: isSweep(row) }];
   });
+}
+
+/**
+ * Return the chart that shows why an exposure is not good; undefined if it is good, or if no chart does.
+ * @param {?ExposureRow} row
+ */
+export function findProblemLane(row) {
+  if (!row || !isDegraded(row.headline.mark)) return undefined;
+  const missed = Object.keys(REQUIREMENTS).find((id) => isDegraded(row.checks[REQUIREMENTS[id]]?.judgement));
+  return LANE_OF_CAUSE[row.headline.cause ?? ""] ?? missed;
+}
+
+/** @param {string | undefined} grade */
+const isDegraded = (grade) => grade === "bad" || grade === "usable";
+
+/**
+ * Return the charts that show the night's problems, the worst first. A Bad exposure counts as two Usable ones.
+ * @param {TimedRow[]} rows
+ */
+export function rankProblemLanes(rows) {
+  /** @type {Map<string, number>} */
+  const weights = new Map();
+  for (const { row } of rows) {
+    const lane = isSweep(row) ? undefined : findProblemLane(row);
+    if (lane) weights.set(lane, (weights.get(lane) ?? 0) + (row.headline.mark === "bad" ? 2 : 1));
+  }
+  return [...weights].sort((a, b) => b[1] - a[1]).map(([lane]) => lane);
 }
 
 /**
@@ -84,7 +126,7 @@ export function valueRange(points, tile) {
   const usual = tile.range ? tile.range[1] - tile.range[0] : Math.abs(low + high) / 2;
   const minSpan = MIN_RANGE_FRACTION * usual || 1;
   const reach = 2 * Math.max(high - low, minSpan);
-  const levels = used.flatMap((point) => [point.limit, point.baseline]);
+  const levels = used.flatMap((point) => [point.limit, point.baseline, point.goal]);
   const near = levels.filter((level) => level !== null && level > low - reach && level < high + reach).map(Number);
   [low, high] = [Math.min(low, ...near), Math.max(high, ...near)];
   const margin = Math.max(0.12 * (high - low), (minSpan - (high - low)) / 2);

@@ -1,7 +1,8 @@
 // Draw the parts of the night's timeline on a canvas.
 
 import { timeTicks, valueTicks } from "../shared/axis.js";
-import { clock, markOf, number, utcMs } from "../shared/format.js";
+import { clock, markOf, utcMs } from "../shared/format.js";
+import { shownNumber, shownUnit } from "../shared/percent.js";
 import { shape } from "./timeline.js";
 import { ORDER_STEP_MS } from "./timeline_data.js";
 
@@ -203,7 +204,7 @@ export function drawLane(frame, { tile, points, range: [low, high], top, height 
   const { ticks, decimals } = valueTicks(low, high, Math.max(Math.floor(height / (1.4 * em)), 2));
   for (const tick of ticks) {
     shade(frame, [left, Math.round(y(tick)), right - left, 1], colours.line, 0.7);
-    drawText(frame, number(tick, decimals), left - 6, y(tick), { align: "right" });
+    drawText(frame, shownNumber(tick, tile, decimals), left - 6, y(tick), { align: "right" });
   }
   shade(frame, [left, Math.round(top + height), right - left, 1], colours.dim, 0.8);
   context.save();
@@ -211,12 +212,16 @@ export function drawLane(frame, { tile, points, range: [low, high], top, height 
   context.rect(left, top - 5, right - left, height + 10);
   context.clip();
   const trend = points.filter((point) => !point.isSweep);
-  for (const name of /** @type {const} */ (["baseline", "limit"])) {
+  for (const name of /** @type {const} */ (["goal", "baseline", "limit"])) {
     const levels = trend.flatMap(({ time, [name]: level }) =>
       level !== null && level >= low && level <= high ? [/** @type {[number, number]} */ ([x(time), y(level)])] : [],
     );
     const last = levels.at(-1);
-    const style = name === "limit" ? { colour: colours.bad, dash: [6, 4] } : { colour: colours.good, dash: [2, 3] };
+    const style = {
+      limit: { colour: colours.bad, dash: [6, 4] },
+      baseline: { colour: colours.dim, dash: [2, 3] },
+      goal: { colour: colours.text, dash: [10, 3, 2, 3] },
+    }[name];
     if (last) drawLine(frame, [...levels, [last[0] + em, last[1]]], { ...style, width: 1.25 });
   }
   context.globalAlpha = 0.45;
@@ -241,7 +246,7 @@ export function drawLane(frame, { tile, points, range: [low, high], top, height 
     else context.fill();
   }
   context.restore();
-  const title = tile.unit ? `${tile.title} [${tile.unit}]` : tile.title;
+  const title = shownUnit(tile) ? `${tile.title} [${shownUnit(tile)}]` : tile.title;
   shade(frame, [left + 1, top - 0.65 * em, context.measureText(title).width + 8, 1.25 * em], colours.panel, 0.85);
   drawText(frame, title, left + 4, top, { colour: colours.text });
 }

@@ -42,7 +42,7 @@ async function load() {
   const select = $("#trend-metric");
   select.replaceChildren(...metrics.map((one) => el("option", { value: idOf(one), title: quantityOf(one.metric, camera).description }, labelOf(one))));
   if (!metrics.length) select.replaceChildren(el("option", {}, "no trend yet"));
-  select.disabled = !metrics.length;
+  $("#trend-panel").hidden = !metrics.length && !$("#trend-note").textContent;
   wanted.metric ??= metrics.length ? idOf(metrics.find((one) => /read_noise/.test(one.metric)) ?? metrics[0]) : null;
   if (wanted.metric) select.value = wanted.metric;
   await Promise.all([showTrend({}), showAlarms()]);
@@ -108,6 +108,7 @@ export async function showAlarms() {
     if (error.status !== 404) setText($("#n-alarms"), error.message);
   }
   setText($("#n-alarms"), `${alarms.length} open`);
+  $("#alarms").toggleAttribute("data-empty", !alarms.length);
   $("#alarms").replaceChildren(
     el("thead", {}, el("tr", {}, ["Since", "CCD or amplifier", "Metric", "Kind", "Change", "Description", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
     el("tbody", {}, alarms.length ? alarms.map((alarm) => el("tr", {}, el("td", {}, String(alarm.onset_day)),

@@ -1,7 +1,8 @@
 // The verdict on an exposure: word, reason and advice. A click shows the evidence.
 
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
-import { markOf, number, seq } from "../shared/format.js";
+import { markOf, number } from "../shared/format.js";
+import { isPercent, shownValue } from "../shared/percent.js";
 
 export const JUDGED = new Set(["good", "usable", "bad", "cannot_tell"]);
 
@@ -17,8 +18,8 @@ function showWord(node, { word, grade, qualifier }) {
 
 /** The headline for an exposure that was the last one for too long. */
 export function insteadOf(said, row, { mark, word }) {
-  const reason = `The last exposure, ${seq(row.seq_num)}, ${JUDGED.has(said.mark) ? "was" : "is"} ${said.word.toLowerCase()}.`;
-  const advice = mark === "late" ? "If the camera is exposing, files are not arriving. Call support." : "";
+  const reason = `The last exposure, ${row.short_name}, ${JUDGED.has(said.mark) ? "was" : "is"} ${said.word.toLowerCase()}.`;
+  const advice = mark === "late" ? "If the camera is exposing, find out why its files do not arrive." : "";
   return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
 
@@ -29,7 +30,7 @@ export function showVerdict(headline, problem = null, row = null) {
   box.dataset.mark = headline.mark;
   box.dataset.soFar = headline.so_far ?? "";
   showWord($(".word", box), headline);
-  document.title = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row && seq(row.seq_num), PAGE_TITLE].filter(Boolean).join(" · ");
+  document.title = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
   box.dataset.plain = String(headline.is_plain);
   setText($(".reason", box), headline.reason || (headline.mark === "good" && !headline.unchecked.length ? box.dataset.ifGood : ""));
   setText($(".advice", box), headline.advice);
@@ -59,7 +60,7 @@ export function showBefore(rows, shown) {
   const before = shown && !JUDGED.has(shown.headline.mark) ? rows.slice(0, Math.max(at, 0)).reverse().find((row) => JUDGED.has(row.headline.mark)) : null;
   if (!before) return box.replaceChildren();
   const { word, reason } = before.headline;
-  return box.replaceChildren(el("a", { href: `/exposure/${before.exposure_id}` }, `Previous, ${seq(before.seq_num)}:`), " ",
+  return box.replaceChildren(el("a", { href: `/exposure/${before.exposure_id}` }, `Previous, ${before.short_name}:`), " ",
     el("span", { class: "mark", "data-mark": markOf(before.headline), title: reason }, [word, reason].filter(Boolean).join(": ")));
 }
 
@@ -74,9 +75,11 @@ function measured({ value, error, unit }) {
 }
 
 /** The value of a check, with its unit. */
-export const checkedValue = ({ value, unit }) => (value === null ? "not measured" : `${number(value, Math.max(digitsOf(value), Math.abs(value) < 10 ? 2 : 0))}\u00a0${unit}`.trim());
+export const checkedValue = ({ value, unit, requirement }) => (value === null ? "not measured" : isPercent({ requirement }) ? shownValue(value, { requirement }) : `${number(value, Math.max(digitsOf(value), Math.abs(value) < 10 ? 2 : 0))}\u00a0${unit}`.trim());
 /** A requirement in words: "at most 1.1 ″". */
-export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${number(check.limit, digitsOf(check.limit))} ${check.unit}`.trim();
+export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${levelOf(check.limit, check)}`;
+/** A limit or a goal in the unit of its check. */
+export const levelOf = (level, { requirement, unit }) => shownValue(level, { requirement, unit, decimals: digitsOf(level) });
 const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr", {}, head.map((word) => el("th", { scope: "col" }, word))), rows.map((row) => el("tr", {}, row.map((cell) => el("td", {}, cell)))));
 
 function causeOf(cause, meaning) {
@@ -89,16 +92,18 @@ function causeOf(cause, meaning) {
 }
 
 /** The evidence of a verdict, as the body of a dialog or a panel. A panel above pictures folds the requirements, if there are causes to show. */
-export function evidence({ headline, verdict, explanations }, { isFolded = false } = {}) {
+export function evidence({ headline, verdict, explanations }, { isFolded = false, goals = {} } = {}) {
   const meaning = new Map(explanations.map((one) => [one.kind, one]));
   if (!verdict) return [el("p", {}, headline.reason || "There is no verdict yet."), headline.advice && el("p", { class: "todo" }, headline.advice)].filter(Boolean);
   const checks = verdict.checks.map((check) => [
     el("span", { class: "mark", "data-mark": check.judgement, title: meaning.get(check.requirement)?.meaning }, check.title),
     checkedValue(check), limitOf(check), check.source,
   ]);
+  const aims = verdict.checks.filter((check) => goals[check.requirement]).map((check) => [check.title, levelOf(goals[check.requirement].value, check), goals[check.requirement].source]);
   const section = (title, lines, body) => (lines.length ? [el("section", {}, el("h2", { class: "subhead" }, title), body)] : []);
   const limits = [
     ...section("Requirements", checks, table(checks, ["Check", "Measured", "Limit", "Reason for the limit"])),
+    ...section("Goals, which do not affect the grade", aims, table(aims)),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   return [
@@ -109,10 +114,10 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
 }
 
 /** Open the evidence of an exposure's verdict over the page. */
-export async function explainVerdict(row, headline) {
+export async function explainVerdict(row, headline, goals) {
   const { word, reason } = headline;
   const body = el("div", {}, el("p", { class: "dim" }, "loading…"));
-  const title = row ? `${seq(row.seq_num)}: ${word}` : word;
+  const title = row ? `${row.name}: ${word}` : word;
   const dialog = el("dialog", { class: "why", "aria-label": title },
     el("h1", { class: "mark", "data-mark": headline.mark }, title), reason && el("p", { class: "reason" }, reason), body,
     el("form", { method: "dialog" }, row && el("a", { href: `/exposure/${row.exposure_id}` }, "Open this exposure"), " ", el("button", {}, "Close")));
@@ -122,7 +127,7 @@ export async function explainVerdict(row, headline) {
   dialog.showModal();
   if (!row) return body.replaceChildren(el("p", { class: "todo" }, headline.advice));
   try {
-    body.replaceChildren(...evidence(await getJSON(`/api/exposures/${row.exposure_id}/verdict`)));
+    body.replaceChildren(...evidence(await getJSON(`/api/exposures/${row.exposure_id}/verdict`), { goals }));
   } catch (error) {
     body.replaceChildren(el("p", { class: "error" }, error.message));
   }

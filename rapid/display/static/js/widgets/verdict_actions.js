@@ -3,7 +3,7 @@
 import { change } from "../shared/access.js";
 import { el, setText } from "../shared/dom.js";
 import { errorMessage } from "../shared/find.js";
-import { number, seq } from "../shared/format.js";
+import { number } from "../shared/format.js";
 import { copyText } from "../viewer/share.js";
 import { componentName } from "./component_map.js";
 
@@ -34,7 +34,7 @@ function makeCopyButton(correctionUm) {
  * @param {() => void} onDone
  */
 function askToExclude(amplifiers, row, onDone) {
-  const suggestion = `Faulty in exposure ${seq(row.seq_num)}`;
+  const suggestion = `Faulty in exposure ${row.name}`;
   const reason = el("input", { id: "exclude-reason", maxlength: 500, required: true, value: suggestion });
   const error = el("p", { class: "error", role: "alert", hidden: true });
   const cancel = el("button", { type: "button", onclick: () => dialog.close() }, "Cancel");

@@ -1,0 +1,53 @@
+"""What changed in the last hour of a night."""
+
+from datetime import datetime, timedelta
+
+from payloads.last_hour import describe_last_hour
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.stores.nightlog.night import Night
+from rapid.stores.results.models import ExposureSummary, GatherReason
+
+BEGIN = datetime.fromisoformat("2026-11-21T03:00:37")
+
+
+def make_night(fwhms: list[float], *, step_min: float = 5, sweep: int | None = None) -> Night:
+    """Return a night whose exposures are Bad above a FWHM of 3″."""
+    return Night.of(
+        ExposureSummary(
+            camera="LATISS",
+            exposure=2026112000001 + index,
+            day_obs=20261120,
+            seq_num=1 + index,
+            pipeline="quicklook",
+            image_type="focus" if index == sweep else "science",
+            version=1,
+            reason=GatherReason.COMPLETE,
+            n_finished=1,
+            n_expected=1,
+            is_complete=True,
+            detectors={},
+            metrics={"psf_fwhm_arcsec_median": fwhm},
+            info={"begin": (BEGIN + timedelta(minutes=step_min * index)).isoformat()},
+            verdict=Verdict(judgement=Judgement.BAD if fwhm > 3 else Judgement.GOOD),
+        )
+        for index, fwhm in enumerate(fwhms)
+    )
+
+
+def test_scatter_and_focus_sweeps_are_no_change():
+    hour = describe_last_hour(make_night([2.0, 2.3, 1.9, 2.3, 2.0, 2.4, 2.3, 9.0], sweep=7))
+    assert hour.text == "03:00–03:30 UTC: 7 Good. The conditions were steady."
+
+
+def test_a_drift_a_new_fault_and_a_past_fault_are_told_apart():
+    drift = [2.0, 2.05, 2.1, 2.15, 2.2, 2.25, 2.3, 2.35, 2.4]
+    assert describe_last_hour(make_night(drift)).changes == ["FWHM rose from 2.05″ to 2.35″."]
+    assert describe_last_hour(make_night([2.0] * 8 + [4.0])).changes == ["FWHM rose from 2.00″ to 4.00″."]
+    past = describe_last_hour(make_night([2.0] * 4 + [4.0] + [2.0] * 4), has_pixel_scale=False)
+    assert past.changes == ["FWHM is back at 2.00 px after 4.00 px."]
+
+
+def test_only_the_hour_up_to_the_newest_exposure_counts():
+    assert describe_last_hour(make_night([4.0, 2.0, 2.0], step_min=40)).changes == []
+    assert describe_last_hour(make_night([2.0, 2.0], step_min=61)) is None
+    assert describe_last_hour(make_night([])) is None
