@@ -315,7 +315,8 @@ def send_test(rules: RulesFile = None, camera: CameraName = None, data: DataFold
             receiver, camera=camera_name(settings.camera), display_url=display_url(settings), by=whoami()
         )
         if not is_sent:
-            reason = f"the test at {datetime.now(UTC):%H:%M} UTC was {one_line('; '.join(lines))}"
+            error = one_line("; ".join(lines)).removeprefix("NOT sent: ").rstrip(": ")
+            reason = f"the test at {datetime.now(UTC):%H:%M} UTC failed with “{error}”; correct it and test again"
             failures[f"alert receiver {number} ({receiver.kind})"] = reason  # its address may be a secret
         print(*(one_line(f"{receiver.name}: {line}") for line in lines), sep="\n")
     _report_test(settings, failures)

@@ -103,7 +103,8 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
         lines.append("  It is from an archive, so it raises no alarm.")
     if (verdict := newest_exposure["verdict"]) is not None:
         fwhm = recent.fwhms.get(verdict["exposure_id"])
-        text = f"{verdict['text']} FWHM {fwhm}." if fwhm and fwhm not in verdict["text"] else verdict["text"]
+        finding, label, action = verdict["text"].partition(" Action: ")
+        text = f"{finding} FWHM {fwhm}.{label}{action}" if fwhm and fwhm not in finding else verdict["text"]
         lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {text}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}

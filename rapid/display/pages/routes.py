@@ -115,7 +115,8 @@ def _has_one_ccd(camera: str) -> bool:
 
 def is_small_site(settings: DisplaySettings) -> bool:
     """Return whether the display serves a single CCD from one computer, so that few of its pages are needed."""
-    return settings.results_url.startswith("sqlite") and not settings.has_other_cameras and _has_one_ccd(settings.camera)
+    is_local = "://" not in settings.results_url or settings.results_url.startswith("sqlite")
+    return is_local and not settings.has_other_cameras and _has_one_ccd(settings.camera)
 
 
 def render_page(template: str, settings: DisplaySettings, *, status: int = 200, **data: Any) -> HTMLResponse:

@@ -45,6 +45,7 @@ function showSubjects() {
     $(`#${id}`).hidden = !other;
     if (other) $(`#${id}`).href = below(`/calibrations?day=${other}`);
   }
+  $("#subjects").toggleAttribute("data-named-by-time", subjects.every((subject) => subject.short_name === clock(taiMs(subject.begin))));
   $("#subjects").replaceChildren(
     el("thead", {}, el("tr", {}, ["Exposure", "Kind", "UTC", "CCDs", "Verification", "Problems"].map((text) => el("th", { scope: "col" }, text)))),
     el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },

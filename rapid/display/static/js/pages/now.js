@@ -102,8 +102,9 @@ function showHeader() {
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
   for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
   if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
-  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, (isSingleCcd || row.is_single_file) && row.file_name, row.is_undated && "no start time"] : [];
-  $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "));
+  const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, row.is_undated && "no start time"] : [];
+  const fileName = (isSingleCcd || row?.is_single_file) && row?.file_name;
+  $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "), fileName ? el("bdi", { class: "file" }, fileName) : "");
   $("#facts").title = $("#facts").textContent;
   markImported(shown);
   $("main").toggleAttribute("data-starless", Boolean(row && !row.is_sky));

@@ -48,7 +48,11 @@ export function chooseColumns(camera, rows) {
     ...(camera.image_viewer ? ["viewer"] : []),
     ...ofSky.slice(N_METRICS_BEFORE_OBJECT),
     ...ofCalibrations,
-    ...(rows.some((row) => row.state !== "complete" || row.n_excluded || row.n_excluded_amps || row.n_later || row.rows_note) ? ["state"] : []),
+    ...(rows.some(
+      (row) => row.state !== "complete" || row.n_excluded || row.n_excluded_amps || row.n_later || row.rows_note,
+    )
+      ? ["state"]
+      : []),
     ...["flag", "observed"].flatMap(ifUsed),
     ...ifVarying("exposure_time_s"),
     ...ifUsed("airmass"),

@@ -19,8 +19,6 @@
  * @property {number} seq_num
  * @property {string} name
  * @property {string} short_name
- * @property {string} name
- * @property {string} short_name
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky

@@ -9,7 +9,7 @@ const WORDS = { "": "no flag", none: "remove the flag", questionable: "flag as q
 
 /** One entry of the list; `onGone` is called after its withdrawal. */
 export function entryOf(entry, { withExposure = true } = {}) {
-  const where = entry.exposure_id ? el("a", { href: `/exposure/${entry.exposure_id}` }, entry.short_name || seq(entry.seq_num)) : el("span", {}, "the night");
+  const where = entry.exposure_id ? el("a", { href: `/exposure/${entry.exposure_id}` }, /\D/.test(entry.short_name ?? "") ? entry.short_name : `seq ${seq(entry.seq_num)}`) : el("span", {}, "the night");
   const gone = entry.retracted_at !== null;
   const error = el("p", { class: "error", role: "alert", hidden: true });
   const back = el("button", { type: "button", class: "plain push", "aria-label": `Retract the entry of ${entry.author}`, onclick: async () => {

@@ -23,7 +23,8 @@ const placeholder = (text) => el("p", { class: "placeholder" }, text);
 function makeCheckTable(checks, goals) {
   if (!checks.length) return [placeholder("No limits apply to this exposure.")];
   /** @param {Evidence["checks"][number]} check */
-  const describeGoal = (check) => (goals[check.requirement] ? `, goal ${levelOf(goals[check.requirement].value, check)}` : "");
+  const describeGoal = (check) =>
+    goals[check.requirement] ? `, goal ${levelOf(goals[check.requirement].value, check)}` : "";
   const lines = checks.map((check) =>
     el(
       "tr",
@@ -114,7 +115,8 @@ export class EvidencePanel {
     const isAvailable = (/** @type {string} */ kind) =>
       kind === "checks" || (kind === "components" ? evidence.components.length > 0 : hasStars);
     // The tiles already have the numbers of a good exposure. The stars of a single CCD cost no further image.
-    const prefersStars = this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
+    const prefersStars =
+      this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
     const usual = evidence.kind === "checks" && prefersStars ? "stars" : evidence.kind;
     const kind = [this.chosen, usual].find((name) => name && isAvailable(name)) ?? "checks";
     for (const button of this.buttons) {

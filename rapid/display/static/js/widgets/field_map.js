@@ -2,8 +2,8 @@
 
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
-import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
 import { nameOf } from "../shared/exposure_names.js";
+import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
 import { shownNumber } from "../shared/percent.js";
 import { hasPixelScale } from "../shared/sizes.js";
 
@@ -79,11 +79,13 @@ export async function makeFieldMap(exposureId, quantity) {
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [
     el("div", { class: "fill" }, canvas),
-    el("div", { class: "colour-bar" }, isFwhm ? format(low) : "worse", bar, `${format(high)}${unit}${isFwhm ? " worse" : ""}`),
     el(
-      "p",
-      { class: "caption" },
-      referenceId ? `${spread}, relative to ${nameOf(referenceId)}` : spread,
+      "div",
+      { class: "colour-bar" },
+      isFwhm ? format(low) : "worse",
+      bar,
+      `${format(high)}${unit}${isFwhm ? " worse" : ""}`,
     ),
+    el("p", { class: "caption" }, referenceId ? `${spread}, relative to ${nameOf(referenceId)}` : spread),
   ];
 }

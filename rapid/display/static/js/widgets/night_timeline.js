@@ -5,7 +5,15 @@ import { find } from "../shared/find.js";
 import { clock, firstOf, markOf, taiMs, utcMs } from "../shared/format.js";
 import { shownNumber, shownValue } from "../shared/percent.js";
 import { pluralize } from "../shared/titles.js";
-import { findEvents, findFaultPeriods, findProblemLane, makeSeries, placeOnAxis, rankProblemLanes, valueRange } from "./timeline_data.js";
+import {
+  findEvents,
+  findFaultPeriods,
+  findProblemLane,
+  makeSeries,
+  placeOnAxis,
+  findWorstLane,
+  valueRange,
+} from "./timeline_data.js";
 import {
   drawAnnotations,
   drawLane,
@@ -105,7 +113,7 @@ export class NightTimeline {
       ...this.chosen,
       findProblemLane(this.selected),
       this.selected?.headline.cause === "focus" ? "focus" : undefined,
-      ...rankProblemLanes(rows),
+      findWorstLane(rows),
       ...DEFAULT_ORDER,
     ];
     /** @param {Tile} tile */

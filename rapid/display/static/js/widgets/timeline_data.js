@@ -98,17 +98,17 @@ export function findProblemLane(row) {
 const isDegraded = (grade) => grade === "bad" || grade === "usable";
 
 /**
- * Return the charts that show the night's problems, the worst first. A Bad exposure counts as two Usable ones.
+ * Return the chart that shows the night's main problem. A Bad exposure counts as two Usable ones.
  * @param {TimedRow[]} rows
  */
-export function rankProblemLanes(rows) {
+export function findWorstLane(rows) {
   /** @type {Map<string, number>} */
   const weights = new Map();
   for (const { row } of rows) {
     const lane = isSweep(row) ? undefined : findProblemLane(row);
     if (lane) weights.set(lane, (weights.get(lane) ?? 0) + (row.headline.mark === "bad" ? 2 : 1));
   }
-  return [...weights].sort((a, b) => b[1] - a[1]).map(([lane]) => lane);
+  return [...weights].sort((a, b) => b[1] - a[1]).at(0)?.[0];
 }
 
 /**
