@@ -71,6 +71,8 @@ def install_servers() -> None:
         "prometheus-alertmanager": shutil.which("prometheus-alertmanager"),
         "faketime": shutil.which("faketime"),
         "astrometry.net astrometry-data-tycho2-10-19": shutil.which("solve-field"),
+        "indi-bin iproute2 curl jq": all(map(shutil.which, ("indiserver", "ip", "curl", "jq"))),
+        "source-extractor astap-cli": shutil.which("source-extractor") and shutil.which("astap_cli"),
         "bindfs": shutil.which("bindfs"),
         "siril": shutil.which("siril-cli"),
         "postgresql": has_postgres(),

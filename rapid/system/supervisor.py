@@ -339,7 +339,7 @@ class Supervisor:
             pass_fds = self._supervisor_pipe.pass_fds if self._supervisor_pipe else ()
             # In a session of its own, so that Ctrl-C goes only to the supervisor, which stops the roles in order.
             if (standby := take_standby()) is not None:
-                n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(environment))
+                n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(os.environ))
                 command = Command("rapid", role.arguments, environment, has_own_session=True, n_standbys=n_children)
                 read_end, write_end = os.pipe()
                 standby.stdout = os.fdopen(read_end)

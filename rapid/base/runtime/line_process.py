@@ -21,7 +21,13 @@ from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.standby import Command, Standby, take_standby
 from rapid.errors import RapidError, Retry
 
-SECRET_VARIABLES = ("RAPID_TOKEN", "RAPID_VALKEY_PASSWORD", "RAPID_INGEST_SECRET", "RAPID_PUBLISH_CONSDB_TOKEN")
+SECRET_VARIABLES = (
+    "RAPID_TOKEN",
+    "RAPID_VALKEY_PASSWORD",
+    "RAPID_INGEST_SECRET",
+    "RAPID_PUBLISH_CONSDB_TOKEN",
+    "RAPID_NOTIFY",
+)
 """Variables that are withheld from children, with their ``_FILE`` forms, because children run third-party science code."""
 
 KEEP_ALIVE_LINE = b"\n"
@@ -43,7 +49,7 @@ class ChildProcessFailedError(RapidError):
 
 
 def has_secrets(environment: Mapping[str, str]) -> bool:
-    """Return whether an environment has secrets that children must not get. A forked child would have them in memory."""
+    """Return whether an environment has secrets that children must not get. A forked child could read them in /proc."""
     return any(name.upper().startswith(SECRET_VARIABLES) for name in environment)
 
 
