@@ -3,6 +3,7 @@
 import sys
 from dataclasses import asdict
 from datetime import timedelta
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -35,6 +36,9 @@ def cleanup(
     keep_star_lists_days: Annotated[int | None, _make_days_option("star lists", "RAPID_KEEP_STAR_LISTS_DAYS")] = None,
     keep_superseded_calibs_days: Annotated[
         int | None, _make_days_option("superseded calibs", "RAPID_KEEP_SUPERSEDED_CALIBS_DAYS")
+    ] = None,
+    keep_butler_outputs_days: Annotated[
+        int | None, _make_days_option("our expiring Butler datasets", "RAPID_KEEP_BUTLER_OUTPUTS_DAYS")
     ] = None,
     min_age_hours: Annotated[
         int,
@@ -84,6 +88,7 @@ def cleanup(
         keep_pictures_days=keep_pictures_days,
         keep_star_lists_days=keep_star_lists_days,
         keep_superseded_calibs_days=keep_superseded_calibs_days,
+        keep_butler_outputs_days=keep_butler_outputs_days,
     ) as stores:
         cleaner = make_cleanup(stores.settings, stores.camera, stores.results, min_age=timedelta(hours=min_age_hours))
         if history:
@@ -107,11 +112,13 @@ def _clean(
 ) -> list[str]:
     """Survey all files, delete the expired ones if asked to, and print the totals or a list. Returns the errors."""
     from rapid.cli.cleanup_report import CleanupReport
+    from rapid.system.retention import survey_butler_outputs
 
     report = CleanupReport(cleaner.policy, is_deleted=delete)
     locations: list[str] = []
     errors: list[str] = []
-    for survey in cleaner.survey_all(stores.now):
+    butler_surveys = survey_butler_outputs(stores.settings, cleaner, stores.results, stores.now)
+    for survey in chain(cleaner.survey_all(stores.now), butler_surveys):
         errors += survey.errors
         for batch in survey.batches:
             if delete:

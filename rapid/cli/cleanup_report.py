@@ -18,6 +18,7 @@ KEEP_EXPLANATIONS = {
     "If the original is no longer in use, see --adopt.",
     KeepReason.CHANGED: "They have expired, but a person or another installation has written them since.",
     KeepReason.PERHAPS_USED: "They are superseded calibs, but results that the store lacks may have used them.",
+    KeepReason.TAGGED: "They have expired, but they are in a tagged collection of the Butler.",
 }
 
 
@@ -35,7 +36,7 @@ class FileTotals:
         self.n_files += len(files)
         self.size_bytes += sum(file.size_bytes for file in files)
         self.n_recent += n_recent
-        if files and day_obs is not None:
+        if files and day_obs is not None and day_obs not in self.nights:
             self.nights.append(day_obs)
 
     def format_nights(self) -> str:
@@ -64,6 +65,8 @@ class CleanupReport:
         lines = [f"{'':20}{'retention':>10}{'files':>10}{'size':>10}  nights"]
         for category, total in self.expired.items():
             days = self._policy.days.get(category)
+            if category is FileCategory.BUTLER_OUTPUTS and days is None:
+                continue  # most sites have no Butler
             period = (
                 pluralize(days, "day") if days is not None else "forever" if category.needs_retention_period else "-"
             )

@@ -1,22 +1,27 @@
 """Answer the requests of the active optics (MTAOS) for which the processing gives no tables in time.
 
 MTAOS never reads the answer to a request. It only polls the Butler repository, and gives up after 75 s. So a request that
-is refused, or whose raws, workers or gather are missing, is answered there too, with tables that have no values.
+is refused, or whose head, raws, workers or gather are missing, is answered there too, with tables that have no values.
+The active publisher writes them. While there is none, the gathers do.
 """
 
 import asyncio
+import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.requests.models import Combine, RequestRecord, RequestState
-from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST
+from rapid.board.publishing.store import has_active_publisher
+from rapid.board.requests.models import Combine, RequestSpec, RequestState
+from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, read_pushed
 from rapid.board.requests.store import AsyncRequestQueue
+from rapid.board.requests.unread import read_unread
 from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.errors import BadRequestError, RapidError
 from rapid.publish.active_optics import ActiveOptics, list_corners
 from rapid.publish.threads import in_thread
 
@@ -28,11 +33,10 @@ ANSWER_DEADLINE_S = 60.0
 MAX_REQUEST_AGE_S = 300.0
 """Age of a request after which nobody waits for it [s]. It is the longest default timeout of MTAOS."""
 
-RETRY_S = 2.0
-"""Delay before tables that could not be written are tried again [s]."""
+POLL_INTERVAL_S = 2.0
+"""Time between two readings of the requests [s]. No event announces a push that no head collects."""
 
-IDLE_S = 60.0
-"""Maximum time between two readings of the requests [s]."""
+LISTS_OF_MTAOS = (ACTIVE_OPTICS_LIST, "DONUTPAIR")
 
 
 @dataclass(frozen=True)
@@ -43,10 +47,9 @@ class AwaitedTables:
     detectors: tuple[int, ...]
 
 
-def find_awaited_tables(record: RequestRecord, camera: Camera) -> AwaitedTables | None:
-    """Return the tables that a request is waiting for; None if it is not a request for a wavefront."""
-    spec = record.spec
-    if record.source != "ocs" or spec is None or not spec.select.exposures:
+def find_awaited_tables(spec: RequestSpec | None, camera: Camera) -> AwaitedTables | None:
+    """Return the tables that a pushed request is waiting for; None if it is not a request for a wavefront."""
+    if spec is None or not spec.select.exposures:
         return None
     if spec.label == f"{ACTIVE_OPTICS_LIST} from the OCS":
         detectors = tuple(list_corners(camera))
@@ -65,7 +68,7 @@ class RequestDeadlines:
     Parameters
     ----------
     may_send
-        Whether this process is the active publisher.
+        Whether this process is the active publisher. If it is None, the process stands in while no publisher is active.
     """
 
     def __init__(
@@ -74,54 +77,79 @@ class RequestDeadlines:
         job_queue: AsyncJobQueue,
         camera: Camera,
         *,
-        may_send: Callable[[], bool],
+        may_send: Callable[[], bool] | None,
         deadline_s: float = ANSWER_DEADLINE_S,
     ) -> None:
         self._destination, self._job_queue, self._camera = destination, job_queue, camera
         self._requests = AsyncRequestQueue(job_queue.connection, camera.name)
         self._may_send = may_send
-        self._deadline_s = deadline_s
-        self._answered: set[str] = set()
+        self._deadline_ms = round(1000 * deadline_s)
+        self._due_ms: dict[AwaitedTables, int] = {}
+        """When the tables are due. It is kept, because a head that returns dates a request by when it collects it."""
+        self._answered: set[AwaitedTables] = set()
+        self._are_lists_readable = True
 
     async def run(self) -> None:
         """Answer requests until cancelled."""
-        outage = Outage("the requests of the active optics cannot be read")
+        outage = Outage("the requests of the active optics cannot be read", errors=RapidError)
         while True:
             async with outage:
-                last_event_id = await self._job_queue.last_event_id()
-                await self._wait_for_request(last_event_id, await self.answer_due())
+                await self.answer_due()
+                await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def answer_due(self) -> float:
-        """Complete the tables of the requests that are due; return the time until the next one is [s]."""
-        records = [*await self._requests.recent(), *await self._requests.recent(refused=True)]
+    async def answer_due(self) -> None:
+        """Complete the tables of the requests that are due."""
         now_ms = await self._job_queue.now_ms()
-        self._answered &= {record.request_id for record in records}
-        next_s = IDLE_S
-        for record in records:
-            age_s, awaited = (now_ms - record.created_ms) / 1000, find_awaited_tables(record, self._camera)
-            if awaited is None or record.request_id in self._answered or age_s > MAX_REQUEST_AGE_S:
-                continue
-            if record.state is not RequestState.REFUSED and age_s < self._deadline_s:
-                next_s = min(next_s, self._deadline_s - age_s)
-            elif self._may_send() and await self._complete(awaited):
-                self._answered.add(record.request_id)
-            else:
-                next_s = min(next_s, RETRY_S)
-        return next_s
+        # In this order, a push that a head collects meanwhile is seen twice rather than not at all.
+        unread = [(awaited, now_ms + self._deadline_ms) for awaited in await self._list_unread()]
+        due_ms: dict[AwaitedTables, int] = {}
+        for awaited, at_ms in (*unread, *await self._list_recorded(now_ms)):
+            due_ms[awaited] = min(at_ms, due_ms.get(awaited, at_ms), self._due_ms.get(awaited, at_ms))
+        self._due_ms = due_ms
+        self._answered &= due_ms.keys()
+        pending = [awaited for awaited in due_ms if awaited not in self._answered]
+        if not pending or not await self._is_responsible():
+            return
+        # Opening the repository takes seconds, for which there is no time after the deadline.
+        await self._try(partial(self._destination.prepare, self._camera.name))
+        for awaited in pending:
+            complete = partial(self._destination.complete, self._camera.name, awaited.visit, awaited.detectors)
+            if due_ms[awaited] <= now_ms and await self._try(complete, exposure_id=awaited.visit):
+                self._answered.add(awaited)
 
-    async def _complete(self, awaited: AwaitedTables) -> bool:
+    async def _is_responsible(self) -> bool:
+        return self._may_send() if self._may_send else not await self._job_queue.execute(has_active_publisher)
+
+    async def _list_unread(self) -> list[AwaitedTables]:
+        """Return the tables of the pushes that no head has read. Lists that cannot be read do not stop the other answers."""
+        keys_by_kind = {kind: PushedList(kind).key(self._camera.name) for kind in LISTS_OF_MTAOS}
         try:
-            await in_thread(lambda: self._destination.complete(self._camera.name, awaited.visit, awaited.detectors))
+            unread = await self._job_queue.execute(read_unread, keys_by_kind)
+        except RapidError as error:
+            if self._are_lists_readable:
+                log.warning("the lists of the active optics cannot be read", error=error.message)
+            self._are_lists_readable = False
+            return []
+        self._are_lists_readable = True
+        tables = []
+        for kind, value in unread:
+            with contextlib.suppress(BadRequestError):  # it names no visit
+                tables.append(find_awaited_tables(read_pushed(kind, value), self._camera))
+        return list(filter(None, tables))
+
+    async def _list_recorded(self, now_ms: int) -> list[tuple[AwaitedTables, int]]:
+        """Return the tables of the recent requests that a head has accepted or refused, and when they are due [ms]."""
+        return [
+            (awaited, record.created_ms + (0 if record.state is RequestState.REFUSED else self._deadline_ms))
+            for record in (*await self._requests.recent(), *await self._requests.recent(refused=True))
+            if record.source == "ocs" and now_ms - record.created_ms <= 1000 * MAX_REQUEST_AGE_S
+            if (awaited := find_awaited_tables(record.spec, self._camera))
+        ]
+
+    async def _try(self, write: Callable[[], None], **facts: int) -> bool:
+        try:
+            await in_thread(write)
         except Exception as error:  # noqa: BLE001 - the Butler's errors have no common class, and must not end the role
-            log.warning("missing wavefront tables cannot be written", exposure_id=awaited.visit, error=str(error)[:300])
+            log.warning("missing wavefront tables cannot be written", error=str(error)[:300], **facts)
             return False
         return True
-
-    async def _wait_for_request(self, last_event_id: str, timeout_s: float) -> None:
-        loop = asyncio.get_running_loop()
-        end_s = loop.time() + timeout_s
-        while (remaining_s := end_s - loop.time()) > 0:
-            events = await self._job_queue.events(last_event_id, timeout_s=remaining_s)
-            if not events or any(event.kind is EventKind.REQUEST_CHANGED for event in events):
-                return
-            last_event_id = events[-1].event_id

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from rapid.board.dispatch.leadership import Leadership
     from rapid.board.publishing.status import PublishStatus
     from rapid.definitions.camera.models import Camera
+    from rapid.publish.active_optics import ActiveOptics
     from rapid.publish.delivery import ResultsDestination
     from rapid.publish.metrics import PublishMetrics
     from rapid.publish.outbox import Outbox
@@ -155,7 +156,7 @@ def _make_butler(settings: RoleSettings, camera: "Camera", results: "ResultsStor
     )
 
 
-def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ResultsDestination":
+def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ActiveOptics":
     """Return the Butler repository from which the active optics system (MTAOS) reads; the Butler must be installed."""
     from rapid.outside.butler.lazy_import import daf_butler
     from rapid.publish.active_optics import ActiveOptics
@@ -184,6 +185,31 @@ def _watch_wavefront_requests(
         for destination in destinations
         if isinstance(destination, ActiveOptics)
     ]
+
+
+async def stand_in_for_publisher(settings: RoleSettings, job_queue: "AsyncJobQueue", camera: "Camera") -> None:
+    """Answer overdue requests of the active optics whenever no publisher is active, until cancelled."""
+    from rapid.publish.active_optics_requests import RequestDeadlines
+
+    destination = await asyncio.to_thread(_make_active_optics, settings, camera)
+    try:
+        await RequestDeadlines(destination, job_queue, camera, may_send=None).run()
+    finally:
+        await asyncio.to_thread(destination.close)
+
+
+async def _expire_butler_outputs(
+    settings: RoleSettings, results: "ResultsStore", camera: "Camera", leadership: "Leadership"
+) -> None:
+    """Remove our expired Butler datasets until cancelled; return at once if they have no retention period."""
+    if settings.keep_butler_outputs_days is None:
+        return
+    from rapid.publish.butler_expiry import ButlerExpiry
+    from rapid.system.retention import make_cleanup, survey_butler_outputs
+
+    cleanup = make_cleanup(settings, camera, results)
+    survey = partial(survey_butler_outputs, settings, cleanup, results)
+    await ButlerExpiry(cleanup, results, survey, may_delete=leadership.is_held).run()
 
 
 async def _follow_exposure_log(
@@ -282,7 +308,8 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
         request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
         exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
-        async with background_tasks(witness.follow(control), exposure_log, *request_deadlines):
+        expiry = _expire_butler_outputs(settings, results, camera, leadership)
+        async with background_tasks(witness.follow(control), exposure_log, expiry, *request_deadlines):
             probes = [make_results_probe(results)]
             await run_with_health(
                 settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes

@@ -403,8 +403,16 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
         plot_task = asyncio.create_task(plot_queue.run(stop))
         trend_task = asyncio.create_task(trends.run(stop))
+        stand_ins = []
+        if settings.publish_aos:
+            from rapid.system.publish import stand_in_for_publisher
+
+            stand_ins.append(stand_in_for_publisher(settings, job_queue, camera))
         try:
-            await run_with_health(settings, job_queue, ready, lambda: gatherer.run(stop), role="gather", probes=probes)
+            async with background_tasks(*stand_ins):
+                await run_with_health(
+                    settings, job_queue, ready, lambda: gatherer.run(stop), role="gather", probes=probes
+                )
         finally:
             monitor.stop()
             await visits.close()

@@ -83,6 +83,17 @@ class RoleSettings(Settings, DisplayOptions):
         le=36_500,
         description="Days after which a superseded calib that no result used is deleted; never if unset.",
     )
+    keep_butler_outputs_days: int | None = Field(
+        default=None,
+        ge=0,
+        le=36_500,
+        description="Days after which our Butler datasets of the `expiring_dataset_types` are deleted; never if unset.",
+    )
+    expiring_dataset_types: str = Field(
+        default="post_isr_image",
+        pattern=r"^[\w*, ]*$",
+        description="Butler dataset types to which `keep_butler_outputs_days` applies, comma separated; * is a wildcard.",
+    )
     workers: int | None = Field(
         default=None, ge=1, description="Number of workers that `rapid up` starts; one per core if unset."
     )
@@ -387,7 +398,15 @@ class RoleSettings(Settings, DisplayOptions):
     )
 
     @field_validator(
-        "hosts", "trusted_proxies", "pools", "pinned", "ingest_buckets", "ingest_queues", "duties", mode="before"
+        "hosts",
+        "trusted_proxies",
+        "pools",
+        "pinned",
+        "ingest_buckets",
+        "ingest_queues",
+        "duties",
+        "expiring_dataset_types",
+        mode="before",
     )
     @classmethod
     def _join_list(cls, value: Any) -> Any:
@@ -505,6 +524,7 @@ def has_destinations(settings: RoleSettings) -> bool:
         or settings.publish_influx
         or settings.publish_sasquatch
         or list_entry_points(DESTINATIONS)
+        or settings.keep_butler_outputs_days is not None
         or settings.telemetry  # the publish role adds the mount's motion to summaries
     )
 

@@ -67,3 +67,9 @@ def get_sent(prefix: str, day_obs: int) -> RedisOperation[list[SentRow]]:
         if row is not None:
             rows.append(row)
     return rows
+
+
+def has_active_publisher(prefix: str) -> RedisOperation[bool]:
+    """Return whether a publish process holds the lease."""
+    n_keys = yield Command(("EXISTS", f"{prefix}publish_lead"))
+    return bool(n_keys)

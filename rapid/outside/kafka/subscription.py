@@ -67,8 +67,11 @@ class Subscription:
 
     def _record_error(self, error: Any) -> None:
         """Record an error. librdkafka retries by itself."""
+        # This one follows every failure, and would hide its reason, such as a refused login.
+        is_consequence = error.code() == self._confluent_kafka.KafkaError._ALL_BROKERS_DOWN
         with self._lock:
-            self._last_error = error.str()
+            if not (is_consequence and self._last_error):
+                self._last_error = error.str()
 
     def take(self, limit: int, *, timeout_s: float) -> list[KafkaMessage]:
         """Return new records as soon as there is one; an empty list after the timeout.

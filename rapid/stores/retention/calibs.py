@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import StoredFile
+from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.sql import SqlStore
@@ -22,6 +23,7 @@ CALIB_NAME = re.compile(r"[0-9]{8}T[0-9]{6}-[0-9a-f]{12}\.fits")
 
 def survey_calibs(
     survey: Survey,
+    store: VerifiableStore,
     files: Sequence[StoredFile],
     registered: Mapping[str, str],
     superseded: Collection[str],
@@ -57,12 +59,14 @@ def survey_calibs(
         elif file.key in superseded and survey.lacks_rows:
             survey.keep(file, KeepReason.PERHAPS_USED)
         elif file.key in superseded:
-            _check_superseded(survey, file, registered[file.key], is_recent=is_recent)
+            _check_superseded(survey, store, file, registered[file.key], is_recent=is_recent)
 
 
-def _check_superseded(survey: Survey, file: StoredFile, sha256: str, *, is_recent: bool) -> None:
+def _check_superseded(
+    survey: Survey, store: VerifiableStore, file: StoredFile, sha256: str, *, is_recent: bool
+) -> None:
     try:
-        if is_recent or survey.store.has_checksum(file, "sha256", sha256):
+        if is_recent or store.has_checksum(file, "sha256", sha256):
             survey.expire(file, FileCategory.SUPERSEDED_CALIBS, is_recent=is_recent)
         else:
             survey.keep(file, KeepReason.CHANGED)

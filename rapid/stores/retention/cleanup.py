@@ -23,7 +23,14 @@ from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.calibs import CalibUsage, survey_calibs
 from rapid.stores.retention.history import DeletionHistory, DeletionRecord
 from rapid.stores.retention.ledger import FileLedger
-from rapid.stores.retention.models import MAX_FAILURES, DeletableFiles, FileCategory, RetentionPolicy, Survey
+from rapid.stores.retention.models import (
+    MAX_FAILURES,
+    DeletableFiles,
+    DeletableStore,
+    FileCategory,
+    RetentionPolicy,
+    Survey,
+)
 from rapid.stores.retention.night import NightIndex, SummaryCounter, survey_night
 from rapid.stores.retention.products import list_expired_categories, parse_night_folder
 
@@ -91,7 +98,7 @@ class Cleanup:
         files = list(store.list_files(f"{self.camera.name}/"))
         registered = CalibUsage(self._results.engine).list_files(self.camera.name)
         survey = Survey(store, lacks_rows=lacks_rows)
-        survey_calibs(survey, files, registered, self._find_superseded(now), newest=now - self.policy.min_age)
+        survey_calibs(survey, store, files, registered, self._find_superseded(now), newest=now - self.policy.min_age)
         return survey
 
     def _find_superseded(self, now: datetime) -> dict[str, list[str]]:
@@ -156,7 +163,7 @@ class Cleanup:
         return replace(batch, files=files)
 
 
-def _delete_files(store: VerifiableStore, files: Sequence[StoredFile], errors: list[str]) -> list[StoredFile]:
+def _delete_files(store: DeletableStore, files: Sequence[StoredFile], errors: list[str]) -> list[StoredFile]:
     """Delete files, and return those that were deleted. Failures are added to ``errors``."""
 
     def delete_file(file: StoredFile) -> bool:

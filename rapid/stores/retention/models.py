@@ -5,15 +5,27 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import StrEnum
+from typing import Protocol
 
 from rapid.errors import StoreError
 from rapid.stores.products.naming import StoredFile
-from rapid.stores.products.store import VerifiableStore
 
 MIN_AGE = timedelta(days=1)
 """Default age below which no product is deleted, because its summary may still be written or published."""
 MAX_FAILURES = 16
 """Number of failures after which the remaining files are not tried, because the store is then read-only or down."""
+
+
+class DeletableStore(Protocol):
+    """A place from which the cleanup deletes files: a products store, the calibs' folder or a Butler repository."""
+
+    def locate(self, key: str) -> str:
+        """Return the path or the URI of a file, or of the root for an empty key."""
+        ...
+
+    def delete_file(self, file: StoredFile) -> bool:
+        """Remove a file, and return True; False if it has been changed or removed since it was listed."""
+        ...
 
 
 class FileCategory(StrEnum):
@@ -28,6 +40,9 @@ class FileCategory(StrEnum):
     CACHES = "caches"
     """Uncompressed copies of calibs, which earlier releases made."""
 
+    BUTLER_OUTPUTS = "butler_outputs"
+    """Our datasets of selected types in Butler repositories."""
+
     @property
     def needs_retention_period(self) -> bool:
         """Whether its files are deleted only if a retention period is set."""
@@ -36,7 +51,8 @@ class FileCategory(StrEnum):
     @property
     def label(self) -> str:
         """The name of the category as it is shown to users."""
-        return "temporary files" if self is FileCategory.ORPHANS else self.value.replace("_", " ")
+        labels = {FileCategory.ORPHANS: "temporary files", FileCategory.BUTLER_OUTPUTS: "Butler outputs"}
+        return labels.get(self, self.value.replace("_", " "))
 
 
 class KeepReason(StrEnum):
@@ -59,6 +75,9 @@ class KeepReason(StrEnum):
     PERHAPS_USED = "perhaps_used"
     """It is a superseded calib that no stored result used, but the results store is known to lack rows."""
 
+    TAGGED = "tagged"
+    """It has expired, but somebody has put it into a tagged collection of the Butler."""
+
 
 @dataclass(frozen=True)
 class RetentionPolicy:
@@ -67,7 +86,7 @@ class RetentionPolicy:
     Attributes
     ----------
     days
-        The retention period of pictures, star lists and superseded calibs. A category without one is kept forever.
+        The retention period of each category. A category that needs one and has none is kept forever.
     min_age
         A product that was written more recently than this is never deleted.
     """
@@ -89,7 +108,7 @@ class DeletableFiles:
     """
 
     category: FileCategory
-    store: VerifiableStore
+    store: DeletableStore
     files: tuple[StoredFile, ...]
     day_obs: int | None = None
     n_recent: int = 0
@@ -112,7 +131,7 @@ class Survey:
         Messages about the files that could not be checked. These files are kept.
     """
 
-    store: VerifiableStore
+    store: DeletableStore
     day_obs: int | None = None
     lacks_rows: bool = False
     errors: list[str] = field(default_factory=list)

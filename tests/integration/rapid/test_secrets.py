@@ -12,6 +12,7 @@ import json
 import logging
 import os
 import re
+import socket
 import socketserver
 import threading
 from collections.abc import Callable, Iterator
@@ -33,6 +34,8 @@ from rapid.errors import RapidError
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.ingest.files import FileRule, FoundFile, post_to_webhook
 from rapid.outside.gaia.cache import GaiaCache
+from rapid.outside.kafka.models import parse_kafka
+from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 from rapid.outside.telemetry.influx import open_telemetry
 from rapid.publish.consdb import ConsDBClient
@@ -46,8 +49,10 @@ from rapid.system.alerts import make_alert_senders
 from rapid.system.logs import configure_logs
 from rapid.system.metric_sinks import open_sinks
 from rapid.system.settings import make_settings
+from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.metric_stores.test_influx import make_document
-from tests.support.waiting import async_wait_until
+from tests.support.kafka_login import make_login_options, serve_login
+from tests.support.waiting import async_wait_until, wait_until
 
 MARKER = "zqxjkv"
 LOGIN = f"{MARKER}user:{MARKER}p%2Fword"
@@ -76,6 +81,7 @@ def quote_as_json(request: str) -> str:
 HTTP_FAILURES: dict[str, Callable[[str], str] | None] = {
     "nothing listens": None,
     "no response": lambda _: "",
+    "a timeout": str,
     "not HTTP": lambda request: f"{request}\r\n",
     "a malformed header": lambda request: respond(500, headers=f"{request}\r\n"),
     "a broken body": lambda request: f"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{request}\r\n",
@@ -110,6 +116,20 @@ class QuotingHandler(socketserver.StreamRequestHandler):
             self.wfile.write(
                 self.server.fail(" ".join([first_line, *logins, *headers.split(), "BODY", body[:200]])).encode()
             )
+
+
+class SilentHandler(socketserver.StreamRequestHandler):
+    """Says nothing until the client gives up."""
+
+    def handle(self) -> None:
+        with contextlib.suppress(OSError):
+            self.rfile.read()
+
+
+def shorten_timeouts(monkeypatch) -> None:
+    """Make every socket that has a timeout give up soon."""
+    set_timeout = socket.socket.settimeout
+    monkeypatch.setattr(socket.socket, "settimeout", lambda self, limit_s: set_timeout(self, limit_s and 0.05))
 
 
 @contextlib.contextmanager
@@ -222,7 +242,9 @@ def call_destinations(outputs: Outputs, url: str, folder) -> None:
     ("failure", "has_proxy"), [*((name, False) for name in HTTP_FAILURES), ("401 with the headers", True)]
 )
 async def test_no_secret_is_shown_when_a_web_service_fails(outputs, tmp_path, monkeypatch, failure, has_proxy):
-    with serve(QuotingHandler, fail=HTTP_FAILURES[failure]) as server:
+    if is_silent := failure == "a timeout":
+        shorten_timeouts(monkeypatch)
+    with serve(SilentHandler if is_silent else QuotingHandler, fail=HTTP_FAILURES[failure]) as server:
         server = server if HTTP_FAILURES[failure] else f"127.0.0.1:{free_port()}"
         if has_proxy:
             monkeypatch.setenv("http_proxy", f"http://{MARKER}proxy:{MARKER}key@{server}")
@@ -311,3 +333,32 @@ async def test_no_key_is_shown_when_a_bucket_fails(outputs, monkeypatch, request
         outputs.record("products store", lambda: products.get("key"))
         outputs.texts["probe"] = str(await StoreProbe("bucket", lambda: products.get("key")).check(wait_s=60))
     assert "Credential=.../" in outputs.texts["products store"]
+
+
+@pytest.mark.parametrize(
+    ("failure", "reason"),
+    [
+        ("a refusal", "authentication"),
+        ("a timeout", "down"),
+        ("nothing listens", "refused"),
+        ("a typo", "sasl.pasword"),
+    ],
+)
+def test_no_secret_is_shown_when_the_login_to_kafka_fails(outputs, failure, reason):
+    user, password, broker = f"{MARKER}user", f"{MARKER}p/w#d", Broker()
+    options = make_login_options(user, password) | {"api.version.request.timeout.ms": 200}
+    if failure == "a typo":
+        options["sasl.pasword"] = options.pop("sasl.password")
+    with (
+        serve_login(broker.servers, user, "another", refusal=f'no login for user "{user}" with {password}') as refusing,
+        serve(SilentHandler) as silent,
+    ):
+        servers = {"a refusal": refusing, "a timeout": silent}.get(failure, f"127.0.0.1:{free_port()}")
+        config = parse_kafka(make_settings(kafka={"servers": servers, "options": options}).kafka)
+
+        def read() -> None:
+            with contextlib.closing(Subscription(config, ["raws"], group="test")) as subscription:
+                wait_until(lambda: subscription.take(1, timeout_s=0.1))
+
+        outputs.record("Kafka", read)
+    assert reason in outputs.texts["Kafka"].lower()

@@ -8,7 +8,8 @@ import redis
 from lsst.daf.butler import Butler
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.board.dispatch.leadership import Leadership
 from rapid.board.requests.pushed import read_pushed
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.store import load_camera
@@ -16,6 +17,7 @@ from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
+from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.waiting import TIMEOUT_S
 
 CAMERA = load_camera("LSSTCam")
@@ -85,11 +87,38 @@ async def test_a_refused_request_is_answered_at_once(summit, repository, monkeyp
     assert list_tables(repository) == CORNERS
 
 
+@pytest.mark.parametrize(("role", "is_collected"), [("publish", True), ("gather", False)])
+async def test_a_request_that_no_head_reads_is_answered_with_the_rights_of_a_role(
+    summit, repository, role, is_collected
+):
+    await summit.kill()
+    repository.define_visit(VISIT)
+    with redis.Redis.from_url(summit.url) as client:
+        client.lpush("LSSTCam-FROM-OCS_CWFS", "not an id", VISIT)
+    if is_collected:
+        requests = AsyncRequestQueue(summit.board.connection, "LSSTCam")
+        await requests.collect_pushed("LSSTCam-FROM-OCS_CWFS", door="ocs", kind="CWFS")
+    publisher = Leadership(summit.board, "publisher", role="publish", ttl_s=600.0)
+    assert await publisher.take()
+    add_users(summit.url, "LSSTCam")
+    try:
+        async with AsyncJobQueue(url_for_role(role, summit.url), "LSSTCam") as job_queue:
+            may_send = publisher.is_held if role == "publish" else None
+            deadlines = RequestDeadlines(repository.destination, job_queue, CAMERA, may_send=may_send, deadline_s=0.0)
+            if role == "gather":
+                await deadlines.answer_due()
+                assert list_tables(repository) == [], "the active publisher answers"
+                await publisher.resign()
+            await deadlines.answer_due()
+    finally:
+        remove_users(summit.url)
+    assert list_tables(repository) == CORNERS
+
+
 @pytest.mark.parametrize(
     ("kind", "seq_nums", "n_tables"), [("CWFS", [7], 4), ("DONUTPAIR", [8, 7], 189), ("FOCUSSWEEP", [5, 6, 7], None)]
 )
 def test_the_awaited_tables_are_those_that_mtaos_polls_for(kind, seq_nums, n_tables):
     spec = read_pushed(kind, ",".join(str(exposure(seq_num)) for seq_num in seq_nums).encode())
-    record = RequestRecord(request_id="1-0", camera="LSSTCam", state=RequestState.WAITING, spec=spec, source="ocs")
-    awaited = find_awaited_tables(record, CAMERA)
+    awaited = find_awaited_tables(spec, CAMERA)
     assert (awaited and (awaited.visit, len(awaited.detectors))) == (n_tables and (VISIT, n_tables))
