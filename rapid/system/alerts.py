@@ -17,7 +17,7 @@ from rapid.system.settings import RoleSettings
 
 if TYPE_CHECKING:
     from rapid.head.alerts.settings import AlertSettings
-    from rapid.publish.alerts.sender import AlertSender
+    from rapid.publish.destinations import CatchingUpSink
     from rapid.stores.results.store import ResultsStore
 
 COMPILE_TIMEOUT_S = 600.0
@@ -65,10 +65,12 @@ def display_url(settings: RoleSettings) -> str:
 
 def make_alert_senders(
     settings: RoleSettings, results: "ResultsStore", *, camera: str, may_send: Callable[[], bool]
-) -> "list[AlertSender]":
-    """Return a sender for each receiver."""
+) -> "list[CatchingUpSink]":
+    """Return a sender of alerts for each receiver, and a sender of night reports for those that want them."""
     from rapid.base.runtime.served_metrics import get_served_metrics
+    from rapid.definitions.camera.store import load_camera
     from rapid.publish.alerts.compose import AlertMessageComposer
+    from rapid.publish.alerts.reports import EndedNights, ReportSender
     from rapid.publish.alerts.sender import AlertSender
     from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
     from rapid.publish.metrics import PublishMetrics
@@ -78,7 +80,7 @@ def make_alert_senders(
     store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
     composer = AlertMessageComposer(display_url(settings), results, partial(open_products, settings.products))
     options: dict[str, Any] = {"camera": camera, "may_send": may_send, "metrics": get_served_metrics(PublishMetrics)}
-    senders = [
+    senders: list[CatchingUpSink] = [
         AlertSender(
             f"alerts_{number}_{receiver.kind}",
             receiver,
@@ -88,7 +90,16 @@ def make_alert_senders(
             **options,
         )
         for number, receiver in enumerate(receivers, 1)
+        if receiver.report != "only"
     ]
+    for number, receiver in enumerate(receivers, 1):
+        if receiver.report:
+            products, url = partial(open_products, settings.products), display_url(settings)
+            nights = EndedNights(
+                load_camera(camera), results, products, requirements=settings.requirements, display_url=url
+            )
+            name = f"reports_{number}_{receiver.kind}"
+            senders.append(ReportSender(name, receiver, store, nights, may_send=may_send, metrics=options["metrics"]))
     if settings.publish_webhook:
         webhook = SeriesWebhook.model_construct(webhook=settings.publish_webhook, read_summary=composer.read_summary)
         senders.append(SeriesSender("webhook", webhook, store, composer, title="alert receiver (webhook)", **options))

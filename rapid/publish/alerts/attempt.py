@@ -1,8 +1,8 @@
 """Make one attempt to hand a message to a receiver. Real alerts and `rapid alerts test` both take this way."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache
+from functools import cache, partial
 
 from rapid.errors import RapidError, RefusedError, Retry, StoreError
 from rapid.redaction import hide_secrets
@@ -60,9 +60,14 @@ def attempt_delivery(receiver: Receiver, message: Message, recipients: Sequence[
 
 
 def _send(receiver: Receiver, message: Message, recipients: Sequence[str]) -> dict[str, str]:
+    return call_channel(receiver, partial(receiver.send_to, message, recipients))
+
+
+def call_channel(receiver: Receiver, send: Callable[[], Mapping[str, str]]) -> dict[str, str]:
+    """Call a method of a receiver that returns the refused recipients. Raises as `attempt_delivery`, without secrets."""
     # The errors are raised without their causes, which a traceback would print with their secrets.
     try:
-        refused = receiver.send_to(message, recipients)
+        refused = send()
         return {recipient: hide_secrets(str(reason), receiver.secrets) for recipient, reason in refused.items()}
     except (StoreError, RefusedError) as error:
         error_class = StoreError if error.retry is Retry.LATER else RefusedError

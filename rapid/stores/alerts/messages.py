@@ -1,4 +1,4 @@
-"""A notification about an alert, independent of the channel (mail, chat, pager) that formats and sends it."""
+"""A notification about an alert or a night, independent of the channel (mail, chat, pager) that formats and sends it."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from rapid.stores.alerts.models import Alert, Severity
 
-__all__ = ["Message", "Status"]
+__all__ = ["Message", "ReportMessage", "Status"]
 
 
 class Status(StrEnum):
@@ -93,3 +93,36 @@ class Message:
         """Cause, action, numbers and link, as paragraphs."""
         numbers = "\n".join(f"{title}: {value}" for title, value in self.numbers.items())
         return "\n\n".join(filter(None, (self.cause, self.action and f"Action: {self.action}", numbers, self.url)))
+
+
+@dataclass(frozen=True)
+class ReportMessage:
+    """The report of a night that has ended.
+
+    Attributes
+    ----------
+    id
+        The same in every attempt to deliver this message, so that a service can drop a repetition.
+    summary
+        The night in three sentences, and anything that needs attention, as one paragraph of plain text.
+    text
+        The report as plain text with aligned tables.
+    html
+        The whole report, as one file that loads nothing else.
+    url
+        The URL of the report on the display; empty if there is none.
+    """
+
+    id: str
+    camera: str
+    day_obs: int
+    subject: str
+    summary: str
+    text: str
+    html: str
+    url: str = ""
+
+    @property
+    def file_name(self) -> str:
+        """The name under which `html` is attached."""
+        return f"{self.camera}_{self.day_obs}_report.html"

@@ -7,7 +7,7 @@ registers in the entry point group ``rapid.alert_channels``. A channel is import
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from pkgutil import resolve_name
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any, ClassVar, Literal
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -25,7 +25,7 @@ from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_e
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
 from rapid.redaction import describe_server, list_url_secrets, remember_setting
-from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.models import Alert, Severity
 
 __all__ = ["Receiver", "WebAddress", "channel_names"]
@@ -93,7 +93,19 @@ class Receiver(FrozenModel):
     escalate_after_s: float | None = Field(
         default=None, gt=0, le=86_400, description="Only alerts that nobody has acknowledged within this time [s]."
     )
+    report: bool | Literal["only"] = Field(
+        default=False, description="Also send the report of each night when it ends; `only` sends no alerts."
+    )
     _kind: str = PrivateAttr(default="")
+
+    @field_validator("report", mode="before")
+    @classmethod
+    def _check_report(cls, value: Any) -> Any:
+        if not isinstance(value, bool) and value != "only":
+            raise ValueError("must be true, false or only")
+        if value and cls.send_report is Receiver.send_report:
+            raise ValueError("this channel sends no reports; use email, slack, apprise or webhook")
+        return value
 
     @field_validator("*", mode="before")
     @classmethod
@@ -125,6 +137,10 @@ class Receiver(FrozenModel):
         """Deliver a message to some `recipients`; return the reason for each one that was refused. Raises as `send`."""
         self.send(message)
         return {}
+
+    def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:
+        """Deliver a night's report, in the same way as `send_to`. A channel without this method refuses ``report``."""
+        raise NotImplementedError
 
     def get_subject(self, alert: Alert) -> str:
         """Return the name of what the service keeps about an alert. Messages with one subject are sent in their order."""

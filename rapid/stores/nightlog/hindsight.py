@@ -12,22 +12,18 @@ from pathlib import Path
 import sqlalchemy as sa
 import structlog
 
-from payloads.verdict.grades import SEVERITY
 from payloads.verdict.requirements import load_requirements
-from payloads.verdict.verdict import UnmeasuredCode, Verdict
+from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.observer_input import ForgettingStore, read_observer_input
+from rapid.stores.results.observer_input import read_observer_input
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import judge_with_hindsight
+from rapid.stores.results.verdicts import revise_verdicts
 
 log = structlog.get_logger()
-
-_COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, "baseline"})
-"""The codes in `Verdict.not_measured` of the checks that need other exposures: cloud and the usual FWHM."""
 
 MAX_CACHED_NIGHTS = 4
 MAX_BUSY_FRACTION = 0.05
@@ -68,35 +64,18 @@ def judge_whole_night(
 ) -> Hindsight:
     """Judge every exposure of a night against the whole night.
 
-    A forgotten exposure keeps its stored verdict. The exposures that showed its fault are usually forgotten with it, so
-    that it would turn Good for lack of a comparison.
-
     Raises
     ------
     ConfigurationError
         Raised if the site's file of requirements is not valid.
     """
-    forgotten = ForgettingStore(results.engine).list_forgotten(camera, first_day_obs=day_obs)
-    newest_first = load_compact_exposure_summaries(results, camera, day_obs, run=run)
-    summaries = [summary for summary in reversed(newest_first) if summary.exposure not in forgotten]
+    summaries = load_compact_exposure_summaries(results, camera, day_obs, run=run)
     return Hindsight(
         {
             (summary.exposure, summary.pipeline, summary.run): (summary.verdict, verdict)
-            for summary, verdict in judge_with_hindsight(summaries, results, requirements=requirements)
-            if verdict is not None and not _has_lost_comparison(verdict, summary.verdict)
+            for summary, verdict in revise_verdicts(summaries, results, requirements=requirements)
         }
     )
-
-
-def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
-    """Return whether a verdict lacks a comparison that the stored one had, and has found nothing worse in return.
-
-    This happens if observers have since flagged the exposures that it was compared with.
-    """
-    if stored is None or SEVERITY.index(revised.judgement) > SEVERITY.index(stored.judgement):
-        return False
-    missing_now, missing_then = ({entry.code for entry in verdict.not_measured} for verdict in (revised, stored))
-    return not _COMPARISON_CODES.isdisjoint(missing_now - missing_then)
 
 
 @dataclass(frozen=True)

@@ -88,6 +88,7 @@ def night_report(
         run=run,
         software_version=__version__,
         imported_from=next(filter(None, (summary.imported_from for summary in night.exposures)), None),
+        n_imported=sum(summary.imported_from is not None for summary in night.exposures),
         n_exposures=len(night.exposures),
         n_complete=night.n_complete,
         n_partial=night.n_partial,

@@ -62,6 +62,7 @@ class NightReport(NightDigest):
     run: str
     software_version: str
     imported_from: str | None = Field(default=None, description="The source of measurements imported without pixels.")
+    n_imported: int = Field(default=0, description="Number of the exposures that were imported.")
     n_exposures: int
     n_complete: int
     n_partial: int
@@ -93,6 +94,14 @@ class NightReport(NightDigest):
     def title(self) -> str:
         """The camera and the night."""
         return f"{self.camera}, night of {format_day(self.day_obs)}"
+
+    @property
+    def import_note(self) -> str:
+        """A sentence that says how many exposures were imported, and from where; empty if none was."""
+        if self.imported_from is None:
+            return ""
+        count = "These measurements" if self.n_imported == self.n_exposures else f"{self.n_imported} of the exposures"
+        return f"{count} were imported without pixels, from {self.imported_from}."
 
     @property
     def main_periods(self) -> list[Chapter]:

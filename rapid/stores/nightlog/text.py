@@ -22,7 +22,7 @@ def describe_report(report: NightReport) -> str:
     """Return the main sections of the HTML report, in the same order and with the same numbers."""
     heading = f"{report.camera} {report.day_obs}: {pluralize(report.n_exposures, 'exposure')}"
     heading += f", {report.efficiency.n_sky} of the sky" if report.n_exposures else ""
-    heading += f", imported without pixels from {one_line(report.imported_from)}" if report.imported_from else ""
+    heading += f"\n{one_line(report.import_note)}" if report.import_note else ""
     sections = [
         heading,
         wrap_sentences(report.sentences),

@@ -4,6 +4,7 @@ import logging
 import os
 import re
 import tempfile
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import ClassVar
@@ -15,7 +16,7 @@ from pydantic import Field, field_validator
 from rapid.base.http.site_network import CA_VARIABLES, complete_proxy_url
 from rapid.errors import StoreError
 from rapid.redaction import hide_secrets
-from rapid.stores.alerts.messages import Message, Status
+from rapid.stores.alerts.messages import Message, ReportMessage, Status
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.receivers import Receiver
 
@@ -64,22 +65,26 @@ class AppriseService(Receiver):
         _adapt_environment()
         service = apprise.Apprise(self._add_priority(message))
         picture = message.read_picture() if service[0].attachment_support else None
-        with tempfile.TemporaryDirectory(prefix="rapid-alert-") as folder:
-            path = Path(folder) / "exposure.jpg"
-            if picture:
-                path.write_bytes(picture)
-            result = service.notify(
-                _shorten_body(message),
-                title=message.subject,
-                notify_type=_choose_type(message),
-                body_format=apprise.NotifyFormat.TEXT.value,
-                attach=str(path) if picture else None,
-                timeout=TIMEOUT_S,
-            )
-        with result:
-            if not result:
-                reasons = " ".join(entry.message for entry in result.logs()) or result.status.name.lower()
-                raise StoreError(f"Apprise could not deliver the message: {hide_secrets(reasons, self.secrets)[:300]}")
+        attachment = ("exposure.jpg", picture) if picture else None
+        _notify(
+            service, message.subject, _shorten_body(message), _choose_type(message), attachment, secrets=self.secrets
+        )
+
+    def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - it has one recipient
+        """Send the night's summary, and the report if the service accepts attachments."""
+        _adapt_environment()
+        service = apprise.Apprise(self.apprise)
+        body = f"{report.summary.encode()[:MAX_BODY_BYTES].decode(errors='ignore')}\n\n{report.url}".strip()
+        attachment = (report.file_name, report.html.encode()) if service[0].attachment_support else None
+        try:
+            _notify(service, report.subject, body, apprise.NotifyType.INFO, attachment, secrets=self.secrets)
+        except StoreError:
+            if attachment is None:
+                raise
+            _notify(
+                service, report.subject, body, apprise.NotifyType.INFO, None, secrets=self.secrets
+            )  # Many services take only images.
+        return {}
 
     def _add_priority(self, message: Message) -> str:
         """Return the URL with the priority of a message. A priority that the URL has already applies to firing alerts."""
@@ -89,6 +94,32 @@ class AppriseService(Receiver):
             return self.apprise
         priority = priorities[message.severity.rank if message.status.is_firing else 0]
         return f"{self.apprise}{'&' if '?' in self.apprise else '?'}priority={priority}"
+
+
+def _notify(
+    service: apprise.Apprise,
+    title: str,
+    body: str,
+    kind: apprise.NotifyType,
+    attachment: tuple[str, bytes] | None,
+    *,
+    secrets: list[str],
+) -> None:
+    with tempfile.TemporaryDirectory(prefix="rapid-alert-") as folder:
+        if attachment:
+            Path(folder, attachment[0]).write_bytes(attachment[1])
+        result = service.notify(
+            body,
+            title=title,
+            notify_type=kind,
+            body_format=apprise.NotifyFormat.TEXT.value,
+            attach=str(Path(folder, attachment[0])) if attachment else None,
+            timeout=TIMEOUT_S,
+        )
+    with result:
+        if not result:
+            reasons = " ".join(entry.message for entry in result.logs()) or result.status.name.lower()
+            raise StoreError(f"Apprise could not deliver the message: {hide_secrets(reasons, secrets)[:300]}")
 
 
 def _adapt_environment() -> None:

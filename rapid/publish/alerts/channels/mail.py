@@ -15,7 +15,7 @@ from pydantic import Field, field_validator
 from rapid.base.http.site_network import make_ssl_context
 from rapid.errors import RefusedError, StoreError
 from rapid.redaction import hide_secrets, list_url_secrets
-from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.receivers import ENCODING_HINT, Receiver, has_server
 
 TIMEOUT_S = 30.0
@@ -79,7 +79,16 @@ class Mail(Receiver):
 
     def send_to(self, message: Message, recipients: Sequence[str]) -> Mapping[str, str]:
         """Send one mail to some mailboxes; return the server's reply for each one that it has refused."""
-        mail, host = self._make_mail(message), urlsplit(self.smtp).hostname
+        return self._send_mail(self._make_mail(message), recipients)
+
+    def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:
+        """Send the report as text, with the HTML file attached, because mail programs show no inline drawings."""
+        mail = self._start_mail(report.id, report.subject, f"{report.text}\n\n{report.url}".strip())
+        mail.add_attachment(report.html, subtype="html", filename=report.file_name, cte="base64")
+        return self._send_mail(mail, recipients)
+
+    def _send_mail(self, mail: EmailMessage, recipients: Sequence[str]) -> Mapping[str, str]:
+        host = urlsplit(self.smtp).hostname
         try:
             with contextlib.closing(self._connect()) as connection:
                 self._secure_and_log_in(connection)
@@ -100,12 +109,23 @@ class Mail(Receiver):
             raise StoreError(f"mail server {host}: {error}") from error
         return {recipient: self._describe_reply(*reply) for recipient, reply in refused.items()}
 
-    def _make_mail(self, message: Message) -> EmailMessage:
-        mail, domain = EmailMessage(), self._from_address.rpartition("@")[2]
+    def _make_id(self, name: str) -> str:
+        return f"<{name}@{self._from_address.rpartition('@')[2]}>"
+
+    def _start_mail(self, message_id: str, subject: str, body: str) -> EmailMessage:
+        mail = EmailMessage()
         mail["From"], mail["To"], mail["Date"] = self._from_address, self.email, formatdate(usegmt=True)
-        mail["Message-ID"], mail["References"] = f"<{message.id}@{domain}>", f"<{message.incident_id}@{domain}>"
-        mail["Subject"], mail["Auto-Submitted"] = message.subject, "auto-generated"
-        mail.set_content(f"{message.body}\n", cte="quoted-printable")
+        mail["Message-ID"], mail["Subject"], mail["Auto-Submitted"] = (
+            self._make_id(message_id),
+            subject,
+            "auto-generated",
+        )
+        mail.set_content(f"{body}\n", cte="quoted-printable")
+        return mail
+
+    def _make_mail(self, message: Message) -> EmailMessage:
+        mail = self._start_mail(message.id, message.subject, message.body)
+        mail["References"] = self._make_id(message.incident_id)
         if picture := message.read_picture():
             name = f"{message.alert.problem.exposure_id}.jpg"
             mail.add_attachment(picture, maintype="image", subtype="jpeg", filename=name, disposition="inline")

@@ -1,12 +1,13 @@
 """Send alerts to the incoming webhooks of Slack and Mattermost."""
 
 import html
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from pydantic import Field
 
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.receivers import WebAddress
 
 
@@ -25,6 +26,13 @@ class Slack(WebReceiver):
             attachment = {"fallback": _escape(message.subject), "title": _escape(message.subject), "fields": fields}
             document["attachments"] = [attachment | ({"image_url": message.picture_url} if message.picture_url else {})]
         self.post(self.slack, document, message)
+
+    def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - it has one recipient
+        """Post the night's summary and a link to its report. An incoming webhook takes no files."""
+        self.post(
+            self.slack, {"text": f"{_escape(report.subject)}\n{_escape(report.summary)} {report.url}".strip()}, report
+        )
+        return {}
 
 
 def _escape(text: str) -> str:

@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.errors import RefusedError, StoreError
-from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.receivers import Receiver
 
 _HTML = re.compile(r"<(!doctype html|html|head|body|form|script|meta|title|h1|p|div)[\s>]", re.IGNORECASE)
@@ -43,11 +43,11 @@ class WebReceiver(Receiver):
             if not (value.isascii() and value.isprintable()):
                 raise ValueError(f"the header {name} must be one line of ASCII text")
 
-    def post(self, url: str, document: Any, message: Message) -> HttpResponse:
+    def post(self, url: str, document: Any, message: Message | ReportMessage) -> HttpResponse:
         """Post a document as JSON. Raises the same errors as `Receiver.send`."""
         return self.request("POST", url, json.dumps(document).encode(), message)
 
-    def request(self, method: str, url: str, body: bytes | None, message: Message) -> HttpResponse:
+    def request(self, method: str, url: str, body: bytes | None, message: Message | ReportMessage) -> HttpResponse:
         """Make one request, and return the response if it confirms the delivery. Raises like `Receiver.send`."""
         defaults = {"Content-Type": "application/json", "Idempotency-Key": message.id}
         headers = {name.title(): value for name, value in (*defaults.items(), *self.headers.items())}

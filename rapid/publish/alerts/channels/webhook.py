@@ -1,7 +1,7 @@
 """A generic webhook: a JSON document, or a body that the site writes as a template."""
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from string import Template
 from typing import Any, ClassVar
 
@@ -9,7 +9,7 @@ from pydantic import Field, JsonValue, field_validator
 
 from rapid.base.text.known_names import resolve_name
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message
+from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.receivers import WebAddress
 
 FIELD_GETTERS: dict[str, Callable[[Message], Any]] = {
@@ -70,7 +70,16 @@ class Webhook(WebReceiver):
 
     def send(self, message: Message) -> None:
         """Post the document, or the filled template."""
-        fields = self.make_document(message)
+        self._post_fields(self.make_document(message), message)
+
+    def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - it has one recipient
+        """Post a document with the status ``report``. In a template, the placeholders that only alerts have are empty."""
+        fields = {"status": "report", "camera": report.camera, "day_obs": report.day_obs, "subject": report.subject}
+        fields |= {"text": report.summary, "body": report.text, "url": report.url, "html": report.html}
+        self._post_fields(fields if self.template is None else dict.fromkeys(FIELD_GETTERS, "") | fields, report)
+        return {}
+
+    def _post_fields(self, fields: dict[str, Any], message: Message | ReportMessage) -> None:
         if isinstance(self.template, str):
             headers = {"Content-Type": "text/plain; charset=utf-8"} | self.headers
             body = Template(self.template).substitute(fields).encode()
