@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.runtime.process_start import with_startup
 from rapid.cli.file_choice import (
     KEPT_GRADES,
     AsCsv,
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     """A camera, its exposures, and the folder with their results and products."""
 
 
+@with_startup()
 def judge(
     paths: Annotated[
         list[Path], typer.Argument(metavar="FILES_OR_FOLDERS...", help="Raws, or folders with raws at any depth.")
@@ -150,6 +152,7 @@ def _judge_cameras(
         MofNCompleteColumn(),
         console=Console(stderr=True, soft_wrap=True),
         transient=True,
+        auto_refresh=False,  # with its thread, the payload processes could not be forked
         redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
     )
     task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
@@ -157,7 +160,9 @@ def _judge_cameras(
     with progress if sys.stderr.isatty() else contextlib.nullcontext():
         for camera_files in cameras:
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
-            callbacks = ResultCallbacks(add_exposure, output.add_problem, partial(progress.advance, task), print_note)
+            callbacks = ResultCallbacks(
+                add_exposure, output.add_problem, partial(progress.update, task, advance=1, refresh=True), print_note
+            )
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
             asyncio.run(
                 judge_exposures(camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers)

@@ -19,6 +19,13 @@ from rapid.stores.nightlog.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
+MAX_REJUDGED_WHILE_OBSERVING = 200
+"""Number of summaries above which only the report judges the newest night with hindsight.
+
+Open pages ask for the night's story after every exposure, and judging a long night again would delay their verdicts.
+They then show the grades of the last report, and the stored ones of later exposures.
+"""
+
 
 def report_routes(
     reader: EventReader, results: ResultsStore, products: ProductsStore, *, run: str, hindsight: HindsightCache
@@ -37,11 +44,13 @@ def report_routes(
 
     async def read_digest(day_obs: int) -> NightDigest:
         summaries, camera = await read_night_summaries(reader, day_obs), reader.camera
-        return await reader.query_results(
-            lambda: digest_night(
-                grade_night(results, camera.name, day_obs, hindsight.get(day_obs).revise(summaries)), camera
-            )
-        )
+        is_costly = day_obs == reader.night.day_obs and len(summaries) > MAX_REJUDGED_WHILE_OBSERVING
+
+        def read() -> NightDigest:
+            verdicts = hindsight.get_cached(day_obs) if is_costly else hindsight.get(day_obs)
+            return digest_night(grade_night(results, camera.name, day_obs, verdicts.revise(summaries)), camera)
+
+        return await reader.query_results(read)
 
     @router.get("/api/nights/{day_obs}/story", summary="The fault periods of a night")
     async def fault_periods(day_obs: DayObs) -> list[Chapter]:

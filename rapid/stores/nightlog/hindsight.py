@@ -122,6 +122,11 @@ class HindsightCache(SqlStore):
             log.warning("cannot judge a night with hindsight", day_obs=day_obs, error=error.message)
             return Hindsight(problem=error.message)
 
+    def get_cached(self, day_obs: int) -> Hindsight:
+        """Return the verdicts with which a night was last judged, without judging it; none if it has not been."""
+        cached = self._nights.get(day_obs)
+        return cached.hindsight if cached is not None else Hindsight()
+
     def _find_valid(self, day_obs: int, choices: object, n_changes: int) -> Hindsight | None:
         cached = self._nights.get(day_obs)
         if cached is None or cached.choices != choices:

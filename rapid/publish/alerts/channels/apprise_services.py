@@ -81,9 +81,8 @@ class AppriseService(Receiver):
         except StoreError:
             if attachment is None:
                 raise
-            _notify(
-                service, report.subject, body, apprise.NotifyType.INFO, None, secrets=self.secrets
-            )  # Many services take only images.
+            # Many services take only images.
+            _notify(service, report.subject, body, apprise.NotifyType.INFO, None, secrets=self.secrets)
         return {}
 
     def _add_priority(self, message: Message) -> str:
