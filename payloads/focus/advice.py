@@ -12,7 +12,7 @@ from datetime import timedelta
 from enum import StrEnum
 from itertools import pairwise
 
-from payloads.focus.learning import SHARP_RATIO, FocusModel
+from payloads.focus.learning import NEGLIGIBLE_TEMPERATURE_RANGE_C, SHARP_RATIO, FocusModel
 from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.recognition import Sweep
@@ -25,7 +25,10 @@ N_COMPARED = 3
 MIN_HARMFUL_DEPTHS, MIN_WORTHWHILE_DEPTHS = 0.5, 0.3
 """Distances from best focus, in depths of focus, that widen stars by 12 % and by 4 %."""
 N_RECENT, MIN_JUMP_TO_STEP = 10, 3.0
-"""If a focuser moves before most of its recent exposures, only a move this many times as large can be a wrong one."""
+"""If a focuser moves before most of its recent exposures, only a move this many times as large can be a wrong one.
+
+This applies until a sweep has measured the depth of focus.
+"""
 
 
 class FocusAction(StrEnum):
@@ -47,6 +50,8 @@ class Advice:
         The best position that is known, and its uncertainty. Only a sweep gives an uncertainty.
     growth
         The newest FWHM relative to that in focus.
+    is_after_wrong_move
+        Whether the focuser has left the advised position, and the stars have been wide since.
     """
 
     action: FocusAction
@@ -146,21 +151,37 @@ class _Follower:
         if history.is_wrong:
             return
         history.accepted.append(point)
+        if expected is not None and self._confirms_sweep(point, expected):
+            known = replace(expected.reference.point, fwhm=point.fwhm)
+            self._references[point.physical_filter] = _Reference(known, expected.reference.error)
+            history.accepted = [point]
         is_new = has_moved or expected is None
         if is_new and point.ring_diameter is None and (expected is None or self._replaces(point, expected)):
             self._references[point.physical_filter] = _Reference(point)
 
-    def _is_near(self, point: FocusPoint, expected: _Prediction) -> bool:
+    def is_near(self, point: FocusPoint, expected: _Prediction) -> bool:
+        """Return whether an exposure was taken too close to best focus to be widened much."""
         return abs(point.position - expected.position) <= MIN_HARMFUL_DEPTHS * (self._model.depth or 0.0)
+
+    def _confirms_sweep(self, point: FocusPoint, expected: _Prediction) -> bool:
+        """Return whether an exposure is the first in focus after a sweep, whose short exposures had sharper stars."""
+        known = expected.reference.point
+        is_next = self.histories[point.physical_filter].accepted[-2:-1] == [known] and expected.error is not None
+        change_c = abs((point.temperature_c or 0.0) - (known.temperature_c or 0.0))
+        is_unchanged = change_c <= NEGLIGIBLE_TEMPERATURE_RANGE_C and point.fwhm is not None and not point.ring_diameter
+        return is_next and is_unchanged and self.is_near(point, expected)
 
     def _is_wrong(self, point: FocusPoint, history: _FilterHistory, expected: _Prediction) -> bool:
         """Return whether the move to an exposure's position has widened the stars."""
-        if not history.accepted or self._is_near(point, expected):
+        if not history.accepted or self.is_near(point, expected):
             return False
         growth, last = (point.size or 0.0) / history.size, history.accepted[-1]
         recent = history.accepted[-N_RECENT:]
         steps = [abs(second.position - first.position) for first, second in pairwise(recent)]
-        if steps and abs(point.position - last.position) < MIN_JUMP_TO_STEP * statistics.median_low(steps):
+        depth, usual_step = self._model.depth, statistics.median_low(steps or [0.0])
+        if abs(point.position - last.position) < (
+            MIN_HARMFUL_DEPTHS * depth if depth else MIN_JUMP_TO_STEP * usual_step
+        ):
             return False
         if history.is_wrong:
             return growth >= SHARP_RATIO
@@ -169,7 +190,7 @@ class _Follower:
 
     def _replaces(self, point: FocusPoint, expected: _Prediction) -> bool:
         """Return whether a harmless move shows best focus better than the prediction does."""
-        if expected.error is not None and self._is_near(point, expected):
+        if expected.error is not None and self.is_near(point, expected):
             return False
         known = expected.reference.point
         is_measured = expected.error is not None or known.physical_filter != point.physical_filter
@@ -202,9 +223,10 @@ def advise(
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
     is_wrong, good_size = history.is_wrong and is_measured, expected.reference.point.size
+    is_return = is_wrong and follower.is_near(history.accepted[-1], expected)
     growth = (newest.size or 0.0) / (history.size if is_wrong else good_size or 1.0) if is_measured else None
     advice = replace(
-        unknown, position=expected.position, error=expected.error, growth=growth, is_after_wrong_move=is_wrong
+        unknown, position=expected.position, error=expected.error, growth=growth, is_after_wrong_move=is_return
     )
     basis = _describe_basis(expected, physical_filter, temperature_c, model, unit)
     tolerance = max(MIN_WORTHWHILE_DEPTHS * (model.depth or 0.0), expected.error or 0.0, unit.resolution / 2)

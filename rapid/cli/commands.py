@@ -33,6 +33,7 @@ COMMANDS = {
     "alerts": CommandEntry("Show, acknowledge and silence alerts; test rules.", "rapid.cli.alerts:alerts_app"),
     "jobs": CommandEntry("List and retry failed jobs.", "rapid.cli.jobs:jobs_app"),
     "night": CommandEntry("Pause or end the night; print its report and its log.", "rapid.cli.night:night_app"),
+    "focus": CommandEntry("Advise where to set the focuser.", "rapid.cli.focus:focus"),
     "baselines": CommandEntry(
         "Show what the verdict has learned; forget a part of it.", "rapid.cli.baselines:baselines_app"
     ),
@@ -66,7 +67,7 @@ COMMANDS = {
 }
 
 SECTIONS = {
-    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "baselines", "camera"),
+    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "focus", "baselines", "camera"),
     "Calibration": ("calib", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
     "Operations": ("config", "cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),

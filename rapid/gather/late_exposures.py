@@ -21,7 +21,7 @@ from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import judge_with_new_history
+from rapid.stores.results.verdicts import judge_with_hindsight, judge_with_new_history
 
 log = structlog.get_logger()
 
@@ -64,6 +64,7 @@ def recompute_following_verdicts(
     late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore, *, requirements: Path | None = None
 ) -> Iterator[tuple[ExposureSummary, bool]]:
     """Recompute the verdicts after a late exposure, oldest first; yield each summary and whether its verdict changed."""
+    yield from _add_start_to_sweep(late_summary, results, products, requirements)
     cutoff_time = datetime.now(UTC) - MAX_OTHER_NIGHT_AGE
     for summary in _read_following(late_summary, results, limit=MAX_RECOMPUTED_VERDICTS):
         if (
@@ -76,6 +77,27 @@ def recompute_following_verdicts(
         if updated_summary is not None:
             put_summary(updated_summary, products, read_stored=results.same_summary)
         yield updated_summary or summary, updated_summary is not None
+        yield from _add_start_to_sweep(updated_summary or summary, results, products, requirements)
+
+
+def _add_start_to_sweep(
+    summary: ExposureSummary, results: ResultsStore, products: ProductsStore, requirements: Path | None
+) -> Iterator[tuple[ExposureSummary, bool]]:
+    """Correct the verdicts on the first exposures of a sweep, which were judged before it could be recognised."""
+    if summary.verdict is None or not summary.verdict.is_in_sweep or summary.image_type == ImageType.FOCUS.value:
+        return
+    nearby = results.summaries(
+        summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure, limit=MAX_SWEEP_LENGTH
+    )
+    earlier = (other for other in nearby if other.pipeline == summary.pipeline)
+    unmarked = takewhile(lambda other: other.verdict is not None and not other.verdict.is_in_sweep, earlier)
+    for other in unmarked:
+        ((_, verdict),) = judge_with_hindsight([other], results, requirements=requirements)
+        if verdict is None or not verdict.is_in_sweep:
+            return
+        if (updated_summary := results.add_to_summary(other, verdict=verdict)) is not None:
+            put_summary(updated_summary, products, read_stored=results.same_summary)
+            yield updated_summary, True
 
 
 def _read_following(late_summary: ExposureSummary, results: ResultsStore, *, limit: int) -> Iterator[ExposureSummary]:

@@ -21,6 +21,7 @@ from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
 from rapid.definitions.exposure.common_keys import BIAS_NAME, describe_early_date, has_rubin_headers, with_standard_keys
 from rapid.definitions.exposure.deliberate_defocus import is_deliberately_defocused
+from rapid.definitions.exposure.focuser_keys import with_focuser_keys
 from rapid.definitions.exposure.header_corrections import corrected_latiss, corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import ExposureIdentity, choose_camera, identify_detector, identify_exposure
@@ -447,7 +448,7 @@ def translate(
         else:
             header = merge_headers(primary, segment)  # primary headers of other observatories may be almost empty
     early_date_warning = describe_early_date(header, camera)
-    header = with_standard_keys(header, camera, name)
+    header = with_standard_keys(with_focuser_keys(header, camera.headers.focus, file_name), camera, name)
     master_type = None
     if not has_rubin_headers(camera):
         values = HeaderValues(header)

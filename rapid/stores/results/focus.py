@@ -1,5 +1,6 @@
 """Read the focuser's positions from the stored features, and advise the next one."""
 
+import math
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -134,10 +135,11 @@ class FocusStore(SqlStore):
         )
 
     def _describe_term(self, term: Term) -> LearnedTerm:
-        decimals = self.unit.decimals + 1
+        error = max(term.error, self.unit.resolution / 10)
+        decimals = min(max(1 - math.floor(math.log10(error)), self.unit.decimals), self.unit.decimals + 1)
         return LearnedTerm(
             value=round(term.value, decimals),
-            error=max(round(term.error, decimals), 10.0**-decimals),
+            error=round(error, decimals),
             n_positions=term.n_anchors,
             source=term.source,
         )

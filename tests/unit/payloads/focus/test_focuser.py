@@ -110,6 +110,7 @@ def test_filter_offsets_and_a_refocus_are_no_sweep():
     assert Telescope().expose(BEST, BEST + 300, BEST + 10).list_sweeps() == []
 
 
+@pytest.mark.slow("judges a series of exposures")
 def test_a_sweep_keeps_the_grades_but_advises_only_when_the_minimum_is_bracketed():
     telescope = Telescope().expose(*[BEST] * 4).sweep((-400, -300, -200, -100, 0, 100, 200))
     verdicts = list(judge_records(telescope.records))[4:]
@@ -136,6 +137,7 @@ def test_the_reported_error_covers_the_truth_even_if_the_seeing_scatters_more_th
     assert np.mean([abs(fit.best_focus_mm) < 2 * fit.total_error_mm for fit in fits]) >= 0.95
 
 
+@pytest.mark.slow("judges a series of exposures")
 def test_a_wrong_move_is_blamed_for_as_long_as_it_lasts():
     telescope = Telescope().expose(*[BEST] * 4, *[BEST + 120] * 14, BEST)
     verdicts = list(judge_records(telescope.records))
@@ -156,6 +158,12 @@ def test_a_good_move_is_not_blamed_when_the_seeing_worsens_later():
     advice = telescope.expose(BEST, BEST).advise()
     assert (advice.action, advice.position) == ("sweep", BEST)
     assert "focuser" not in judge_last(telescope.records).text
+
+
+def test_long_exposures_that_are_wider_than_those_of_the_sweep_need_no_new_sweep():
+    telescope = Telescope().sweep()
+    telescope.seeing = 1.35 * SEEING
+    assert telescope.expose(*[BEST] * 4, exposure_time_s=600.0).advise().action == "stay"
 
 
 def test_three_sweeps_give_the_temperature_slope_and_another_filter_its_offset():

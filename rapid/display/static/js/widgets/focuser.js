@@ -77,12 +77,11 @@ export class FocuserPanels {
     const inFocus = focuser?.in_focus ?? [];
     const styles = chooseStyles(exposures);
     /** @type {(one: Exposure) => object} */
-    const asPoint = (one) => ({ y: one.fwhm_arcsec, title: one.short_name, hollow: one.is_in_sweep });
+    const asPoint = (one) => ({ y: one.fwhm_arcsec, title: one.short_name });
     const best = { x: focuser?.advice.position, label: "best", colour: colours().grey, dashed: true, inside: true };
-    this.draw("by-position", ordinary.length ? exposures : [], styles, {
+    this.draw("by-position", ordinary, styles, {
       place: (one) => ({ ...asPoint(one), x: one.position }),
       marks: [best],
-      note: exposures.length > ordinary.length ? "open: part of a sweep" : "",
     });
     this.draw("by-temperature", varies(ordinary.map((one) => one.temperature_c)) ? ordinary : [], styles, {
       place: (one) => ({ ...asPoint(one), x: one.temperature_c, tip: [`at ${this.format(one.position)}`] }),
@@ -133,7 +132,8 @@ export class FocuserPanels {
    * @param {Term} term
    */
   makeTermFact(title, term, suffix = "") {
-    const value = `${term.value > 0 ? "+" : ""}${this.format(term.value, term.error, this.axis.decimals + 1)}`;
+    const decimals = this.axis.decimals + Number(term.error < 10 ** (1 - this.axis.decimals));
+    const value = `${term.value > 0 ? "+" : ""}${this.format(term.value, term.error, decimals)}`;
     const basis = term.source === "sweeps" ? "sweeps" : "positions with sharp exposures";
     return makeFact(title, value + suffix, `from ${term.n_positions} ${basis}`);
   }

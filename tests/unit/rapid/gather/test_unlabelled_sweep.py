@@ -1,0 +1,60 @@
+"""A sweep without a label, on its way from the verdicts to the metrics, the alerts and the Focus page."""
+
+import contextlib
+
+import numpy as np
+import pytest
+
+from rapid.definitions.camera.headers import FocusKey, HeaderKeys
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.translate import translate
+from rapid.display.api.focus.assemble import make_focus_night
+from rapid.gather.late_exposures import recompute_following_verdicts
+from rapid.gather.verdict import add_verdict
+from rapid.stores.alerts.exposures import AlertExposure
+from rapid.stores.products.store import open_products
+from rapid.stores.results.focus import FocusStore
+from rapid.stores.results.store import open_results
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+
+POSITIONS_MM = (1.0, 1.1, 1.2, 1.3, 1.4)
+
+
+@pytest.mark.slow("judges a series of exposures several times")
+@pytest.mark.parametrize("order", [1, -1], ids=["oldest first", "newest first"])
+def test_all_exposures_of_a_sweep_are_known_as_such_in_the_end(tmp_path, order):
+    night = [make_summary_and_result(n, focus_z_mm=z_mm) for n, z_mm in enumerate(POSITIONS_MM, start=1)]
+    products = open_products(str(tmp_path / "products"))
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        for summary, result in night[::order]:
+            summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, summary.seq_num - 3))
+            results.put_result(result)
+            add_verdict(summary, results, [result])
+            results.put_summary(summary)
+            list(recompute_following_verdicts(summary, results, products))
+        summaries = [results.same_summary(summary) for summary, _ in night]
+        sweeps = FocusStore(results, load_camera(summary.camera)).read_night(summary.day_obs).sweeps
+    assert all(AlertExposure.from_summary(summary).is_defocused for summary in summaries)
+    assert summaries[-1].verdict.advice == "Set the focuser to 1.200 mm."
+    assert order < 0 or summaries[-1].metrics["best_focus_mm"] == pytest.approx(1.2)
+    (shown,) = make_focus_night(summary.day_obs, summaries, sweeps).sweeps
+    assert (shown.best_focus_mm, len(shown.points)) == (pytest.approx(1.2), 5)
+
+
+@pytest.mark.parametrize(
+    ("keys", "file_name", "position_mm"),
+    [({}, "m13_f-5200_1.fits", 5.2), ({"FOCUSPOS": 100}, "m13_f-5200_1.fits", 0.1), ({}, "bias_1.fits", None)],
+)
+def test_the_file_name_gives_the_position_if_the_header_does_not(keys, file_name, position_mm):
+    focuser = FocusKey(keys="FOCUSPOS", file_name="_F*{position}_", unit="step")
+    headers = HeaderKeys(focus=focuser, number_by="time")
+    camera = load_camera("LATISS").model_copy(update={"headers": headers, "translator": "lsst"})
+    header = {"DATE-OBS": "2026-11-21T02:00:00", "FOCTEMP": -3.5} | keys
+    info = translate(header, camera=camera, file_name=file_name)
+    assert (info.focus_z_mm, info.temperature_c) == (pytest.approx(position_mm), -3.5)
+
+
+@pytest.mark.parametrize("entry", [{"unit": "step"}, {"file_name": "focus_*.fits"}])
+def test_a_focuser_without_a_source_of_its_position_is_refused_with_an_example(entry):
+    with pytest.raises(ValueError, match=r"focus_\{position\}"):
+        FocusKey(**entry)
