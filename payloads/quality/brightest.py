@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import SAT
 from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
 from payloads.quantiles import median
@@ -18,14 +19,20 @@ MAX_SOURCES = 200
 FRAGMENT_RADIUS_SIGMA = 2.0
 """A detection within this many widths of a brighter one is a part of it, such as the rim of a saturated star."""
 
+MIN_SOURCES = 40
+"""A list with fewer detections is completed with faint peaks. A solver needs about this many stars to find a pattern."""
+
+PEAK_SIGMA = 4.0
+"""Minimum height of a faint peak, in units of the noise of the smoothed image. A solver tolerates some false ones."""
+
 
 def list_brightest_stars(
-    quality: QualityResult, mask: NDArray[np.int32] | None
+    quality: QualityResult, image: NDArray[np.float32], mask: NDArray[np.int32] | None
 ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Return x and y of the brightest detections [px], shape (n,). The image must have a PSF.
 
     Saturated stars come first, by the size of their cores, and have the centres of those. Measured stars have the positions
-    of their adaptive moments, and the others the centroids of their detections.
+    of their adaptive moments, and the others the centroids of their detections. Faint peaks complete a short list.
     """
     sources, stars = quality.sources, quality.stars
     positions, widths_px = (sources.x + 1j * sources.y)[:MAX_SOURCES], sources.sigma_px[:MAX_SOURCES]
@@ -43,7 +50,27 @@ def list_brightest_stars(
             positions, widths_px = np.where(is_rim, centres[core], positions)[order], widths_px[order]
     is_near = np.abs(positions[:, None] - positions) <= FRAGMENT_RADIUS_SIGMA * widths_px
     positions = positions[~np.tril(is_near, -1).any(axis=1)]
+    if len(positions) < MIN_SOURCES:
+        peaks = _find_peaks(image, fwhm_px / SIGMA_TO_FWHM)
+        is_new = np.abs(peaks[:, None] - positions).min(axis=1, initial=np.inf) > 2.0 * fwhm_px
+        positions = np.concatenate([positions, peaks[is_new]])[:MIN_SOURCES]
     return positions.real.copy(), positions.imag.copy()
+
+
+def _find_peaks(image: NDArray[np.float32], sigma_px: float) -> NDArray[np.complex128]:
+    """Return the highest peaks of an image that is smoothed with the stars' width, as x + iy, highest first."""
+    factor = max(1, int(sigma_px))
+    height, width = (length // factor for length in image.shape)
+    finite = np.nan_to_num(image[: height * factor, : width * factor], nan=float(np.nanmedian(image[::8, ::8])))
+    # The median removes hot pixels, which would outshine faint stars.
+    binned = cv2.resize(cv2.medianBlur(finite, 3), (width, height), interpolation=cv2.INTER_AREA)
+    narrow, wide = (cv2.GaussianBlur(binned, (0, 0), multiple * sigma_px / factor) for multiple in (1.0, 4.0))
+    excess = np.asarray(narrow - wide, np.float32)
+    noise = MAD_TO_SIGMA * float(np.median(np.abs(excess[::3, ::3])))
+    is_peak = (excess > PEAK_SIGMA * noise) & (excess == cv2.dilate(excess, np.ones((7, 7), np.uint8)))
+    y, x = np.nonzero(is_peak[3:-3, 3:-3])
+    order = np.argsort(-excess[y + 3, x + 3], kind="stable")[:MAX_SOURCES]
+    return np.asarray((x[order] + 3.5 + 1j * (y[order] + 3.5)) * factor - (0.5 + 0.5j), np.complex128)
 
 
 def _find_saturated_cores(mask: NDArray[np.int32]) -> tuple[NDArray[np.complex128], NDArray[np.int32]]:

@@ -181,7 +181,7 @@ def _offset_arcsec(header_pointing: Pointing, ra_deg: CoordinateArray, dec_deg: 
 
 def _find_brightest(frame: Frame, quality: QualityResult) -> tuple[CoordinateArray, CoordinateArray]:
     """Return the positions of the brightest stars on the detector."""
-    x_px, y_px = list_brightest_stars(quality, frame.mask)
+    x_px, y_px = list_brightest_stars(quality, np.asarray(frame.assembled("quality"), np.float32), frame.mask)
     return x_px, frame.strips.to_detector(y_px) if frame.strips else y_px
 
 

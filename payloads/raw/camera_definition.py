@@ -25,7 +25,7 @@ from payloads.raw.camera_layout import (
     read_illuminated_section,
 )
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line, to_flow_yaml
-from payloads.raw.camera_optics import format_optics_lines, pixel_area_deg2
+from payloads.raw.camera_optics import format_optics_lines
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
@@ -33,7 +33,7 @@ from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.optics_keys import read_optics
+from rapid.definitions.exposure.optics_keys import pixel_area_deg2, read_optics
 from rapid.definitions.exposure.readout_keys import read_readout
 
 MAX_NOISE_RATIO = 1.5

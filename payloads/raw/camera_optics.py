@@ -10,15 +10,13 @@ from collections.abc import Sequence
 from payloads.raw.camera_layout import read_binning
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
 from payloads.raw.known_instruments import InstrumentPreset
+from rapid.definitions.camera.readout import ARCSEC_PER_RADIAN
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.optics_keys import SCALE_KEYS, read_focal_length_mm
-
-ARCSEC_PER_RADIAN = 206_264.806
+from rapid.definitions.exposure.optics_keys import SCALE_KEYS, pixel_area_deg2, read_focal_length_mm
 
 SCALE_TOLERANCE = 0.05
 """Maximum relative difference of two pixel scales that agree. A nominal focal length is often a few percent off."""
 
-_DEGREES_PER_UNIT = {"arcmin": 1 / 60, "arcsec": 1 / 3600, "mas": 1 / 3_600_000}
 _CELESTIAL_AXES = ("RA-", "DEC", "GLON", "GLAT", "ELON", "ELAT")
 _PLATE_SCALE_KEYS = ("PLTSCALE", "PLATESCL", "PLATESCA", "PLATE_SC", "TELSCALE")
 """Keys with the plate scale in arcsec/mm."""
@@ -127,20 +125,3 @@ def _read_scale_key(values: HeaderValues, other_estimates: Sequence[float]) -> f
     is_lois_key = values.has("LOISVERS") and scale == values.number("PIXSCAL")
     is_unbinned = is_lois_key or any(_is_same_scale(if_unbinned, other) for other in other_estimates)
     return if_unbinned if is_unbinned else scale
-
-
-def pixel_area_deg2(values: HeaderValues) -> float:
-    """Return the signed area of a pixel on the sky, which is the determinant of the WCS matrix; 0 without a WCS."""
-    unit_deg = _DEGREES_PER_UNIT.get((values.text("CUNIT1") or "").lower(), 1.0)
-
-    def read_deg(key: str) -> float:
-        return unit_deg * (values.number(key, low=-1.0 / unit_deg, high=1.0 / unit_deg) or 0.0)
-
-    # As in the FITS standard, a missing element of CD is 0, and one of PC is that of the unit matrix.
-    if cd_area := read_deg("CD1_1") * read_deg("CD2_2") - read_deg("CD1_2") * read_deg("CD2_1"):
-        return cd_area
-    a, b, c, d = (
-        default if (element := values.number(f"PC{index}")) is None else element
-        for index, default in (("1_1", 1.0), ("1_2", 0.0), ("2_1", 0.0), ("2_2", 1.0))
-    )
-    return read_deg("CDELT1") * read_deg("CDELT2") * (a * d - b * c)

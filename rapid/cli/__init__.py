@@ -11,6 +11,7 @@ from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import RapidGroup
 from rapid.errors import RapidError
 from rapid.redaction import RedactedOutput
+from rapid.system.default_camera import report_default_camera
 
 REDIS_ADVICE = {
     "ConnectionError": "Redis is not reachable at that address. If the system is not running, start `rapid up`. It prints the URL for --redis or RAPID_REDIS_URL",
@@ -57,6 +58,10 @@ def main() -> None:
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     try:
         app()
+    except SystemExit as end:
+        if end.code in {0, None}:  # an error stays one sentence
+            report_default_camera()
+        raise
     except RapidError as error:
         print(f"rapid: {format_error_message(error.message)}", file=sys.stderr)
         # Errors of the job queue's Redis server carry the store name "board".

@@ -165,6 +165,9 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
                 samples_by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
                     (path, structure)
                 )
+    unnamed = samples_by_instrument.get(None, [])
+    if len(samples_by_instrument) > 1 and not any(read_image_type(structure).is_sky for _, structure in unnamed):
+        samples_by_instrument.pop(None, None)  # masters often lose the name of their instrument
     samples = max(samples_by_instrument.values(), key=_count_pixel_seconds, default=[])
     n_processing_indications = [
         count_processing_indications(HeaderValues(merged_header(structure)), str(path)) for path, structure in samples

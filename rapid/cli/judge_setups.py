@@ -24,15 +24,24 @@ class FileSetup:
     Attributes
     ----------
     instrument
-        ``INSTRUME``, or else the size of the image.
+        ``INSTRUME``, or else `shape`.
+    shape
+        The size of the image.
     """
 
     path: Path
     is_sky: bool
     instrument: Hashable
+    shape: Hashable
     telescope: str | None
     focal_length: float | None
     has_wcs: bool
+
+    def may_join(self, group: "FileSetup") -> bool:
+        """Whether a file may belong to the group of another one. Masters often lose the name of their instrument."""
+        if self.is_sky:
+            return self.instrument == group.instrument and self.has_same_optics(group)
+        return self.instrument in {group.instrument, group.shape}
 
     def has_same_optics(self, other: "FileSetup") -> bool:
         """Whether two files agree on the telescope. Within one folder, a missing value agrees with any."""
@@ -68,6 +77,7 @@ def read_setup(path: Path) -> FileSetup:
         path=path,
         is_sky=read_image_type(structure).is_sky,
         instrument=values.text("INSTRUME") or image_shape(structure.images[0]),
+        shape=image_shape(structure.images[0]),
         telescope=values.text("TELESCOP"),
         focal_length=values.number("FOCALLEN") or None,
         has_wcs=has_wcs(structure),
@@ -82,11 +92,7 @@ def group_by_setup(files: Iterable[FileSetup]) -> list[list[Path]]:
     """
     groups: dict[FileSetup, list[Path]] = {}
     for file in sorted(files, key=lambda file: (not file.is_sky, not file.telescope, not file.focal_length)):
-        candidates = [
-            group_setup
-            for group_setup in groups
-            if group_setup.instrument == file.instrument and (not file.is_sky or file.has_same_optics(group_setup))
-        ]
+        candidates = [group_setup for group_setup in groups if file.may_join(group_setup)]
         match_scores = {
             group_setup: (file.has_same_optics(group_setup), _count_shared_folders(file.path, group_setup.path))
             for group_setup in candidates

@@ -125,4 +125,4 @@ def register_site_camera() -> None:
         from rapid.system.settings import make_settings
 
         with contextlib.suppress(RapidError):  # an error is harmless, as the command may name another camera
-            load_and_register_camera(make_settings().camera)
+            load_and_register_camera(make_settings(uses_camera=False).camera)

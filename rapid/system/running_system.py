@@ -1,10 +1,8 @@
 """Let commands find the `rapid up` process that uses a data folder, because its Redis port changes with each start."""
 
 import contextlib
-import functools
 import json
 import os
-import sys
 import threading
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -79,15 +77,6 @@ def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
         if redis_url is None:
             return max((data / CAMERAS_FOLDER).glob("*.yaml"), key=lambda path: path.stat().st_mtime_ns).stem
     return None
-
-
-@functools.cache
-def report_default_camera(camera: str) -> None:
-    """Tell a person at a terminal, once, that a command uses the default camera because nothing names one."""
-    if sys.stderr.isatty():
-        sys.stderr.write(
-            f"rapid: no camera is named, so {camera} is used. Give --camera or --data, or set RAPID_CAMERA.\n"
-        )
 
 
 def check_data_folder(data: Path) -> None:

@@ -35,7 +35,8 @@ from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError
-from rapid.system.running_system import read_running_settings, recall_camera, report_default_camera
+from rapid.system.default_camera import note_default_camera
+from rapid.system.running_system import read_running_settings, recall_camera
 from rapid.system.shadow import withhold_duties
 
 
@@ -534,7 +535,9 @@ def needs_ingest(settings: RoleSettings) -> bool:
     return bool(settings.butler_repo)
 
 
-def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any) -> RoleSettings:
+def make_settings(
+    *, inherit_from_running_system: bool = True, uses_camera: bool = True, **overrides: Any
+) -> RoleSettings:
     """Return the settings. The order of precedence is arguments, environment, secret files, YAML file, defaults.
 
     Parameters
@@ -542,6 +545,8 @@ def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any)
     inherit_from_running_system
         Whether camera, raws and Redis URL default to those of a `rapid up` that is running on the data folder. If none
         is running, the camera defaults to the one with which it ran last.
+    uses_camera
+        Whether the caller works with the camera. If so, the user is told when it is only the default one.
 
     Raises
     ------
@@ -566,8 +571,8 @@ def make_settings(*, inherit_from_running_system: bool = True, **overrides: Any)
         redis_url = settings.redis_url if "redis_url" in settings.model_fields_set else None
         if camera := recall_camera(settings.data, redis_url=redis_url):
             settings = settings.model_copy(update={"camera": camera})
-        else:
-            report_default_camera(settings.camera)
+        elif uses_camera:
+            note_default_camera(settings.camera)
     if not is_packaged(settings.camera) and not is_yaml_name(settings.camera):
         from rapid.system.camera_definitions import find_definition
 

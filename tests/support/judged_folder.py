@@ -51,5 +51,5 @@ def judge_folder(raws: Path, data: Path) -> JudgedFolder:
     callbacks = ResultCallbacks(add, problems.append, lambda: None, judged.notes.append)
     settings = make_settings(inherit_from_running_system=False)
     asyncio.run(judge_exposures(files.exposures, settings, callbacks, folder=data, n_workers=1))
-    assert not problems
+    assert not problems, problems
     return judged

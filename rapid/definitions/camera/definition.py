@@ -16,7 +16,7 @@ from pydantic import Field, field_validator, model_validator
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose, KnownFault
-from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.readout import Optics, Readout
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
 from rapid.documents import FiniteFrozenModel
 
@@ -355,6 +355,9 @@ class CameraDefinition(FiniteFrozenModel):
             for ccd_type in self.other_types
         }
         simple_fields = self.model_dump(exclude={"ccd_types", "detectors", "amps", "other_types"})
+        if self.readout.size is not None and self.readout.optics is None:  # as in the definitions of earlier releases
+            optics = Optics.from_plate_scale(self.plate_scale_arcsec_per_mm)
+            simple_fields["readout"] = self.readout.model_copy(update={"optics": optics})
         return Camera(**simple_fields, detectors=tuple(detectors), variants=variants)
 
     def _make_detector(self, row: DetectorRow, ccd_type: str, electronics: dict[str, Electronics]) -> Detector:

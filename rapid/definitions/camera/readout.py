@@ -22,6 +22,11 @@ NOMINAL_FOCAL_LENGTH_TOLERANCE = 0.25
 The files that cannot be solved, which are often the bad ones, keep the value that the user has entered.
 """
 
+PIXEL_SIZE_TOLERANCE = 0.02
+"""Relative tolerance of the size of a pixel, which programs round differently."""
+
+ARCSEC_PER_RADIAN = 206_264.806
+
 _OPTICS_NAME = re.compile(r"(?:^|,)(?:focal([\d.]+)mm|scale([\d.]+))$")
 
 _GEOMETRY_NAME_PATTERNS = {
@@ -36,6 +41,9 @@ class Optics(FiniteFrozenModel):
     """What a header says about the telescope. It shows a change of telescope, even if its value is not the true one."""
 
     focal_length_mm: PositiveFloat | None = Field(default=None, description="Focal length in the header.")
+    pixel_um: PositiveFloat | None = Field(
+        default=None, description="Size of a pixel as binned, in a header with a focal length."
+    )
     pixel_arcsec: PositiveFloat | None = Field(
         default=None, description="Pixel scale in a header without a focal length."
     )
@@ -49,16 +57,54 @@ class Optics(FiniteFrozenModel):
         match = _OPTICS_NAME.search(name)
         return match and cls.model_validate({"focal_length_mm": match[1], "pixel_arcsec": match[2]})
 
+    @classmethod
+    def from_plate_scale(cls, arcsec_per_mm: float) -> "Optics | None":
+        """Return the focal length from which a plate scale was computed; None if the scale has another origin.
+
+        An inferred definition has seven digits of the scale, so it gives the header's round focal length back. A scale
+        that was measured or typed does not.
+
+        Examples
+        --------
+        >>> Optics.from_plate_scale(257.831).name, Optics.from_plate_scale(257.8)
+        ('focal800mm', None)
+        """
+        focal_length_mm = round(ARCSEC_PER_RADIAN / arcsec_per_mm, 1) if arcsec_per_mm > 0 else 0.0
+        is_exact = focal_length_mm and float(f"{ARCSEC_PER_RADIAN / focal_length_mm:.7g}") == arcsec_per_mm
+        return cls(focal_length_mm=focal_length_mm) if is_exact else None
+
+    @property
+    def scale_arcsec(self) -> float | None:
+        """The pixel scale that follows from the header; None if it has a focal length but no size of a pixel."""
+        if self.focal_length_mm and self.pixel_um:
+            return ARCSEC_PER_RADIAN * self.pixel_um / 1000 / self.focal_length_mm
+        return self.pixel_arcsec
+
     def find_scale_ratio(self, default: "Optics") -> float:
         """Return the pixel scale with these optics as a multiple of that with the default ones; 1 if it is unknown."""
         if self.focal_length_mm and default.focal_length_mm:
             return default.focal_length_mm / self.focal_length_mm
-        return self.pixel_arcsec / default.pixel_arcsec if self.pixel_arcsec and default.pixel_arcsec else 1.0
+        return self.scale_arcsec / default.scale_arcsec if self.scale_arcsec and default.scale_arcsec else 1.0
+
+    def difference_from(self, default: "Optics", *, is_rebinned: bool) -> "Optics | None":
+        """Return the optics that name an exposure's readout mode; None if they are the default ones."""
+        if is_rebinned:  # The size or scale of a pixel may or may not include the binning, so it says nothing.
+            return self if self.focal_length_mm and default.focal_length_mm and self.differs_from(default) else None
+        if self.pixel_um and default.pixel_um and abs(self.pixel_um / default.pixel_um - 1) > PIXEL_SIZE_TOLERANCE:
+            return Optics(pixel_arcsec=self.scale_arcsec)  # another sensor, whose driver gives it the same name
+        return self if self.differs_from(default) else None
 
     def differs_from(self, default: "Optics") -> bool:
         """Return whether these are other optics than the default ones."""
         tolerance = FOCAL_LENGTH_TOLERANCE if self.is_solved == default.is_solved else NOMINAL_FOCAL_LENGTH_TOLERANCE
         return not math.isclose(self.find_scale_ratio(default), 1.0, rel_tol=tolerance)
+
+    @property
+    def description(self) -> str:
+        """The value with its quantity and unit, for messages."""
+        if self.focal_length_mm:
+            return f"a focal length of {self.focal_length_mm:.0f} mm"
+        return f"a pixel scale of {self.pixel_arcsec or 0.0:.3g} arcsec"
 
     @property
     def name(self) -> str:
@@ -118,11 +164,8 @@ class Readout(FiniteFrozenModel):
         }
         if self.gain and default.gain and math.isclose(self.gain, default.gain, rel_tol=GAIN_TOLERANCE):
             changed.pop("gain", None)
-        # A pixel scale in a header may or may not include the binning, so it says nothing in another binning.
         if self.optics and default.optics:
-            is_ambiguous = "binning" in changed and not self.optics.focal_length_mm
-            if is_ambiguous or not self.optics.differs_from(default.optics):
-                changed.pop("optics", None)
+            changed["optics"] = self.optics.difference_from(default.optics, is_rebinned="binning" in changed)
         if self.section is not None and self.section == default.section:
             if "binning" in changed:
                 changed["section"] = self.section

@@ -78,6 +78,8 @@ def _find_plate_scale(camera: Camera, optics: Optics) -> float:
     if optics.focal_length_mm:
         # It is not scaled from the definition, which may correct an error that only the former headers had.
         return 3600 * math.degrees(1 / optics.focal_length_mm)
+    if optics.pixel_arcsec and camera.readout.optics.focal_length_mm:
+        return optics.pixel_arcsec / camera.detectors[0].pixel_mm
     return camera.plate_scale_arcsec_per_mm * optics.find_scale_ratio(camera.readout.optics)
 
 

@@ -6,6 +6,7 @@ chosen only by their key and their validity.
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.calib_keys import join_key, select_mode
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.readout_keys import TEMPERATURE_STEP_C
@@ -35,6 +36,8 @@ class CalibConditions(BaseModel):
     dark_time_s: float | None = None
     temperature_c: float | None = None
     rotator_deg: float | None = None
+    telescope: str | None = None
+    optics: Optics | None = None
     includes_bias: bool = Field(default=False, description="Whether it is a dark from which no offset was subtracted.")
     is_imported: bool = Field(default=False, description="Whether another program has combined its exposures.")
 
@@ -48,6 +51,8 @@ class CalibConditions(BaseModel):
             dark_time_s=exposure.dark_time_s or exposure.exposure_time_s,
             temperature_c=exposure.sensor_temperature_c,
             rotator_deg=exposure.rotator_position_deg,
+            telescope=exposure.telescope,
+            optics=exposure.optics,
             is_imported=exposure.is_master,
         )
 
@@ -67,6 +72,20 @@ class CalibConditions(BaseModel):
             if self.temperature_c is not None:
                 label += f" {TEMPERATURE_STEP_C * round(self.temperature_c / TEMPERATURE_STEP_C):g}C"
         return join_key(label, select_mode(kind, self.readout_mode))
+
+    def has_other_optics(self, other: "CalibConditions") -> bool:
+        """Return whether the headers prove that another telescope was used.
+
+        They do not if only one of them is plate-solved, because the other may have a focal length that was entered wrongly.
+        """
+        if self.optics is None or other.optics is None:
+            return False
+        return self.optics.is_solved == other.optics.is_solved and self.optics.differs_from(other.optics)
+
+    def count_telescope_differences(self, other: "CalibConditions") -> int:
+        """Return how many signs of another telescope the headers have. The name is only a sign: it is often the mount's."""
+        is_renamed = self.telescope and other.telescope and self.telescope.casefold() != other.telescope.casefold()
+        return bool(is_renamed) + bool(self.optics and other.optics and self.optics.differs_from(other.optics))
 
     def is_upside_down_for(self, row_order: str | None) -> bool:
         """Return whether the calib's rows are in the opposite order to those of an exposure."""

@@ -11,6 +11,7 @@ from typing import Any
 
 from pydantic import Field
 
+from rapid.definitions.camera.readout import Optics
 from rapid.documents import FiniteFrozenModel, FrozenModel
 
 __all__ = ["ExposureInfo", "ImageType", "RawWcs", "make_exposure_id"]
@@ -93,6 +94,8 @@ _OPTIONAL_FIELDS = {
     "row_order",
     "rotator_position_deg",
     "is_master",
+    "telescope",
+    "optics",
 }
 """Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
 
@@ -176,6 +179,8 @@ class ExposureInfo(FrozenModel):
         default=None, description="Position that the rotator reports, by which flats are chosen. Its zero is arbitrary."
     )
     is_master: bool = Field(default=False, description="Whether it is a master calibration made by another program.")
+    telescope: str | None = Field(default=None, description="TELESCOP: the name of the telescope, or of its mount.")
+    optics: Optics | None = Field(default=None, description="The focal length or the pixel scale in the header.")
 
     def to_stored(self) -> dict[str, Any]:
         """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""

@@ -1,5 +1,7 @@
 """Read from a header what it says about the telescope in front of the camera."""
 
+import math
+
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.header_values import HeaderValues
 
@@ -10,6 +12,7 @@ SCALE_KEYS = (
 )  # fmt: skip
 """Keys with the pixel scale [arcsec]. Most programs write that of the binned pixels."""
 
+_DEGREES_PER_UNIT = {"arcmin": 1 / 60, "arcsec": 1 / 3600, "mas": 1 / 3_600_000}
 _FOCAL_LENGTH_KEYS = ("FOCLEN", "FOCAL", "FOC_LEN", "FOC-LEN", "FOCAL_L", "FLENGTH")
 
 
@@ -20,7 +23,7 @@ def read_focal_length_mm(values: HeaderValues) -> float | None:
 
 
 def read_optics(values: HeaderValues) -> Optics | None:
-    """Return the focal length or else the pixel scale in a header; None if it has neither.
+    """Return the focal length in a header, or else the pixel scale in a key or in its WCS; None if it has none.
 
     Examples
     --------
@@ -29,6 +32,27 @@ def read_optics(values: HeaderValues) -> Optics | None:
     """
     is_solved = (values.text("CTYPE1") or "").startswith(("RA-", "DEC"))
     if focal_length_mm := read_focal_length_mm(values):
-        return Optics(focal_length_mm=focal_length_mm, is_solved=is_solved)
+        pixel_um = values.number("XPIXSZ", "XPIXELSZ", low=0.5, high=100.0)
+        return Optics(focal_length_mm=focal_length_mm, pixel_um=pixel_um, is_solved=is_solved)
     pixel_arcsec = values.number(*SCALE_KEYS, low=1e-4, high=1000.0)
+    if pixel_arcsec is None and is_solved:
+        scale_arcsec = 3600.0 * math.sqrt(abs(pixel_area_deg2(values)))
+        pixel_arcsec = round(scale_arcsec, 4) if 1e-4 < scale_arcsec < 1000.0 else None
     return Optics(pixel_arcsec=pixel_arcsec, is_solved=is_solved) if pixel_arcsec else None
+
+
+def pixel_area_deg2(values: HeaderValues) -> float:
+    """Return the signed area of a pixel on the sky, which is the determinant of the WCS matrix; 0 without a WCS."""
+    unit_deg = _DEGREES_PER_UNIT.get((values.text("CUNIT1") or "").lower(), 1.0)
+
+    def read_deg(key: str) -> float:
+        return unit_deg * (values.number(key, low=-1.0 / unit_deg, high=1.0 / unit_deg) or 0.0)
+
+    # As in the FITS standard, a missing element of CD is 0, and one of PC is that of the unit matrix.
+    if cd_area := read_deg("CD1_1") * read_deg("CD2_2") - read_deg("CD1_2") * read_deg("CD2_1"):
+        return cd_area
+    a, b, c, d = (
+        default if (element := values.number(f"PC{index}")) is None else element
+        for index, default in (("1_1", 1.0), ("1_2", 0.0), ("2_1", 0.0), ("2_2", 1.0))
+    )
+    return read_deg("CDELT1") * read_deg("CDELT2") * (a * d - b * c)

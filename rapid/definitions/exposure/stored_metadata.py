@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
+from rapid.definitions.camera.readout import Optics
+
 T = TypeVar("T")
 
 
@@ -34,6 +36,13 @@ def _as_datetime(value: object) -> datetime | None:
         return value if isinstance(value, datetime) else None
     try:
         return datetime.fromisoformat(value)
+    except ValueError:
+        return None
+
+
+def _as_optics(value: object) -> Optics | None:
+    try:
+        return Optics.model_validate(value) if value else None
     except ValueError:
         return None
 
@@ -109,6 +118,8 @@ class StoredMetadata:
     dark_temperature_c = _LazyField(_as_float)
     row_order = _LazyField(_as_text)
     rotator_position_deg = _LazyField(_as_float)
+    telescope = _LazyField(_as_text)
+    optics = _LazyField(_as_optics)
 
     @property
     def header_conflicts(self) -> tuple[HeaderConflict, ...]:

@@ -233,9 +233,8 @@ class Translator:
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
-        non_default_readout = (
-            Readout() if has_rubin_headers(camera) else read_readout(values).differences_from(camera.readout)
-        )
+        readout = Readout() if has_rubin_headers(camera) else read_readout(values)
+        non_default_readout = readout.differences_from(camera.readout)
         camera_in_readout_mode = camera_in_mode(camera, non_default_readout.name)
         detector = camera_in_readout_mode.by_id[detector.id]
         exposure_time_s = self.exposure_time_s(values)
@@ -323,6 +322,8 @@ class Translator:
             sensor_temperature_c=None if has_rubin_headers(camera) else sensor_temperature_c(values),
             row_order=None if has_rubin_headers(camera) else read_row_order(values),
             rotator_position_deg=None if has_rubin_headers(camera) else read_rotator_position_deg(values),
+            telescope=None if has_rubin_headers(camera) else values.text("TELESCOP"),
+            optics=readout.optics,
         )
 
 

@@ -67,7 +67,9 @@ def _decode_text(element: Element, encoding: str) -> bytes:
     if encoding not in {"base64", "hex"}:
         raise ValueError(f"the encoding {encoding!r} is neither base64 nor hex")
     text = "".join("".join([element.text or "", *(child.tail or "" for child in element)]).split())
-    return base64.b64decode(text, validate=True) if encoding == "base64" else bytes.fromhex(text)
+    return (
+        base64.b64decode(text + "=" * (-len(text) % 4), validate=True) if encoding == "base64" else bytes.fromhex(text)
+    )
 
 
 def _verify(data: bytes, checksum: str) -> None:
@@ -92,14 +94,17 @@ def _decompress(data: bytes, compression: str, subblocks: str, max_bytes: int) -
     parts, position = [], 0
     for stored_size, part_size in sizes:
         stored, position = data[position : position + stored_size], position + stored_size
+        # A part that compression does not make smaller is stored as it is. Some encoders have compressed it anyway.
+        is_plain = stored_size == part_size
         try:
-            parts.append(_DECOMPRESSORS[codec](stored, part_size))
+            part = _DECOMPRESSORS[codec](stored, part_size)
+            parts.append(stored if is_plain and len(part) != part_size else part)
         except NotFitsError:
             raise
         except Exception as error:  # each library has errors of its own
-            if stored_size != part_size:
+            if not is_plain:
                 raise CorruptRawError(f"damaged XISF file: its data cannot be decompressed: {error}") from error
-            parts.append(stored)  # PixInsight leaves a part as it is if compression does not make it smaller
+            parts.append(stored)
         if len(parts[-1]) != part_size:
             raise CorruptRawError("damaged XISF file: its data do not have the size that its header gives")
     block = b"".join(parts)

@@ -48,6 +48,8 @@ _KEY = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_ .:-]{0,39}")
 _STRUCTURE_KEY = re.compile(
     r"SIMPLE|XTENSION|BITPIX|NAXIS\d*|[PG]COUNT|BZERO|BSCALE|BLANK|EXTEND|END|COMMENT|HISTORY|CONTINUE|CHECKSUM|DATASUM"
 )
+_INTEGRATED_IMAGES = re.compile(r"ImageIntegration\.numberOfImages: *(\d{1,9})")
+"""The line of the history in which PixInsight records the number of images in a stack."""
 _TEXT_KEYS = frozenset({"OBJECT", "FILTER", "INSTRUME", "TELESCOP", "OBSERVER", "DATE-OBS"})
 """Keys whose values stay text even if they look like numbers and have no quotes."""
 
@@ -97,8 +99,13 @@ def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
         root = _parse_header(content)
         if (image := root.find("{*}Image")) is None:
             raise NotFitsError("the XISF file has no image")
-        pixels = _to_counts(_read_pixels(image, content, max_bytes), image.get("bounds", "0:1"))
-        return _as_fits(pixels, _read_keywords(root, image, content))
+        samples, keywords = _read_pixels(image, content, max_bytes), _read_keywords(root, image, content)
+        # A raw keeps its pedestal, as its biases and darks do. A master must lose it, or it would be subtracted too.
+        is_master = "NCOMBINE" in keywords or "master" in str(keywords.get("IMAGETYP")).lower()
+        pedestal = float(image.get("offset", "0")) if is_master else 0.0
+        if not 0.0 <= pedestal < math.inf:
+            raise ValueError("the offset of its image is negative or not finite")
+        return _as_fits(_to_counts(samples, image.get("bounds", "0:1"), pedestal), keywords)
     except (ValueError, LookupError, ET.ParseError) as error:
         raise CorruptRawError(f"damaged XISF file: {str(error)[:200]}") from error
 
@@ -147,9 +154,12 @@ def _read_pixels(image: Element, content: bytes, max_bytes: int) -> NDArray[Any]
     return samples.reshape(height, width, n_channels).transpose(2, 0, 1)[:n_colours]
 
 
-def _to_counts(pixels: NDArray[Any], bounds: str) -> NDArray[Any]:
-    """Return the pixels in counts. ``bounds`` gives the values of black and white in a floating-point image."""
-    if pixels.dtype.kind != "f":
+def _to_counts(pixels: NDArray[Any], bounds: str, pedestal: float) -> NDArray[Any]:
+    """Return the pixels in counts, less a pedestal. ``bounds`` gives black and white in a floating-point image."""
+    is_float = pixels.dtype.kind == "f"
+    if pedestal:
+        pixels = pixels.astype(np.float32) - np.float32(pedestal)
+    if not is_float:
         return pixels
     low, high = (float(bound) for bound in bounds.split(":"))
     if not (low < high and math.isfinite(high - low)):
@@ -174,6 +184,10 @@ def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, C
         key = keyword.get("name", "").strip()
         if _KEY.fullmatch(key) and not _STRUCTURE_KEY.fullmatch(key.upper()):
             keywords.setdefault(key, _parse_value(key, keyword.get("value", "")))
+        elif key == "HISTORY" and (match := _INTEGRATED_IMAGES.search(keyword.get("comment", ""))):
+            keywords.setdefault("NCOMBINE", int(match[1]))
+    if (image_type := image.get("imageType", "")).startswith("Master"):
+        keywords["IMAGETYP"] = image_type.replace("Master", "Master ")  # the keyword may be that of its inputs
     from_properties: dict[str, CardValue] = {"IMAGETYP": image.get("imageType")}
     for element in (*root.iterfind("{*}Property"), *_find_children(root, image, "Property")):
         if property_key := _FITS_KEY_BY_PROPERTY.get(element.get("id", "")):

@@ -2,7 +2,7 @@
 
 A session is a period of a night without a sky image and without a long break. Its exposures of one type and readout mode
 form a sequence, in whichever order the types were taken. Darks must also agree in exposure time and temperature, and flats
-in filter and rotator angle. A sequence is complete when another exposure has followed it, or when the next one is
+in filter, telescope and rotator angle. A sequence is complete when another exposure has followed it, or when the next one is
 overdue. The functions are pure.
 """
 
@@ -148,7 +148,7 @@ def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[Exposure
             for darks in _split_by_time(group):
                 yield from _split_at_gaps(darks, _are_temperatures_close)
         elif group[0].image_type == ImageType.FLAT.value:
-            yield from _split_at_gaps(group, _are_angles_close)
+            yield from _split_at_gaps(group, _have_same_light_path)
         else:
             yield group
 
@@ -183,8 +183,10 @@ def _are_temperatures_close(first: StoredMetadata, second: StoredMetadata) -> bo
     return first_c is None or second_c is None or abs(first_c - second_c) <= MAX_TEMPERATURE_GAP_C
 
 
-def _are_angles_close(first: StoredMetadata, second: StoredMetadata) -> bool:
-    return angle_between_deg(first.rotator_position_deg, second.rotator_position_deg) <= ROTATOR_TOLERANCE_DEG
+def _have_same_light_path(first: StoredMetadata, second: StoredMetadata) -> bool:
+    if angle_between_deg(first.rotator_position_deg, second.rotator_position_deg) > ROTATOR_TOLERANCE_DEG:
+        return False
+    return not CalibConditions.of(first).count_telescope_differences(CalibConditions.of(second))
 
 
 def _select_inputs(sequence: list[ExposureSummary]) -> list[ExposureSummary]:

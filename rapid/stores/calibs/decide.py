@@ -80,6 +80,7 @@ class _Rank(NamedTuple):
 
     is_unrated: bool = False
     removes_only_offset: bool = False
+    telescope_tier: int = 0
     is_old: bool = False
     time_tier: int = 0
     temperature_tier: int = 0
@@ -92,6 +93,7 @@ class _Rank(NamedTuple):
 
 _ADVANTAGES = {
     "removes_only_offset": Reason("exposure_time", "has a more suitable exposure time"),
+    "telescope_tier": Reason("telescope", "agrees better in the name or the focal length of the telescope"),
     "time_tier": Reason("exposure_time", "has a more suitable exposure time"),
     "temperature_tier": Reason("temperature", "is closer in temperature"),
     "rotator_tier": Reason("rotator", "is closer in rotator angle"),
@@ -169,6 +171,9 @@ def _compare_set_up(kind: str, conditions: CalibConditions, wanted: CalibConditi
     modes = [select_mode(kind, each.readout_mode) or "the default" for each in (conditions, wanted)]
     if modes[0] != modes[1]:
         return Reason("readout_mode", f"its readout mode is {modes[0]}, and that of the exposure is {modes[1]}")
+    if kind == "flat" and conditions.has_other_optics(wanted):
+        optics = [each.optics.description for each in (conditions, wanted) if each.optics]
+        return Reason("telescope", f"it is for a telescope with {optics[0]}, and the exposure has {optics[1]}")
     return None
 
 
@@ -178,7 +183,8 @@ def _is_comparable(need: CalibNeed, conditions: CalibConditions, wanted: CalibCo
         return False
     if need.kind == "dark":
         return _is_unscaled(conditions, wanted) and not (conditions.includes_bias and need.has_bias)
-    return need.kind != "flat" or angle_between_deg(conditions.rotator_deg, wanted.rotator_deg) <= ROTATOR_TOLERANCE_DEG
+    is_same_angle = angle_between_deg(conditions.rotator_deg, wanted.rotator_deg) <= ROTATOR_TOLERANCE_DEG
+    return need.kind != "flat" or (is_same_angle and not conditions.count_telescope_differences(wanted))
 
 
 def _dark_scale(conditions: CalibConditions, wanted: CalibConditions) -> float:
@@ -234,7 +240,10 @@ def _rank(record: CalibRecord, need: CalibNeed, wanted: CalibConditions, *, is_n
     )
     if need.kind == "flat":
         angle_deg = angle_between_deg(conditions.rotator_deg, wanted.rotator_deg)
-        return rank._replace(rotator_tier=int(angle_deg // ROTATOR_TOLERANCE_DEG))
+        return rank._replace(
+            telescope_tier=conditions.count_telescope_differences(wanted),
+            rotator_tier=int(angle_deg // ROTATOR_TOLERANCE_DEG),
+        )
     if need.kind != "dark":
         return rank
     rank = rank._replace(temperature_tier=int(_temperature_difference_c(conditions, wanted) // TEMPERATURE_TIER_C))

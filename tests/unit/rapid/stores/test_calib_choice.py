@@ -12,7 +12,7 @@ from rapid.stores.results.models import CalibRecord, CalibState
 NOON = datetime.fromisoformat("2026-11-20T12:00:00")
 LIGHT = {
     "image_type": "science", "exposure_time_s": 120.0, "physical_filter": "R", "sensor_temperature_c": -10.0,
-    "rotator_position_deg": 90.0,
+    "rotator_position_deg": 90.0, "telescope": "Newton", "optics": {"focal_length_mm": 800.0},
 }  # fmt: skip
 
 
@@ -50,6 +50,10 @@ def decide(kind: str, *records: CalibRecord, has_bias: bool = True, refused=(), 
         ("dark", {"night": -200, "dark_time_s": 60.0}, {"temperature_c": 15.0}, "temperature"),
         ("flat", {"night": -3, "rotator_deg": 91.0}, {"rotator_deg": 0.0}, "rotator"),
         ("flat", {"rotator_deg": 0.0, "readout_mode": "gain200"}, {"physical_filter": "G"}, "filter"),
+        ("flat", {"night": -90, "optics": {"focal_length_mm": 810}}, {"optics": {"focal_length_mm": 400}}, "telescope"),
+        ("flat", {"night": -90, "telescope": "NEWTON"}, {"telescope": "Refractor"}, "telescope"),
+        ("flat", {"optics": {"focal_length_mm": 560, "is_solved": True}}, {"physical_filter": "G"}, "filter"),
+        ("bias", {"telescope": "Refractor", "optics": {"focal_length_mm": 400}}, {"night": -1}, "age"),
         ("flat", {"night": -9, "row_order": "top-down"}, {"readout_mode": "bin2x2"}, "readout_mode"),
     ],
 )

@@ -12,6 +12,7 @@ from astropy import units
 from astropy.io import fits
 
 from tests.integration.rapid.head.calibs.small_night import SHAPE, SmallNight, assert_calibrated
+from tests.unit.rapid.definitions.exposure.test_xisf_files import make_keyword, make_xisf
 
 SIRIL_SCRIPT = """requires 1.0.0
 cd BIAS
@@ -99,3 +100,24 @@ def test_masters_with_few_keywords_and_no_date(tmp_path, small_night, judge):
         fits.writeto(small_night.folder / f"master{kind}_BIN-1.fits", (counts / 65535).astype(np.float32), header)
     small_night.light()
     assert_calibrated(judge().calibrate("light").image)
+
+
+def test_masters_in_xisf_without_the_name_of_the_camera(tmp_path, small_night, judge):
+    paths = take_calibrations(tmp_path / "pixinsight")
+    means = {kind: np.mean([fits.getdata(path) for path in paths[kind]], axis=0) / 65535 for kind in paths}
+    history = '<FITSKeyword name="HISTORY" value="" comment="ImageIntegration.numberOfImages: 3"/>'
+    for index, (pixels, time_s, children, attributes) in enumerate(
+        (
+            (means["bias"], 0.0, make_keyword("IMAGETYP", "'BIAS'") + history, {}),
+            (means["dark"] - means["bias"] + 0.002, 120.0, "", {"imageType": "MasterDark", "offset": "0.002"}),
+            (means["flat"] - means["bias"], 2.0, make_keyword("IMAGETYP", "'FLAT'"), {"imageType": "MasterFlat"}),
+        )
+    ):
+        keywords = children + make_keyword("EXPTIME", time_s) + make_keyword("FILTER", "'L'")
+        layout = {"geometry": f"{SHAPE[1]}:{SHAPE[0]}:1", "sampleFormat": "Float32", "bounds": "0:1"}
+        content = make_xisf(pixels.astype("<f4").tobytes(), keywords, **layout, **attributes)
+        (small_night.folder / f"integration{index}.xisf").write_bytes(content)
+    small_night.light()
+    judged = judge()
+    assert judged.exposures["light"].calibs == ("bias", "dark", "flat")
+    assert_calibrated(judged.calibrate("light").image)

@@ -68,6 +68,17 @@ def test_each_rotator_angle_has_its_own_flat(small_night, judge):
         assert_calibrated(judged.calibrate(f"light{index}").image, response)
 
 
+def test_the_flat_of_another_telescope_is_not_applied(small_night, judge):
+    small_night.biases(FOCALLEN=400.0)
+    small_night.darks(FOCALLEN=400.0)
+    small_night.flats(FOCALLEN=400.0)
+    small_night.light()
+    judged = judge()
+    assert judged.exposures["light"].calibs == ("bias", "dark")
+    (note,) = judged.notes
+    assert "a telescope with a focal length of 400 mm, and the exposure has a focal length of 800 mm" in note
+
+
 def write_sky_flats(night: SmallNight, *, step_px: int, **keys) -> None:
     """Write twilight flats with stars, whose exposure times grow as the sky fades."""
     for n, (time_s, level) in enumerate(((2.0, 24_000), (3.0, 22_000), (4.0, 20_000), (6.0, 21_000), (9.0, 19_000))):

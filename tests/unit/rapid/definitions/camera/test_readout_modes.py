@@ -1,11 +1,14 @@
 """One definition reads raws of any binning and window, and calibs are matched to the mode."""
 
+import re
+
 import numpy as np
 import pytest
 from astropy.io import fits
 
 from rapid.cli.camera_new import infer_camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import UnlikeCameraError
@@ -18,6 +21,10 @@ HEADER |= {"XBINNING": 1, "YBINNING": 1, "XORGSUBF": 0, "YORGSUBF": 0}
 BINNING_KEYS = {"XBINNING": 2, "YBINNING": 2, "XPIXSZ": 18.0}
 SKY = make_sky((400, 600), fwhm_px=2 * FWHM_PX, n_stars=40)
 SKY_BINNED = SKY.reshape(200, 2, 300, 2).sum(axis=(1, 3))
+
+
+def make_wcs(pixel_arcsec):
+    return {"CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN", "CD1_1": -pixel_arcsec / 3600, "CD2_2": pixel_arcsec / 3600}
 
 
 def write_raw(path, electrons, *, overscan=None, **keys):
@@ -58,6 +65,8 @@ def test_binned_and_windowed_frames_have_the_seeing_and_sky_of_full_frames(tmp_p
         pytest.param({}, {"FOCALLEN": 1987.3}, "", 1.0, id="a measured focal length"),
         pytest.param({}, {"FOCALLEN": 0.0}, "", 1.0, id="none"),
         pytest.param({"FOCALLEN": 0.0, "SECPIX": 0.9}, {"SECPIX": 1.8}, "scale1.8", 2.0, id="another pixel scale"),
+        pytest.param({"FOCALLEN": 1856.383}, {"XPIXSZ": 4.5}, "scale0.5", 0.5, id="another sensor of the same name"),
+        pytest.param({"FOCALLEN": 0.0} | make_wcs(0.9), make_wcs(1.8), "scale1.8", 2.0, id="only the WCS tells"),
     ],
 )
 def test_another_telescope_has_its_own_pixel_scale_and_the_same_bias(tmp_path, before, after, mode, ratio):
@@ -66,6 +75,16 @@ def test_another_telescope_has_its_own_pixel_scale_and_the_same_bias(tmp_path, b
     info = read_info(path.read_bytes(), uri=str(path), camera=camera)[0]
     assert (info.readout_mode, calib_key("bias", info)) == (mode, "")
     assert camera_in_mode(camera, mode).pixel_scale_arcsec == pytest.approx(ratio * camera.pixel_scale_arcsec, rel=1e-4)
+
+
+@pytest.mark.parametrize(("plate_scale", "mode"), [("103.1324", "focal1000mm"), ("129", "")], ids=["inferred", "typed"])
+def test_a_definition_without_optics_notices_another_telescope_unless_its_scale_was_typed(tmp_path, plate_scale, mode):
+    inferred = infer_camera([write_raw(tmp_path / "first.fits", SKY)], tmp_path / "cameras")
+    text, n_removed = re.subn(r", optics: \{.*?\}", "", inferred.path.read_text())
+    assert (n_removed, text.count("103.1324")) == (1, 1)
+    (definition := tmp_path / inferred.path.name).write_text(text.replace("103.1324", plate_scale))
+    path = write_raw(tmp_path / "second.fits", SKY, FOCALLEN=1000.0)
+    assert read_info(path.read_bytes(), uri=str(path), camera=load_camera(str(definition)))[0].readout_mode == mode
 
 
 def test_rectangular_binning_is_refused_with_the_reason(tmp_path):

@@ -49,6 +49,8 @@ INFO = ExposureInfo(
     dark_time_s=30.5,
     row_order="top-down",
     rotator_position_deg=12.0,
+    telescope="Newton",
+    optics={"focal_length_mm": 800.0},
 )
 
 
