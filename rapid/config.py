@@ -20,6 +20,8 @@ from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 
+from rapid.base.runtime.settings_file import CONFIG_VARIABLE as CONFIG_VARIABLE
+from rapid.base.runtime.settings_file import FOUND_VARIABLE, explain_distrust
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import read_text, read_yaml
 from rapid.base.text.typed_values import find_misreading
@@ -29,8 +31,6 @@ from rapid.redaction import remember_environment, remember_password, remember_se
 
 PREFIX = "RAPID_"
 """Prefix of the environment variables of all settings."""
-CONFIG_VARIABLE = "RAPID_CONFIG"
-"""Environment variable that names the YAML file, unless the command line names one."""
 
 PROCESS_WIDE_SETTINGS = {
     "camera_path": "Folders with the site's camera definitions, separated by colons.",
@@ -258,6 +258,11 @@ def _describe_field(name: str, field: FieldInfo) -> SettingDescription:
 
 def read_config_file(file: Path, settings_class: Any = Any) -> dict[str, Any]:
     """Return the settings in a YAML file. Those in `PROCESS_WIDE_SETTINGS` are put into the environment, unless already set."""
+    is_found = str(file) == os.environ.get(FOUND_VARIABLE)
+    if is_found and (reason := explain_distrust(file)):  # it may have been replaced since the command started
+        raise ConfigurationError(str(file), f"is not loaded, because {reason}")
+    if is_found and not read_text(file).strip():
+        return {}
     document = read_yaml(file, model=settings_class, is_secret=True)
     if document is None:
         return {}
@@ -274,6 +279,35 @@ def read_config_file(file: Path, settings_class: Any = Any) -> dict[str, Any]:
         if paths:
             os.environ.setdefault(_variable_name(name), os.pathsep.join(map(expand_home, paths)))
     return values
+
+
+def find_origins(settings_class: type[BaseSettings]) -> dict[str, str]:
+    """Return, for each setting that is not at its default, the variable or the line of the settings file that sets it."""
+    file = Path(expand_home(name)) if (name := os.environ.get(CONFIG_VARIABLE)) else None
+    document = read_yaml(file, is_secret=True) if file is not None and read_text(file).strip() else None
+    written = document if isinstance(document, dict) else {}
+    variables = {name.upper(): value for name, value in os.environ.items()}
+    origins = {}
+    for name in (*PROCESS_WIDE_SETTINGS, *settings_class.model_fields):
+        spellings = (name, *_list_former_names(name))
+        given = [variable for variable in map(_variable_name, spellings) if variable in variables]
+        given += [variable for each in spellings if variables.get(variable := f"{_variable_name(each)}_FILE")]
+        if name in PROCESS_WIDE_SETTINGS and written.get(name) and given:  # `read_config_file` may have put it there
+            paths = written[name] if isinstance(written[name], list) else [written[name]]
+            if variables[given[0]] == os.pathsep.join(expand_home(str(path)) for path in paths):
+                given = []
+        if given:
+            origins[name] = f"the environment ({given[0]})"
+        elif key := next((spelling for spelling in spellings if spelling in written), None):
+            origins[name] = _describe_location(key, file)
+    return origins
+
+
+def locate_setting(name: str) -> str:
+    """Return the file and line of a setting in brackets, to end an error message; empty if the settings file lacks it."""
+    file = Path(expand_home(path)) if (path := os.environ.get(CONFIG_VARIABLE)) else None
+    is_in_file = file is not None and _variable_name(name) not in os.environ and name in read_config_file(file)
+    return f" ({_describe_location(name, file)})" if is_in_file else ""
 
 
 def _describe_location(name: str, file: Path | None) -> str:

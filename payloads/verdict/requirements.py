@@ -16,6 +16,7 @@ from payloads.verdict.grades import LimitedQuantity
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
+from rapid.definitions.fwhm_limit import read_fwhm_limit
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 
@@ -23,6 +24,7 @@ __all__ = ["LimitedQuantity", "Requirement", "RequirementContext", "Requirements
 
 PACKAGED_FILE = Path(__file__).parent / "data" / "requirements.yaml"
 MAX_FILE_BYTES = 1024 * 1024
+DEFAULT_REASON = "The site has set this limit."
 FILE_CONTEXT = "file"
 """The pydantic validation context that marks input from a file."""
 
@@ -216,14 +218,23 @@ def _is_valid_limit(name: LimitedQuantity, limit: object) -> bool:
 def load_requirements(path: Path | None = None) -> Requirements:
     """Return the packaged requirements, overridden by those of a site; the file is read again when it changes.
 
+    The site's requirements include the setting ``max_fwhm_arcsec``.
+
     Raises
     ------
     ConfigurationError
         Raised, naming file and entry, for anything that is not valid.
     """
-    if path is not None:
-        return _read(PACKAGED_FILE).with_site_requirements(_read(path))
-    return _read(PACKAGED_FILE)
+    requirements = _read(PACKAGED_FILE)
+    if (limit_arcsec := read_fwhm_limit()) is not None:  # before the site's file, so that its entries take precedence
+        entry = Requirement(
+            require=LimitedQuantity.IMAGE_QUALITY,
+            limit=limit_arcsec,
+            reason=DEFAULT_REASON,
+            source="the setting max_fwhm_arcsec",
+        )
+        requirements = requirements.model_copy(update={"requirements": (*requirements.requirements, entry)})
+    return requirements if path is None else requirements.with_site_requirements(_read(path))
 
 
 def _read(path: Path) -> Requirements:
@@ -234,9 +245,19 @@ def _read(path: Path) -> Requirements:
     return _load(path, (stat.st_mtime_ns, stat.st_size))
 
 
+def _complete_entry(entry: Any, path: Path) -> Any:
+    """Return an entry of a file with the fields that it may leave out, and with ``fwhm`` under its stored name."""
+    if not isinstance(entry, dict):
+        return entry
+    is_fwhm = str(entry.get("require")).lower() == "fwhm"
+    return {"reason": DEFAULT_REASON, "source": path.name} | entry | ({"require": "image_quality"} if is_fwhm else {})
+
+
 @lru_cache(maxsize=4)
 def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa: ARG001 - part of the cache key
     document = read_yaml(path, model=Requirements, field="requirements", max_bytes=MAX_FILE_BYTES)
+    if isinstance(document, dict) and isinstance(entries := document.get("requirements"), list):
+        document["requirements"] = [_complete_entry(entry, path) for entry in entries]
     try:
         requirements = Requirements.model_validate(document, context=FILE_CONTEXT)
     except ValidationError as error:

@@ -1,6 +1,5 @@
 """The `rapid` command line."""
 
-import os
 import sys
 from pathlib import Path
 from typing import Annotated, TextIO, cast
@@ -8,16 +7,20 @@ from typing import Annotated, TextIO, cast
 import typer
 
 from rapid.base.text.plain_text import PlainOutput, format_error_message
-from rapid.cli.commands import RapidGroup
+from rapid.cli.commands import COMMAND_WORDS, RapidGroup
+from rapid.cli.config_option import use_settings_file
+from rapid.cli.options import parse_path
 from rapid.errors import RapidError
 from rapid.redaction import RedactedOutput
 from rapid.system.default_camera import report_default_camera
 
-REDIS_ADVICE = {
-    "ConnectionError": "Redis is not reachable at that address. If the system is not running, start `rapid up`. It prints the URL for --redis or RAPID_REDIS_URL",
-    "TimeoutError": "Redis does not respond: check that the server is running, and that --redis or RAPID_REDIS_URL points to it",
+REDIS_PROBLEMS = {
+    "ConnectionError": "The system is not running, or its Redis server is not reachable. Start it with `rapid up FOLDER`. "
+    "If it runs elsewhere, name its data folder with --data, or its server with --redis.",
+    "TimeoutError": "The system's Redis server does not respond. Check that it is running, and that --redis or "
+    "RAPID_REDIS_URL points to it.",
 }
-"""Advice for a failed connection to Redis, by the class name of the error."""
+"""What a failed connection to Redis means for the user, by the class name of the error."""
 
 app = typer.Typer(
     name="rapid",
@@ -39,17 +42,26 @@ def _print_version(is_requested: bool) -> None:
 
 @app.callback()
 def rapid(
+    context: typer.Context,
+    config: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            parser=parse_path,
+            help="Settings file for any command, in place of rapid.yaml in the current folder [RAPID_CONFIG].",
+        ),
+    ] = None,
     version: Annotated[
         bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and exit.")
     ] = False,
 ) -> None:
-    """Quick-look analysis for telescopes: whether an exposure is good, seconds after the shutter closes."""
-    del version
-    # Read the settings file here, because even commands without settings need the cameras that it defines.
-    if config_file := os.environ.get("RAPID_CONFIG"):
-        from rapid.config import read_config_file
+    """Quick-look analysis for telescopes: whether an exposure is good, seconds after the shutter closes.
 
-        read_config_file(Path(config_file))
+    To begin, run `rapid up FOLDER` during the night, or `rapid judge FOLDER` after it. `rapid COMMAND --help` explains a
+    command.
+    """
+    del version
+    context.with_resource(use_settings_file(config, command=context.meta.get(COMMAND_WORDS, ())))
 
 
 def main() -> None:
@@ -63,10 +75,11 @@ def main() -> None:
             report_default_camera()
         raise
     except RapidError as error:
-        print(f"rapid: {format_error_message(error.message)}", file=sys.stderr)
+        message = format_error_message(error.message)
         # Errors of the job queue's Redis server carry the store name "board".
-        if error.facts.get("store") == "board" and (advice := REDIS_ADVICE.get(str(error.facts.get("error")))):
-            print(f"       {advice}", file=sys.stderr)
+        if error.facts.get("store") == "board" and (problem := REDIS_PROBLEMS.get(str(error.facts.get("error")))):
+            message = f"{problem}\n       ({message})"
+        print(f"rapid: {message}", file=sys.stderr)
         sys.exit(1)
     except OSError as error:  # a full or read-only disk, missing permissions, a port in use
         file_suffix = f": {error.filename}" if error.filename else ""

@@ -12,7 +12,12 @@ from typing import Any
 import typer
 from typer.core import TyperGroup
 
+from rapid.cli.config_option import OPTION, move_option_first
 from rapid.cli.former_spellings import add_former_spellings
+from rapid.cli.placeholders import use_plain_placeholders
+
+COMMAND_WORDS = "rapid.command_words"
+"""The key in a context's ``meta`` of the arguments from the command's name onwards."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +58,7 @@ COMMANDS = {
     "camera": CommandEntry("Show a camera, or define a new one.", "rapid.cli.camera:camera"),
     "pipeline": CommandEntry("Show a pipeline, its payloads and their settings.", "rapid.cli.pipeline:pipeline"),
     "patterns": CommandEntry("Show which detectors a CCD selection pattern selects.", "rapid.cli.patterns:patterns"),
-    "config": CommandEntry("List all settings with their defaults.", "rapid.cli.config:config"),
+    "config": CommandEntry("Show the settings in effect, and where they came from.", "rapid.cli.config:config"),
     "cleanup": CommandEntry("Show or delete expired pictures, star lists and calibs.", "rapid.cli.cleanup:cleanup"),
     "acl": CommandEntry("Print an ACL file for Redis or Valkey.", "rapid.cli.acl:acl"),
     "warm-up": CommandEntry("Compile all numba kernels before the first use.", "rapid.cli.warm_up:warm_up"),
@@ -67,10 +72,11 @@ COMMANDS = {
 }
 
 SECTIONS = {
-    "Observing": ("up", "judge", "demo", "status", "alerts", "night", "focus", "baselines", "camera"),
+    "Everyday commands": ("up", "judge", "status", "night", "alerts", "config", "demo"),
+    "Telescope and camera": ("focus", "camera", "baselines"),
     "Calibration": ("calib", "exclude", "catalogue", "template"),
     "Processing": ("process", "request", "campaign", "import", "control", "jobs", "pipeline", "patterns", "visit"),
-    "Operations": ("config", "cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
+    "Operations": ("cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }
 """The commands under each heading of `rapid --help`. A role is a long-running process with one task."""
@@ -130,6 +136,7 @@ class LazyCommands(MutableMapping[str, Any]):
             self._loaded[name] = typer.main.get_group(parent).commands[name]
             if not isinstance(self._loaded[name], FullSummaryGroup):
                 add_former_spellings(self._loaded[name], name)
+            use_plain_placeholders(self._loaded[name])
         return self._loaded[name]
 
     def __contains__(self, name: object) -> bool:
@@ -157,6 +164,12 @@ class RapidGroup(FullSummaryGroup):
     def __init__(self, *, commands: Any = None, **kwargs: Any) -> None:
         super().__init__(commands={}, **kwargs)
         self.commands = LazyCommands(commands or {})
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the command line, in which ``--config`` may also follow the command."""
+        args = move_option_first(args)
+        ctx.meta[COMMAND_WORDS] = args[2:] if args[:1] == [OPTION] else list(args)
+        return super().parse_args(ctx, args)
 
     def list_sections(self) -> dict[str, list[str]]:
         """Return the names of the commands under each heading; those that other programs add come last."""

@@ -120,7 +120,7 @@ def whoami() -> str:
 
 def register_site_camera() -> None:
     """Make the camera of the site's settings or data folder available by name, for a command that opens no store."""
-    if {"RAPID_CONFIG", "RAPID_CAMERA", "RAPID_DATA"} & os.environ.keys() or Path("rapid-data").is_dir():
+    if any(map(os.environ.get, ("RAPID_CONFIG", "RAPID_CAMERA", "RAPID_DATA"))) or Path("rapid-data").is_dir():
         from rapid.system.camera import load_and_register_camera
         from rapid.system.settings import make_settings
 

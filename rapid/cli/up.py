@@ -12,16 +12,17 @@ import typer
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.known_names import find_misspelled
-from rapid.cli.options import CameraName, DataFolderOption, Host, Port, RawsOption
+from rapid.cli.options import CameraName, DataFolderOption, Host, Port
 from rapid.errors import ConfigurationError
 
 
 def up(
     folder: Annotated[
-        str | None, typer.Argument(help="Folder where raws arrive. The camera is inferred from their headers.")
+        str | None,
+        typer.Argument(help="Folder or s3:// URL where raws arrive. Their headers tell the camera [RAPID_RAWS]."),
     ] = None,
     camera: CameraName = None,
-    raws: RawsOption = None,
+    raws: Annotated[str | None, typer.Option(hidden=True, help="The same as FOLDER.")] = None,
     data: DataFolderOption = None,
     workers: Annotated[
         int | None, typer.Option(min=1, help="Number of workers; one per core by default [RAPID_WORKERS].")
@@ -55,11 +56,13 @@ def up(
 
     Example: rapid up /data/tonight
 
-    With a known camera: rapid up --camera LSSTComCam --raws /data/raws
+    Settings come from rapid.yaml in the current folder, or from --config FILE. `rapid config` shows them.
 
     Press Ctrl-C to stop. Running jobs are finished, or kept for the next start.
     """
     begin_startup()
+    from pydantic import SecretStr
+
     from rapid.base.http.http_server import check_port
     from rapid.base.text.plain_text import strip_credentials
     from rapid.board.dispatch.board import JobQueue
@@ -70,10 +73,11 @@ def up(
     from rapid.system.camera import load_and_register_camera
     from rapid.system.camera_definitions import save_definition
     from rapid.system.ingest import BUTLER_PREFIX, check_ingest
+    from rapid.system.local_token import get_local_token
     from rapid.system.pools import find_dedicated_pools
     from rapid.system.preparation import report_worker_startup
     from rapid.system.run import make_access
-    from rapid.system.running_system import write_running_settings
+    from rapid.system.running_system import remember_fwhm_limit, write_running_settings
     from rapid.system.scaling import WorkerScaler, get_max_workers
     from rapid.system.settings import make_settings, needs_ingest
     from rapid.system.supervisor import LOOPBACK, Supervisor
@@ -96,7 +100,9 @@ def up(
     )
     workers = settings.workers or os.cpu_count() or 2
     if not (raws := settings.raws):
-        raise typer.BadParameter("give the folder of the raws (rapid up FOLDER), or give --raws or set RAPID_RAWS")
+        raise typer.BadParameter(
+            "give the folder of the raws (rapid up FOLDER), or set RAPID_RAWS, or `raws:` in rapid.yaml"
+        )
     is_folder = "://" not in raws and not raws.startswith(BUTLER_PREFIX)
     if is_folder:
         raws = _make_absolute(raws)
@@ -129,12 +135,16 @@ def up(
     has_authentication = bool(settings.token or settings.proxy_header or settings.trusted_proxies)
     if has_authentication:
         make_access(settings)  # validate now, or the display would fail and be restarted forever
+    local_token = "" if has_authentication or settings.token is not None else get_local_token(settings.data)
+    if local_token:
+        settings = settings.model_copy(update={"token": SecretStr(local_token)})
     check_port("port", settings.host, settings.port)
     if settings.metrics_port:
         check_port("metrics_port", settings.metrics_host or LOOPBACK, settings.metrics_port)
     pool_workers = find_dedicated_pools(default_pipeline_registry(), camera=camera_name)
     if wavefront_workers is not None:
         pool_workers["wavefront"] = wavefront_workers
+    remember_fwhm_limit(settings.data, settings.max_fwhm_arcsec)
     supervisor = Supervisor(settings, n_workers=workers, pool_workers=pool_workers, embedded=should_start_redis)
     supervisor.on_restart = lambda role, status: _print_line(
         f"{role} ended with status {status}; restarting it. Its last log lines:\n{supervisor.read_log_tail(role)}",
@@ -174,8 +184,11 @@ def up(
             _print_line(f"display   {url}")
             if "host" not in settings.model_fields_set:
                 _print_line("          only from this computer; --host 0.0.0.0 lets others open it")
-            if not has_authentication:
-                _print_line("          read-only; to acknowledge alerts or write notes, start with RAPID_TOKEN=SECRET")
+            if local_token:
+                _print_line(f"sign in   {url}#token={local_token}")
+                _print_line("          open this link to grade exposures, write notes and acknowledge alerts")
+            elif not has_authentication:
+                _print_line("          read-only, because the token is set to nothing")
         _print_line(f"raws      {hide_known_secrets(str(raws))}")
         if needs_ingest(settings):
             _print_line(f"butler    {hide_known_secrets(settings.butler)}")

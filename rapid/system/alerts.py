@@ -11,7 +11,7 @@ from rapid.config import read_table
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.stores.alerts.rules import tolerance_rules
-from rapid.stores.alerts.site_file import AlertFile, load_alerts
+from rapid.stores.alerts.site_file import AlertFile, add_notified, load_alerts
 from rapid.system import supervisor_pipe
 from rapid.system.settings import RoleSettings
 
@@ -35,7 +35,8 @@ def read_alerts(settings: RoleSettings) -> AlertFile:
         for tile, tolerance in tolerance_ranges
         for rule in tolerance_rules(tile, low=tolerance.low, high=tolerance.high, explanation=tolerance.why)
     ]
-    return load_alerts(settings.alerts, tolerances=tolerances)
+    alert_file = load_alerts(settings.alerts, tolerances=tolerances)
+    return add_notified(alert_file, settings.notify.get_secret_value().split()) if settings.notify else alert_file
 
 
 def make_alert_settings(settings: RoleSettings) -> "AlertSettings":

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from rapid.base.text.plain_text import strip_credentials
+from rapid.definitions.fwhm_limit import read_fwhm_limit, share_fwhm_limit
 from rapid.errors import StoreError
 
 CAMERAS_FOLDER = "cameras"
@@ -16,6 +17,9 @@ CAMERAS_FOLDER = "cameras"
 RUNNING_FILE = "running.json"
 REQUIREMENTS_FILE = "requirements.path"
 """The file with the path of the site's requirements with which the roles were last started. It outlasts them."""
+
+FWHM_LIMIT_FILE = "max_fwhm_arcsec"
+"""The file with the limit on the FWHM with which `rapid up` was last started."""
 
 LAST_START_FILE = "last_start.json"
 """The file with the camera and the Redis server with which `rapid up` was last started. It outlasts the process too."""
@@ -50,8 +54,21 @@ def remember_requirements(data: Path, requirements: Path | None) -> None:
             (data / REQUIREMENTS_FILE).write_text(f"{requirements.absolute()}\n", encoding="utf-8")
 
 
+def remember_fwhm_limit(data: Path, limit_arcsec: float | None) -> None:
+    """Record the setting ``max_fwhm_arcsec`` in the data folder, like the requirements."""
+    with contextlib.suppress(OSError):
+        (data / FWHM_LIMIT_FILE).unlink(missing_ok=True)
+        if limit_arcsec is not None:
+            (data / FWHM_LIMIT_FILE).write_text(f"{limit_arcsec!r}\n", encoding="utf-8")
+
+
 def recall_requirements(data: Path) -> Path | None:
-    """Return the site's requirements with which the roles of a data folder were last started; None if there were none."""
+    """Return the site's requirements with which the roles of a data folder were last started; None if there were none.
+
+    The limit on the FWHM of that start takes effect in this process too, unless the settings have one.
+    """
+    with contextlib.suppress(OSError, ValueError):
+        share_fwhm_limit(read_fwhm_limit() or float((data / FWHM_LIMIT_FILE).read_text(encoding="utf-8")))
     with contextlib.suppress(OSError, ValueError):
         if path := (data / REQUIREMENTS_FILE).read_text(encoding="utf-8").removesuffix("\n"):
             return Path(path)

@@ -32,6 +32,7 @@ from rapid.config import (
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.identifier_parsing import parse_day
+from rapid.definitions.fwhm_limit import share_fwhm_limit
 from rapid.definitions.sky_folder import SKY_FOLDER
 from rapid.display.settings import DisplayOptions
 from rapid.errors import ConfigurationError
@@ -109,6 +110,13 @@ class RoleSettings(Settings, DisplayOptions):
     thresholds: Path | None = Field(
         default=None,
         description="YAML file with the site's thresholds for verifying calibrations. They add to the packaged ones.",
+    )
+    max_fwhm_arcsec: float | None = Field(
+        default=None,
+        gt=0,
+        le=3600,
+        description="Largest FWHM, corrected to the zenith, with which an exposure is Good [arcsec]. If unset, exposures "
+        "are compared with what is usual for the telescope.",
     )
     requirements: Path | None = Field(
         default=None, description="YAML file with the site's requirements on exposures. They add to the packaged ones."
@@ -211,7 +219,8 @@ class RoleSettings(Settings, DisplayOptions):
     )
     token: SecretStr | None = Field(
         default=None,
-        description="Token that is required for changes over HTTP. For several users, give one line each with name and token.",
+        description="Token that is required for changes over HTTP. For several users, give one line each with name and "
+        "token. If unset, `rapid up` makes one and prints a link with it.",
     )
     proxy_header: str = Field(
         default="", description="HTTP header in which an authenticating proxy names the user; none if empty."
@@ -265,12 +274,17 @@ class RoleSettings(Settings, DisplayOptions):
         default="", description="URL of ConsDB's REST server, such as http://host/consdb; none if empty."
     )
     publish_consdb_token: SecretStr | None = Field(default=None, description="Bearer token for ConsDB.")
+    notify: SecretStr | None = Field(
+        default=None,
+        description="Apprise URL of a phone or chat that gets the alerts, such as ntfys://ntfy.sh/TOPIC, or a list of them.",
+    )
     alerts: Path | None = Field(
         default=None,
         description="YAML file with the site's alert rules and receivers.",
     )
     publish_webhook: str = Field(
-        default="", description="URL that is notified when three exposures in a row are not good; none if empty."
+        default="",
+        description="URL that is notified when three exposures in a row are not good. Prefer a receiver in `alerts`.",
     )
     publish_influx: dict[str, Any] = Field(
         default_factory=dict,
@@ -414,6 +428,11 @@ class RoleSettings(Settings, DisplayOptions):
         is_list = isinstance(value, list) and all(type(item) in {str, int} for item in value)
         return ",".join(map(str, value)) if is_list else value
 
+    @field_validator("notify", mode="before")
+    @classmethod
+    def _join_urls(cls, value: Any) -> Any:
+        return " ".join(value) if isinstance(value, list) and all(isinstance(url, str) for url in value) else value
+
     @field_validator("duties")
     @classmethod
     def _normalize_duties(cls, text: str) -> str:
@@ -522,6 +541,7 @@ def has_destinations(settings: RoleSettings) -> bool:
         or settings.publish_consdb
         or settings.publish_webhook
         or settings.alerts
+        or settings.notify
         or settings.publish_influx
         or settings.publish_sasquatch
         or list_entry_points(DESTINATIONS)
@@ -559,6 +579,7 @@ def make_settings(
         if suggestion:
             sys.stderr.write(f"rapid: {name} is not a setting and is ignored; did you mean {suggestion}?\n")
     settings = load_settings(RoleSettings, overrides)
+    share_fwhm_limit(settings.max_fwhm_arcsec)
     if (
         inherit_from_running_system
         and "redis_url" not in settings.model_fields_set
@@ -586,7 +607,11 @@ def settings_table() -> list[tuple[str, str, str]]:
         describe_settings(RoleSettings), key=lambda setting: setting.name in DisplayOptions.model_fields
     )
     return [
-        (CONFIG_VARIABLE, "", "YAML file with any of the other settings, in lower case and without RAPID_."),
+        (
+            CONFIG_VARIABLE,
+            "",
+            "YAML file with any of the other settings, in lower case and without RAPID_. If unset, it is rapid.yaml in the current folder; if empty, there is none.",
+        ),
         *((f"{PREFIX}{name.upper()}", "", description) for name, description in PROCESS_WIDE_SETTINGS.items()),
         *((setting.variable, setting.default, setting.description) for setting in descriptions),
     ]

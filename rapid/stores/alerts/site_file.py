@@ -9,6 +9,7 @@ from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, Vali
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, find_line
+from rapid.config import locate_setting
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.receivers import Receiver, read_receiver
@@ -114,3 +115,22 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
         if any(other.key == receiver.key for other in site_config.receivers[:index]):
             raise make_error("this address is given twice", "receivers" if "receivers" in document else "tell", index)
     return site_config.model_copy(update={"alerts": tuple(rules.values())})
+
+
+def add_notified(alert_file: AlertFile, urls: Iterable[str]) -> AlertFile:
+    """Add a receiver for each Apprise URL in the setting ``notify``, unless the file has it already.
+
+    Raises
+    ------
+    ConfigurationError
+        Raised for a URL that Apprise does not accept. The error does not quote it.
+    """
+    receivers = {receiver.key: receiver for receiver in alert_file.receivers}
+    for url in urls:
+        try:
+            receiver = read_receiver({"apprise": url.rstrip(",")})
+        except ValueError:
+            allowed = "must be a URL that Apprise accepts, such as ntfys://ntfy.sh/TOPIC or tgram://TOKEN/CHAT"
+            raise ConfigurationError("notify", allowed + locate_setting("notify")) from None
+        receivers.setdefault(receiver.key, receiver)
+    return alert_file.model_copy(update={"receivers": tuple(receivers.values())})

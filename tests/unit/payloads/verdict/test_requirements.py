@@ -83,7 +83,6 @@ def test_only_the_cameras_of_rubin_have_a_packaged_limit_on_the_fwhm():
     [
         pytest.param("{require: beauty, limit: 1, reason: r, source: s}", "requirements.0.require", id="unknown"),
         pytest.param("{require: sky, limit: 0, reason: r, source: s}", "requirements.0.limit", id="zero"),
-        pytest.param("{require: sky, limit: 1, source: s}", "requirements.0.reason", id="no reason"),
         pytest.param(
             "{require: usable, limit: 95, reason: r, source: s}",
             "requirements.0.limit: {file}: must be a fraction up to 1, not 95 (line 2)",

@@ -1,5 +1,6 @@
 """The table of commands: their help, their lazy loading, and their former spellings."""
 
+import re
 from typing import Any
 
 import pytest
@@ -19,9 +20,19 @@ def test_a_command_that_is_listed_can_be_used(name: str) -> None:
 
 
 def test_each_command_is_listed_once_under_a_heading_and_each_line_fits_a_terminal() -> None:
-    lines = ["Observing:", *CliRunner().invoke(app, []).output.partition("Observing:\n")[2].splitlines()]
+    lines = [
+        "Everyday commands:",
+        *CliRunner().invoke(app, []).output.partition("Everyday commands:\n")[2].splitlines(),
+    ]
     headings = [line for line in lines if line[:1].isalpha()]
-    assert headings == ["Observing:", "Calibration:", "Processing:", "Operations:", "Roles:"]
+    assert headings == [
+        "Everyday commands:",
+        "Telescope and camera:",
+        "Calibration:",
+        "Processing:",
+        "Operations:",
+        "Roles:",
+    ]
     assert sorted(line.split()[0] for line in lines if line.startswith(" ")) == sorted(COMMANDS)
     assert max(map(len, lines)) <= 80
 
@@ -89,3 +100,15 @@ def test_every_option_and_argument_has_help() -> None:
         return names
 
     assert find_undocumented(find_command(""), "rapid") == []
+
+
+def test_help_shows_no_python_types() -> None:
+    def list_terms(command: Any) -> list[str]:
+        context = typer.Context(command)
+        records = filter(None, (parameter.get_help_record(context) for parameter in command.params))
+        terms = [*command.collect_usage_pieces(context), *(term for term, _ in records)]
+        return terms + [term for each in getattr(command, "commands", {}).values() for term in list_terms(each)]
+
+    terms = list_terms(find_command(""))
+    assert "FILES_OR_FOLDERS..." in terms
+    assert [term for term in terms if re.search(r"[<>{}]|list\[|\[\[|\.{4}", term)] == []
