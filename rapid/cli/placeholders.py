@@ -9,7 +9,7 @@ _TYPE = re.compile(r" <(?:list\[)?(?P<name>.*?)\]?>(?:\.\.\.)?")
 _WORD_BY_PARAMETER = {
     "data": "FOLDER", "raws": "FOLDER", "redis": "URL", "consdb": "URL", "host": "ADDRESS", "port": "PORT",
     "metrics_port": "PORT", "timeout": "SECONDS", "timeout_s": "SECONDS", "requirements": "FILE", "rules": "FILE",
-    "camera": "NAME", "reason": "TEXT",
+    "camera": "NAME", "reason": "TEXT", "rubintv": "URL", "butler": "REPOSITORY",
 }  # fmt: skip
 _WORD_BY_TYPE = {"int": "N", "float": "NUMBER", "path": "PATH", "datetime": "TIME"}
 

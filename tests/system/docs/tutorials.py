@@ -45,9 +45,7 @@ def follow_first_night(user: Newcomer, take_picture: TakePicture) -> None:
         assert "pixel_arcsec: 0.6" in user.type(camera)
     with user.running(configure) as system:
         assert system.display
-        config = user.variables.pop("RAPID_CONFIG")  # The second terminal does not have it.
         assert "limit 3.0" in user.type(judge_again)
-        user.variables["RAPID_CONFIG"] = config
     user.type(back_up)
     with user.running(restore) as system:
         assert system.display
