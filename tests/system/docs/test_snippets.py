@@ -23,6 +23,7 @@ from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.stores.alerts.site_file import load_alerts
+from rapid.system.settings import RoleSettings
 from replay.checking.compare import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
@@ -67,6 +68,7 @@ READERS: dict[str, Callable[[Path], Any]] = {
     "thresholds": load_thresholds,
     "headers of a camera": lambda path: HeaderKeys.model_validate(parse_yaml(path.read_text())["headers"]),
     "settings of the display": lambda path: load_settings(DisplaySettings, REQUIRED_SETTINGS, file=path),
+    "settings": lambda path: load_settings(RoleSettings, file=path),
     "requirements": load_requirements,
     "RubinTV's channels": _read_part_of_channels,
     "rules for other files": load_rules,
