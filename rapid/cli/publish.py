@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 
 from rapid.cli.options import (
-    AsJson,
     CameraName,
     DataFolderOption,
     MetricsPort,
@@ -46,11 +45,9 @@ def publish(
     timeout_s: Annotated[float, typer.Option("--timeout", min=1, help="With --night: timeout [s].")] = 600.0,
     status: Annotated[
         bool,
-        typer.Option(
-            "--status", help="Print the state of publishing, then exit: as a table on a terminal, otherwise as JSON."
-        ),
+        typer.Option("--status", hidden=True, help="As `rapid sinks status`: a table on a terminal, otherwise JSON."),
     ] = False,
-    as_json: AsJson = False,
+    as_json: Annotated[bool, typer.Option("--json", hidden=True, help="With --status: print JSON.")] = False,
 ) -> None:
     """Publish results to RubinTV, ConsDB and metric sinks, until stopped.
 

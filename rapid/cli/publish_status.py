@@ -22,10 +22,16 @@ def format_publish_status(status: "PublishStatus") -> str:
         f"{name:{name_width}}  {state:11}  {n_sent:>7}  {n_waiting:>7}  {n_failed:>6}  {last_sent}"
         for name, state, n_sent, n_waiting, n_failed, last_sent in rows
     ]
+    notes = list_publish_notes(status)
+    heading = one_line(f"{status.name} publishes {status.camera}, {night}")
+    return "\n".join([heading, "", *table, *([""] if notes else []), *notes])
+
+
+def list_publish_notes(status: "PublishStatus") -> list[str]:
+    """Return a line for each error and note of the destinations, and for each problem of the role."""
     notes = [f"{destination.name}: {note}" for destination in status.destinations for note in _list_notes(destination)]
     notes += [f"problem: {problem}" for problem in status.troubles[:MAX_LISTED]]
-    heading = one_line(f"{status.name} publishes {status.camera}, {night}")
-    return "\n".join([heading, "", *table, *([""] if notes else []), *map(one_line, notes)])
+    return list(map(one_line, notes))
 
 
 def _make_row(destination: "DestinationStatus") -> tuple[str, str, str, str, str, str]:

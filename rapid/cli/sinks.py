@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -12,6 +12,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_list
+from rapid.cli.publish_status import list_publish_notes
 from rapid.cli.sinks_compare import compare
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
@@ -45,6 +46,17 @@ def _read_rubintv_status(data: Any) -> "PublishStatus | None":
             print(f"rapid: the state of {RUBINTV} is unknown: no publish role reports on it", file=sys.stderr)
         return None
     return role_status.model_copy(update={"destinations": destinations})
+
+
+def _list_role_notes(data: Any) -> list[str]:
+    """Return the errors and notes of a running publish role, on sinks and alert receivers alike."""
+    from rapid.board.publishing.store import get_status
+
+    with Stores(None, data=data) as stores, suppress(StoreError):  # the rows have said that the state is unknown
+        is_known = "redis_url" in stores.settings.model_fields_set or stores.settings.publish_rubintv
+        if is_known and (role_status := stores.job_queue.execute(get_status)):
+            return list_publish_notes(role_status)
+    return []
 
 
 def _list_rubintv_totals(data: Any) -> "Iterator[dict[str, Any]]":
@@ -101,7 +113,7 @@ def _open_deliveries(data: Any, sink: str = "") -> "Iterator[tuple[DeliveryLedge
 
 @sinks_app.command("status")
 def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
-    """Show how many results wait for each system.
+    """Show how many results wait for each system, and the last errors of destinations and alert receivers.
 
     Example: rapid sinks status --json
     """
@@ -126,6 +138,8 @@ def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
         as_json=as_json,
         if_empty=f"no deliveries are recorded; those to {RUBINTV} are shown only while the publish role runs",
     )
+    if not as_json and (notes := _list_role_notes(data)):
+        print("", *notes, sep="\n")
 
 
 def _describe_contents(stores: Stores, camera: str, undelivered: "DueSummary") -> dict[str, int | str]:

@@ -168,7 +168,9 @@ def print_command(data: Path, *arguments: str) -> str:
 @pytest.mark.usefixtures("running_role")
 def test_the_sinks_include_rubintv(data):
     expected = "rubintv LSSTCam waiting: 2 since 2026-11-21T02:59:00+00:00, failed: 1, sent: 41"
-    assert print_command(data, "sinks", "status").split() == expected.split()
+    totals, notes = print_command(data, "sinks", "status").split("\n\n")
+    assert totals.split() == expected.split()
+    assert "consdb: last error: ConsDB answers 503" in notes.splitlines()
     assert print_command(data, "sinks", "failed", "rubintv").endswith("lsstcam/mosaic.jpg: too large\n")
 
 
