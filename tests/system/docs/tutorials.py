@@ -70,7 +70,7 @@ def follow_summit(user: Newcomer, take_picture: TakePicture) -> None:
         take_picture(f"{system.display}focus/20261120", "summit_focus")
         assert "rehearsal" in user.type(steer)
         user.repeat(f"{publish.strip()} || true", until=r"(?s)focal_plane_mosaic.*metadata\.json")
-        assert "rubintv" in user.type("rapid publish --status").lower()
+        assert "rubintv" in user.type("rapid sinks status").lower()
 
 
 def follow_write_a_payload(user: Newcomer, take_picture: TakePicture) -> None:

@@ -8,6 +8,7 @@ import typer
 from rapid.cli import app
 from rapid.cli.up import _make_raws_folder
 from rapid.errors import ConfigurationError
+from rapid.system.default_camera import report_default_camera
 from rapid.system.running_system import RUNNING_FILE, write_running_settings
 from rapid.system.settings import make_settings
 
@@ -92,3 +93,16 @@ def test_settings_are_read_as_people_type_them(config, monkeypatch, tmp_path):
     assert (settings.raws, settings.data) == (str(tmp_path / "night"), tmp_path / "out")
     assert (settings.token.get_secret_value(), settings.hosts, settings.pinned) == ("12345678", "a,b", "90")
     assert (settings.log_level, settings.workers) == ("INFO", 4)
+
+
+def test_a_script_is_told_once_when_a_command_has_used_the_default_camera(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(os, "environ", {})
+    monkeypatch.setattr("rapid.system.default_camera._is_told_by_camera", {})
+    make_settings(data=tmp_path, camera="LATISS")
+    make_settings(data=tmp_path, uses_camera=False)
+    report_default_camera()
+    assert not capsys.readouterr().err
+    for _ in range(2):
+        make_settings(data=tmp_path)
+        report_default_camera()
+    assert capsys.readouterr().err.count("no camera is named, so LSSTCam is used") == 1
