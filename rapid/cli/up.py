@@ -25,7 +25,8 @@ def up(
     raws: Annotated[str | None, typer.Option(hidden=True, help="The same as FOLDER.")] = None,
     data: DataFolderOption = None,
     workers: Annotated[
-        int | None, typer.Option(min=1, help="Number of workers; one per core by default [RAPID_WORKERS].")
+        int | None,
+        typer.Option(min=1, help="Number of workers; by default one per core, up to one per CCD [RAPID_WORKERS]."),
     ] = None,
     wavefront_workers: Annotated[
         int | None,
@@ -98,7 +99,6 @@ def up(
         publish_consdb=consdb,
         butler_repo=None if butler is None else _make_absolute(butler),
     )
-    workers = settings.workers or os.cpu_count() or 2
     if not (raws := settings.raws):
         raise typer.BadParameter(
             "give the folder of the raws (rapid up FOLDER), or set RAPID_RAWS, or `raws:` in rapid.yaml"
@@ -115,6 +115,7 @@ def up(
         camera_name = load_and_register_camera(find_folder_camera(Path(raws), settings.data)).name
     else:
         raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
+    workers = settings.workers or min(os.cpu_count() or 2, len(load_and_register_camera(camera_name).detectors))
     check_pipelines(default_pipeline_registry(), trusted=packaged_pipeline_registry())
     check_site_metrics()
     read_alerts(settings)

@@ -97,7 +97,9 @@ class RoleSettings(Settings, DisplayOptions):
         description="Butler dataset types to which `keep_butler_outputs_days` applies, comma separated; * is a wildcard.",
     )
     workers: int | None = Field(
-        default=None, ge=1, description="Number of workers that `rapid up` starts; one per core if unset."
+        default=None,
+        ge=1,
+        description="Number of workers that `rapid up` starts; if unset, one per core, up to one per CCD.",
     )
     gaia_url: str = Field(
         default="",
