@@ -3,8 +3,8 @@
     python bench/bench_verdict_cost.py --beside b122d50d
 
 The time is that of `judge_summary`, which reads the history from SQLite, judges, and stores the features. The camera
-stays on one field and has no catalogue, so each exposure is also compared with an earlier one: the most costly case. One
-in ten is behind a cloud. The exposures between the measured ones are copies of stored rows.
+stays on one field, and one exposure in ten is behind a cloud. Unless ``--catalogue`` gives the exposures a transparency,
+the stars of each are also matched with those of an earlier one. The exposures between the measured ones are copies of stored rows.
 """
 
 import argparse
@@ -20,6 +20,8 @@ import time
 from datetime import datetime, timedelta
 from pathlib import Path
 
+os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as in the roles; the idle threads of a pool would count as CPU time
+
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_BEGIN, CADENCE = datetime(2026, 11, 21, 0, 0), timedelta(seconds=10)  # noqa: DTZ001 - TAI
 STAGES = (("exposure 20", 1, 0), ("exposure 200", 200, 0), ("exposure 3000", 3000, 0), ("night 100", 3100, 100))
@@ -27,7 +29,7 @@ STAGES = (("exposure 20", 1, 0), ("exposure 200", 200, 0), ("exposure 3000", 300
 N_WARM_UP, N_STARS, EXPOSURES_PER_EARLIER_NIGHT = 10, 100, 200
 
 
-def make_exposure(seq_num: int) -> tuple:
+def make_exposure(seq_num: int, *, has_catalogue: bool) -> tuple:
     """Return the summary and the result of a dithered exposure of LATISS."""
     import numpy as np
 
@@ -45,6 +47,7 @@ def make_exposure(seq_num: int) -> tuple:
         "sky_noise_e": sky_e**0.5,
         **dict.fromkeys(("n_psf_stars", "n_stars", "n_sources"), n_stars),
     }
+    metrics |= {"transparency": 10 ** (-0.4 * rng.normal(0.8 * (seq_num % 10 == 5), 0.01))} if has_catalogue else {}
     areas = {"usable": [1.0] * 16, "sky_e": rng.normal(sky_e, 1, 16).tolist(), "star_range_mag": [None, mag.max()]}
     areas |= {"star_x": x.tolist(), "star_y": y.tolist(), "star_mag": mag.tolist(), "star_core_mag": mag.tolist()}
     shared = {"camera": "LATISS", "exposure": 2026112000000 + seq_num, "day_obs": 20261120, "seq_num": seq_num}
@@ -92,7 +95,7 @@ def copy_features(results, days_back: int, seq_nums: range) -> None:
                 connection.exec_driver_sql(f"INSERT INTO {table} VALUES ({', '.join('?' * len(rows[0]))})", rows)  # noqa: S608 - as above
 
 
-def measure(n_measured: int, profile: cProfile.Profile | None = None) -> dict[str, float]:
+def measure(n_measured: int, *, has_catalogue: bool, profile: cProfile.Profile | None = None) -> dict[str, float]:
     """Return the mean CPU time of a verdict at each stage [ms], with the code that Python imports."""
     from rapid.stores.results.store import open_results
     from rapid.stores.results.verdicts import judge_summary
@@ -106,7 +109,7 @@ def measure(n_measured: int, profile: cProfile.Profile | None = None) -> dict[st
                 copy_features(results, days_back, range(1, EXPOSURES_PER_EARLIER_NIGHT + 1))
             next_seq_num, times_s = first + N_WARM_UP + n_measured, []
             for seq_num in range(first, next_seq_num):
-                summary, result = make_exposure(seq_num)
+                summary, result = make_exposure(seq_num, has_catalogue=has_catalogue)
                 results.put_result(result)
                 is_profiled = profile is not None and n_nights and seq_num >= first + N_WARM_UP
                 start_s = time.process_time()
@@ -121,14 +124,14 @@ def measure(n_measured: int, profile: cProfile.Profile | None = None) -> dict[st
     return times_ms
 
 
-def measure_commit(commit: str, n_measured: int) -> dict[str, float]:
-    """Return the result of `measure` for the code of a commit."""
+def measure_commit(commit: str) -> dict[str, float]:
+    """Return the result of this script, with the same options, for the code of a commit."""
     with tempfile.TemporaryDirectory() as folder:
         archive = subprocess.run(
             ["git", "-C", ROOT, "archive", commit, "rapid", "payloads"], check=True, capture_output=True
         )
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-        command = [sys.executable, __file__, "--json", "--exposures", str(n_measured)]
+        command = [sys.executable, __file__, *sys.argv[1:], "--json"]
         child = subprocess.run(command, env=os.environ | {"PYTHONPATH": folder}, check=True, stdout=subprocess.PIPE)
     return json.loads(child.stdout)
 
@@ -137,17 +140,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--beside", metavar="COMMIT", help="also measure this commit")
     parser.add_argument("--exposures", type=int, default=20, choices=range(11, 90), metavar="N", help="per stage")
+    parser.add_argument("--catalogue", action="store_true")
     parser.add_argument("--profile", type=Path, help="write a profile of the last stage to this file")
     parser.add_argument("--json", action="store_true", help="print this code's times as JSON")
     arguments = parser.parse_args()
     profile = cProfile.Profile() if arguments.profile else None
-    now = measure(arguments.exposures, profile)
-    if profile is not None:
+    now = measure(arguments.exposures, has_catalogue=arguments.catalogue, profile=profile)
+    if profile is not None and not arguments.json:
         profile.dump_stats(arguments.profile)
     if arguments.json:
         print(json.dumps(now))
         return
-    before = measure_commit(arguments.beside, arguments.exposures) if arguments.beside else {}
+    before = measure_commit(arguments.beside) if arguments.beside else {}
     for name, time_ms in now.items():
         beside = (
             f"; {arguments.beside} {before[name]:6.1f} ms, {before[name] / time_ms:.1f} times as much" if before else ""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from payloads import quantiles
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion, fit_distortion
 from rapid.base.runtime.lazy_modules import lazy_module
@@ -195,20 +196,16 @@ def _find_most_voted_offset(
 ) -> tuple[NDArray[np.float64], float] | None:
     """Return the offset with the most pairs, and its probability by chance; None without pairs."""
     neighbour_lists = spatial.cKDTree(references).query_ball_point(points, radius_arcsec)
-    pairs = [
-        references[np.asarray(neighbours, dtype=np.intp)] - point
-        for point, neighbours in zip(points, neighbour_lists, strict=True)
-        if neighbours
-    ]
-    if not pairs:
+    reference_indices = [index for neighbours in neighbour_lists for index in neighbours]
+    if not reference_indices:
         return None
-    offsets = np.concatenate(pairs)
+    offsets = references[reference_indices] - np.repeat(points, list(map(len, neighbour_lists)), axis=0)
     tree = spatial.cKDTree(offsets)
     votes = tree.query_ball_point(offsets, vote_radius_arcsec, return_length=True)
     best = int(np.argmax(votes))
     expected_votes = len(offsets) * min(1.0, (vote_radius_arcsec / radius_arcsec) ** 2)
     false_match_probability = float(min(1.0, special.pdtrc(max(votes[best] - 1, 0), expected_votes) * len(offsets)))
-    centre = np.median(offsets[tree.query_ball_point(offsets[best], vote_radius_arcsec)], axis=0)
+    centre = quantiles.medians(offsets[tree.query_ball_point(offsets[best], vote_radius_arcsec)].T)
     return np.asarray(centre), false_match_probability
 
 
@@ -291,7 +288,7 @@ def _fit_similarity(points: CoordinateArray, references: CoordinateArray, match:
         )
         residuals = match.apply(points[point_indices]) - references[reference_indices]
         distance = np.hypot(*residuals.T)
-        is_inlier = distance <= max(3.0 * float(np.median(distance)), 1e-6)
+        is_inlier = distance <= max(3.0 * quantiles.median(distance), 1e-6)
         if is_inlier.all() or np.count_nonzero(is_inlier) < MIN_MATCHES:
             break
         point_indices, reference_indices, residuals = (

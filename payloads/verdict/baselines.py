@@ -103,7 +103,7 @@ def _make_fwhm_spec(*, is_remainder: bool, at_zenith: bool) -> QuantitySpec:
         fwhm = psf.budget.undiagnosed_fwhm if psf.budget and is_remainder else psf.fwhm_arcsec.value
         return _log_if_positive(fwhm * features.setup.zenith_factor**at_zenith)
 
-    return QuantitySpec(read, None, 0.11, 0.015, is_log_fwhm=True)
+    return QuantitySpec(cache_by_identity(read), None, 0.11, 0.015, is_log_fwhm=True)
 
 
 def _make_blur_fraction_reader(name: str) -> Callable[[Features], float | None]:

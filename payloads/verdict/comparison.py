@@ -2,10 +2,12 @@
 
 import math
 import statistics
+from bisect import bisect_left
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple
 
 from payloads.focus.night import NightFocus
@@ -146,8 +148,9 @@ class BaselineComparison:
         return select_comparable(self.history.tonight, self.setup.configuration)
 
     def select_earlier(self, records: Iterable[Features]) -> list[Features]:
-        """Return the records from before this exposure. With hindsight, the history also has later ones."""
-        return [record for record in records if record.position < self.features.position]
+        """Return those of some records, oldest first, from before this exposure. With hindsight, the history also has later ones."""
+        ordered = list(records)
+        return ordered[: bisect_left(ordered, self.features.position, key=attrgetter("position"))]
 
     @cached_property
     def undimmed_exposures(self) -> list[Features]:

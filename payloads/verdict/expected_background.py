@@ -9,7 +9,6 @@ import statistics
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
 from typing import NamedTuple
 
 from payloads.verdict.features.models import Background, Features
@@ -105,8 +104,12 @@ def predict_from_exposure(features: Features, other: Features) -> ExpectedBackgr
     sky, other_sky, setup, other_setup = features.background, other.background, features.setup, other.setup
     if not (sky and other_sky and sky.noise_e and other_sky.noise_e):
         return None
-    longer = _find_growth(setup.exposure_time_s, other_setup.exposure_time_s)
-    hours = abs(setup.begin - other_setup.begin) / timedelta(hours=1) if setup.begin and other_setup.begin else 1.0
+    longer, begin, other_begin = (
+        _find_growth(setup.exposure_time_s, other_setup.exposure_time_s),
+        setup.begin,
+        other_setup.begin,
+    )
+    hours = abs((begin - other_begin).total_seconds()) / 3600.0 if begin and other_begin else 1.0
     hourly = HOURLY_SKY_GROWTH if sky.moon_ratio and other_sky.moon_ratio else HOURLY_GROWTH_WITHOUT_MOON
     brighter = (
         _find_growth(sky.moon_ratio, other_sky.moon_ratio) ** MOON_EXPONENT
@@ -114,8 +117,9 @@ def predict_from_exposure(features: Features, other: Features) -> ExpectedBackgr
         * hourly ** min(hours, 24.0)
     )
     # Warm pixels add a variance that grows with the square of the time. Faint stars add more if they are sharper.
-    widths = (record.psf.fwhm_arcsec.value if record.psf else None for record in (other, features))
-    noisier = (longer * _find_growth(*widths)) ** 2
+    psf, other_psf = features.psf, other.psf
+    sharper = _find_growth(other_psf.fwhm_arcsec.value, psf.fwhm_arcsec.value) if psf and other_psf else 1.0
+    noisier = (longer * sharper) ** 2
     at_level = noisier * predict_variance_at_level(sky, other_sky)
     return ExpectedBackground(
         level_e=longer * brighter * max(other_sky.level_e, other_sky.noise_e),
@@ -153,4 +157,4 @@ def _compare_skies(features: Features, other: Features) -> float | None:
 
 
 def _find_growth(value: float | None, other: float | None) -> float:
-    return max(value / other, 1.0) if value and other else 1.0
+    return ratio if value and other and (ratio := value / other) > 1.0 else 1.0

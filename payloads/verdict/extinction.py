@@ -12,6 +12,7 @@ from payloads.verdict.baselines import (
     select_comparable,
 )
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Features, RegionKind
+from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
 from payloads.verdict.star_shapes import measure_displaced_fraction
 
@@ -128,6 +129,7 @@ def _estimate_airmass_error(setup: ExposureSetup, clear: list[Features]) -> floa
     return per_airmass * min(*hours or [1.0], 1.5) / 3.0
 
 
+@cache_by_identity
 def is_damaged(record: Features) -> bool:
     """Return whether lost pixels or degraded stars may have biased the photometry of an exposure."""
     regions = (record.regions.get(kind) for kind in (RegionKind.SATURATED, RegionKind.EMPTY))

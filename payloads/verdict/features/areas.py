@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads import quantiles
 from payloads.quality.area_grid import ARE_AREAS_ADJACENT, AREAS_PER_SIDE, N_AREAS, Array
 from payloads.verdict.features.inputs import DetectorLike, read_column
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
@@ -280,7 +281,7 @@ def _find_sky_dips(sky_e: Array, dark_sky_e: float | None) -> Array:
 
     This finds a small shadow that covers no star, and therefore shows only in the sky level.
     """
-    ccd_sky_e = np.minimum(np.median(sky_e, axis=1, keepdims=True), dark_sky_e or 0.0)
+    ccd_sky_e = np.minimum(quantiles.medians(sky_e)[:, None], dark_sky_e or 0.0)
     return _keep_if_below(sky_e / np.where(ccd_sky_e > MIN_SKY_E, ccd_sky_e, math.nan), MIN_EVEN_SKY)
 
 
@@ -311,5 +312,4 @@ def _keep_if_below(values: Array, normal: float) -> Array:
 
 
 def _percentile(values: Array, percent: float) -> float:
-    finite = values[np.isfinite(values)]
-    return float(np.percentile(finite, percent)) if len(finite) else math.nan
+    return quantiles.percentiles(values, percent)[0]

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from payloads import quantiles
 from payloads.measured import as_finite_float
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
@@ -80,7 +81,7 @@ def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | No
 def _measure_structure(rows: Sequence[DetectorLike]) -> BackgroundStructure | None:
     """Return how uneven the background is between the grid areas of all CCDs; None without a positive level."""
     levels = np.array([level for row in rows for level in row.areas.get("sky_e", ()) if level is not None])
-    lower_quartile, upper_quartile = np.percentile(levels, (25, 75)) if len(levels) else (0.0, 0.0)
+    lower_quartile, upper_quartile = quantiles.percentiles(levels, 25, 75) if len(levels) else (0.0, 0.0)
     if lower_quartile <= 0:
         return None
     return BackgroundStructure(

@@ -49,8 +49,18 @@ def _have_parts_changed_places(
     shifts = (stars[:N_STARS, None] - reference[:N_STARS]).ravel()
     if len(shifts) < (2 * MIN_STARS_PER_PART) ** 2:
         return False
-    agrees = np.abs(shifts[:, None] - shifts) < TOLERANCE_PX
-    main_shift = shifts[agrees[agrees.sum(axis=1).argmax()]].mean()
+    # Only neighbours in a list that is sorted by x can agree, which saves comparing all pairs.
+    order = np.argsort(shifts.real)
+    ordered, votes = shifts[order], np.zeros(len(shifts), dtype=np.intp)
+    for gap in range(1, len(shifts)):
+        differences = ordered[gap:] - ordered[:-gap]
+        if not (differences.real < TOLERANCE_PX).any():
+            break
+        agrees = np.abs(differences) < TOLERANCE_PX
+        votes[gap:] += agrees
+        votes[:-gap] += agrees
+    most_voted = shifts[order[votes == votes.max()].min()]
+    main_shift = shifts[np.abs(shifts - most_voted) < TOLERANCE_PX].mean()
     other_shifts = main_shift + np.array([width, -width, 1j * height, -1j * height])
     # The smaller part may have only faint stars.
     all_shifts = (stars[:, None] - reference).ravel()

@@ -47,6 +47,7 @@ from payloads.verdict.features.psf import (
 from payloads.verdict.features.regions import find_regions
 from payloads.verdict.features.telescope_state import read_telescope_state
 from payloads.verdict.grades import LimitedQuantity
+from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
@@ -57,6 +58,8 @@ from rapid.definitions.exposure.times import tai_to_utc
 MIN_BROKEN_FRACTION = 0.5
 """Fraction of faulty amplifiers at which a whole CCD counts as unusable."""
 
+_find_extent_mm = cache_by_identity(extent_mm)
+
 
 def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> ExposureSetup:
     """Return how an exposure was taken."""
@@ -65,7 +68,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     band = find_band(header.band, header.physical_filter)
     zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
     monitor_seeing = header.seeing_arcsec
-    x_min, x_max, y_min, y_max = extent_mm(camera)
+    x_min, x_max, y_min, y_max = _find_extent_mm(camera)
     limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
     provenance = getattr(rows[0], "provenance", None) if rows else None
     has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 import numpy as np
 
+from payloads import quantiles
 from payloads.measured import as_finite_float
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.models import Features
@@ -79,4 +80,4 @@ def read_gain(rows: Sequence[DetectorLike]) -> float | None:
 def finite_median(values: Array) -> float | None:
     """Return the median of the finite values; None if there are none."""
     finite = values[np.isfinite(values)]
-    return float(np.median(finite)) if len(finite) else None
+    return quantiles.median(finite) if len(finite) else None

@@ -315,15 +315,20 @@ class ExposureSetup(StoredRecord):
 
     def has_similar_exposure_time(self, other: "ExposureSetup", *, max_ratio: float = 2.0) -> bool:
         """Return whether another exposure was about equally long."""
-        short, long = sorted((self.exposure_time_s or 0.0, other.exposure_time_s or 0.0))
-        return long <= max_ratio * short
+        time_s, other_time_s = self.exposure_time_s or 0.0, other.exposure_time_s or 0.0
+        return time_s <= max_ratio * other_time_s and other_time_s <= max_ratio * time_s
 
     def has_same_pointing(self, other: "ExposureSetup") -> bool:
         """Return whether another exposure overlaps this one well; without coordinates, whether it has the same target."""
-        if self.ra_deg is None or self.dec_deg is None or other.ra_deg is None or other.dec_deg is None:
-            return self.ra_deg is None and other.ra_deg is None and self.target == other.target
-        east = math.remainder(self.ra_deg - other.ra_deg, 360.0) * math.cos(math.radians(self.dec_deg))
-        return max(abs(east), abs(self.dec_deg - other.dec_deg)) <= self.pointing_tolerance_deg
+        ra_deg, dec_deg, other_ra_deg, other_dec_deg = self.ra_deg, self.dec_deg, other.ra_deg, other.dec_deg
+        if ra_deg is None or dec_deg is None or other_ra_deg is None or other_dec_deg is None:
+            return ra_deg is None and other_ra_deg is None and self.target == other.target
+        tolerance_deg = self.pointing_tolerance_deg
+        if not -tolerance_deg <= dec_deg - other_dec_deg <= tolerance_deg:
+            return False
+        if -tolerance_deg <= ra_deg - other_ra_deg <= tolerance_deg:
+            return True
+        return abs(math.remainder(ra_deg - other_ra_deg, 360.0)) * math.cos(math.radians(dec_deg)) <= tolerance_deg
 
     @property
     def pointing_tolerance_deg(self) -> float:

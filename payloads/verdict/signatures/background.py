@@ -178,9 +178,12 @@ def find_missing_dark(comparison: BaselineComparison) -> Finding | None:
     ):
         return None
     earlier = comparison.select_earlier(comparison.comparable_exposures_tonight)
-    series = [record for record in earlier if setup.has_same_pointing(record.setup)]
-    if any((record.setup.exposure_time_s or 0.0) > 0.8 * (setup.exposure_time_s or 0.0) for record in series):
+    as_long = (
+        record for record in earlier if (record.setup.exposure_time_s or 0.0) > 0.8 * (setup.exposure_time_s or 0.0)
+    )
+    if any(setup.has_same_pointing(record.setup) for record in as_long):
         return None
+    series = [record for record in earlier if setup.has_same_pointing(record.setup)]
     backgrounds = [
         record.background
         for record in series[-MIN_BASELINE_EXPOSURES:]

@@ -3,6 +3,7 @@
 import math
 import statistics
 from dataclasses import replace
+from functools import lru_cache
 from operator import attrgetter
 
 from payloads.verdict.baselines import MAD_TO_SIGMA, Baseline, BaselineQuantity
@@ -62,6 +63,7 @@ def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:
     return max(filter(None, (growth, jump)), key=attrgetter("sigma"))
 
 
+@lru_cache(maxsize=1)  # Several tests ask for it.
 def _measure_fwhm_jump(comparison: BaselineComparison) -> Deviation | None:
     """Return the change of the unexplained log FWHM since the last exposures of the field; None without enough of them.
 
@@ -72,7 +74,7 @@ def _measure_fwhm_jump(comparison: BaselineComparison) -> Deviation | None:
     series = [value for record in comparison.recent_identical_exposures if (value := read(record)) is not None]
     if len(series) < 2 or (value := read(comparison.features)) is None:
         return None
-    predictions = [statistics.median(series[:end][-N_LAST_EXPOSURES:]) for end in range(1, len(series) + 1)]
+    predictions = [statistics.median(series[max(end - N_LAST_EXPOSURES, 0) : end]) for end in range(1, len(series) + 1)]
     misses = [abs(measured - predicted) for measured, predicted in zip(series[1:], predictions, strict=False)]
     scatter = max(MAD_TO_SIGMA * statistics.median(misses), MIN_JUMP_SCATTER)
     baseline = Baseline(value=predictions[-1], scatter=scatter, n=len(series))

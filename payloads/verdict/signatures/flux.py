@@ -206,6 +206,9 @@ def find_missing_stars(comparison: BaselineComparison) -> Finding | None:
 def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
     """Return whether most stars of the field are gone, beyond those that the expected and the excused losses hide."""
     features, sources = comparison.features, comparison.features.sources
+    n_most = max((record.sources.n_star_like for record in comparison.identical_exposures if record.sources), default=0)
+    if sources is None or sources.n_star_like >= LOST_STAR_FRACTION * n_most * features.electronics.n_results:
+        return False  # No prediction is above the highest count.
     counts = {
         record.position: -record.sources.n_star_like
         / record.electronics.n_results
@@ -218,8 +221,8 @@ def _has_lost_most_stars(comparison: BaselineComparison) -> bool:
         and record.electronics.n_results
         if (expected := predict_from_exposure(features, record))
     }
-    is_same_field = bool(sources and sources.is_recognised) or features.setup.ra_deg is not None
-    if sources is None or features.psf is None or not is_same_field or len(counts) < MIN_BASELINE_EXPOSURES:
+    is_same_field = sources.is_recognised or features.setup.ra_deg is not None
+    if features.psf is None or not is_same_field or len(counts) < MIN_BASELINE_EXPOSURES:
         return False
     # The number of stars grows roughly with the square root of the effective exposure time.
     n_per_ccd = -comparison.find_best_lasting(counts) * math.sqrt(measure_effective_time(comparison)[1])

@@ -32,13 +32,16 @@ def find_focus_drift(comparison: BaselineComparison) -> Finding | None:
     ]
     epoch_start = comparison.features.position - comparison.features.exposure_id
     sweeps += [epoch_start + sweep.points[-1].exposure_id for sweep in comparison.focus.sweeps]
+    last_sweep = max(sweeps, default=-1)
+    read_delivered = BaselineQuantity.LOG_REMAINDER.value.read
+    read_zenith = BaselineQuantity.LOG_ZENITH_REMAINDER.value.read
     points = [
         (record.setup.begin, delivered, zenith)
         for record in (*comparison.select_earlier(comparison.comparable_exposures_tonight), comparison.features)
         if record.setup.begin is not None
-        and record.position > max(sweeps, default=-1)
-        and (delivered := BaselineQuantity.LOG_REMAINDER.value.read(record)) is not None
-        and (zenith := BaselineQuantity.LOG_ZENITH_REMAINDER.value.read(record)) is not None
+        and record.position > last_sweep
+        and (delivered := read_delivered(record)) is not None
+        and (zenith := read_zenith(record)) is not None
     ]
     if (drift := _measure_drift(points)) is None or points[-1][0] != now:
         return None
@@ -55,6 +58,9 @@ def _measure_drift(points: Sequence[tuple[datetime, float, float]]) -> tuple[flo
     """Return the growth factor and the scatter of the log FWHM, as delivered and at the zenith; None without a drift."""
     if len(points) < MIN_DRIFT_EXPOSURES or points[-1][0] - points[0][0] < MIN_DRIFT_TIME:
         return None
+    _, *series = zip(*points, strict=True)
+    if any(values[-1] - min(values) < math.log(MAX_GOOD_FWHM_RATIO) for values in series):
+        return None  # No fitted growth is larger than that from the lowest value to the last.
     hours = np.array([(point[0] - points[-1][0]) / timedelta(hours=1) for point in points])
     # The FWHM of a setting target grows with the airmass, so the growth must show both as delivered and at the zenith.
     growth, scatter = min(_fit_trend(hours, np.array([point[index] for point in points])) for index in (1, 2))

@@ -6,10 +6,10 @@ so a night gives the same episodes at any speed of processing.
 """
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -25,6 +25,42 @@ MAX_VALUE_LENGTH = 200
 """Maximum length of a text value."""
 
 OLD_DATA_NOTE = "Nobody was notified, because the exposure is old."
+
+
+class _ExposureReadings:
+    """The readings of one exposure, which stay the same while it is among the recent ones."""
+
+    def __init__(self, exposure: AlertExposure, rules: Iterable[AlertRule]) -> None:
+        self.exposure = exposure
+        self.rule_names = {rule.name for rule in rules if rule.formula and _applies_to_exposure(rule, exposure)}
+        self.by_rule: dict[str, Reading | None] = {}
+        self.by_group: dict[str, Reading | None] = {}
+
+    def read_formula(self, rule: AlertRule) -> Reading | None:
+        if rule.name not in self.by_rule:
+            value = _to_scalar(evaluate(rule.formula or "", self.exposure.values))
+            self.by_rule[rule.name] = _make_reading(self.exposure, value) if rule.is_usable_reading(value) else None
+        return self.by_rule[rule.name]
+
+    def read_grade(self, group: str) -> Reading | None:
+        if group not in self.by_group:
+            grade = self.exposure.find_grade(group)
+            self.by_group[group] = None if grade is None else _make_reading(self.exposure, grade)
+        return self.by_group[group]
+
+
+class _Streaks(NamedTuple):
+    """The readings of a subject, those since it was last resolved, and the runs among these that meet the rule."""
+
+    readings: list[Reading]
+    unresolved: list[Reading]
+    streaks: list[list[Reading]]
+
+    @classmethod
+    def find(cls, rule: AlertRule, readings: list[Reading]) -> "_Streaks":
+        unresolved = find_unresolved(rule, readings)
+        groups = groupby(unresolved, lambda reading: rule.is_met(reading.value))
+        return cls(readings.copy(), unresolved, [list(group) for is_met, group in groups if is_met])
 
 
 class RuleEngine:
@@ -50,6 +86,8 @@ class RuleEngine:
         self._readings: dict[str, dict[str, list[Reading]]] = {rule.name: {} for rule in rules}
         self._exposures: dict[int | None, AlertExposure] = {}
         self._exposure_delay = timedelta(0)
+        self._exposure_readings: dict[int, _ExposureReadings] = {}
+        self._streaks: dict[tuple[str, str], _Streaks] = {}
         self._met_since: dict[tuple[str, str], datetime] = {}
         self._active_rule_subjects: set[tuple[str, str]] = set()
         self._started_at: dict[str, datetime] = {}
@@ -94,32 +132,22 @@ class RuleEngine:
         self._exposures = {exposure.exposure_id: exposure for exposure in exposures}
         if exposures:
             self.set_exposure_clock(exposures[-1])
+        known = self._exposure_readings
+        recent = [
+            known.get(id(exposure)) or _ExposureReadings(exposure, self._rules.values()) for exposure in exposures
+        ]
+        self._exposure_readings = {id(item.exposure): item for item in recent}
         for rule in self._rules.values():
             if rule.formula is None:
                 continue
-            self._readings[rule.name] = {}
-            watched_exposures = [exposure for exposure in exposures if _applies_to_exposure(rule, exposure)]
+            name = rule.name
+            self._readings[name], watched = {}, [item for item in recent if name in item.rule_names]
             if rule.by_cause:
-                self._add_grades_by_cause(rule, watched_exposures)
+                self._readings[name] = _list_grades_by_cause(rule, watched)
                 continue
-            for exposure in watched_exposures:
-                if rule.is_usable_reading(value := _to_scalar(evaluate(rule.formula, exposure.values))):
-                    self._add_reading(
-                        rule, "" if exposure.is_sky else exposure.image_type, _make_reading(exposure, value)
-                    )
-
-    def _add_grades_by_cause(self, rule: AlertRule, exposures: Sequence[AlertExposure]) -> None:
-        groups = {exposure.cause_group for exposure in exposures if exposure.cause_group is not None}
-        groups = set(rule.causes) or groups
-        last_met_at = None
-        for exposure in exposures:
-            if exposure.is_provisional and last_met_at and rule.is_within_episode(last_met_at, exposure.taken_at):
-                continue  # a provisional verdict may lack the cause, and would start a second alert for the episode
-            if not exposure.is_provisional and rule.is_met(exposure.values["verdict"]):
-                last_met_at = exposure.taken_at
-            for group in sorted(groups):
-                if (grade := exposure.find_grade(group)) is not None:
-                    self._add_reading(rule, group, _make_reading(exposure, grade))
+            for item in watched:
+                if (reading := item.read_formula(rule)) is not None:
+                    self._add_reading(rule, "" if item.exposure.is_sky else item.exposure.image_type, reading)
 
     def _add_reading(self, rule: AlertRule, subject: str, reading: Reading) -> None:
         readings = self._readings[rule.name].setdefault(subject, [])
@@ -232,12 +260,9 @@ class RuleEngine:
         since = self._met_since.pop(key, now)
         if not readings or (now - readings[-1].at).total_seconds() > rule.max_age_s:
             return []
-        unresolved_readings = find_unresolved(rule, readings)
-        streaks = [
-            list(group)
-            for is_met, group in groupby(unresolved_readings, lambda reading: rule.is_met(reading.value))
-            if is_met
-        ]
+        if key not in self._streaks or self._streaks[key].readings != readings:
+            self._streaks[key] = _Streaks.find(rule, readings)
+        _, unresolved_readings, streaks = self._streaks[key]
         if key in self._active_rule_subjects and (streaks or len(unresolved_readings) == MAX_READINGS):
             return unresolved_readings
         episode = self._episodes.get(rule.make_key(subject))
@@ -255,6 +280,34 @@ class RuleEngine:
             if len(streaks[-1]) >= rule.in_a_row and (now - since).total_seconds() >= rule.for_s
             else []
         )
+
+
+def _list_grades_by_cause(rule: AlertRule, watched: Sequence[_ExposureReadings]) -> dict[str, list[Reading]]:
+    """Return the readings of each group of causes, in the order of the groups' first readings."""
+    groups = set(rule.causes) or {group for item in watched if (group := item.exposure.cause_group) is not None}
+    if any(item.exposure.is_provisional for item in watched):
+        watched = list(_drop_provisional_in_episode(rule, watched))
+    columns = {group: [item.read_grade(group) for item in watched] for group in sorted(groups)}
+    firsts = {
+        group: first
+        for group, column in columns.items()
+        if (first := next((index for index, reading in enumerate(column) if reading), None)) is not None
+    }
+    return {
+        group: list(filter(None, columns[group]))[-MAX_READINGS:] for group in sorted(firsts, key=firsts.__getitem__)
+    }
+
+
+def _drop_provisional_in_episode(rule: AlertRule, watched: Iterable[_ExposureReadings]) -> Iterator[_ExposureReadings]:
+    """Leave out provisional verdicts during an episode. They may lack the cause, and would start a second alert."""
+    last_met_at = None
+    for item in watched:
+        exposure = item.exposure
+        if exposure.is_provisional and last_met_at and rule.is_within_episode(last_met_at, exposure.taken_at):
+            continue
+        if not exposure.is_provisional and rule.is_met(exposure.values["verdict"]):
+            last_met_at = exposure.taken_at
+        yield item
 
 
 def _applies_to_exposure(rule: AlertRule, exposure: AlertExposure) -> bool:

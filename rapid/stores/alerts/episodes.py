@@ -48,7 +48,7 @@ def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Readin
     """Return the readings since the rule was last resolved or expired, starting with the first that is not clear."""
     unresolved: list[Reading] = []
     n_successive_clear = 0
-    for reading in readings:
+    for reading in readings[_find_last_resolution(rule, readings) :]:
         if (
             unresolved
             and rule.formula is not None
@@ -61,3 +61,13 @@ def find_unresolved(rule: AlertRule, readings: Sequence[Reading]) -> list[Readin
         elif unresolved or not n_successive_clear:
             unresolved.append(reading)
     return unresolved
+
+
+def _find_last_resolution(rule: AlertRule, readings: Sequence[Reading]) -> int:
+    """Return the index at which the last clear readings start that resolve the rule; 0 without any."""
+    n_successive_clear = 0
+    for index in reversed(range(len(readings))):
+        n_successive_clear = n_successive_clear + 1 if rule.is_clear(readings[index].value) else 0
+        if n_successive_clear >= rule.resolve_after:
+            return index
+    return 0

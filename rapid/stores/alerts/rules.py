@@ -2,15 +2,17 @@
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
+from functools import lru_cache
 from typing import Any, Self
 
 from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model_validator
 
 from payloads.analyses import analysis_names
+from payloads.verdict.identity_cache import cache_by_identity
 from rapid.base.text.known_names import find_misspelled, resolve_name
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.metrics import (
@@ -240,11 +242,16 @@ class AlertRule(FrozenModel):
 
     def is_met(self, value: Any) -> bool:
         """Whether a value is a problem."""
-        return self.when is None or is_met(self.when, value)
+        return _test_text(self)(value)[0] if isinstance(value, str) else self._test(value)[0]
 
     def is_clear(self, value: Any) -> bool:
         """Whether a value is *clear*: it does not meet ``when``, and meets ``until`` if there is one."""
-        return not self.is_met(value) and (self.until is None or is_met(self.until, value))
+        return _test_text(self)(value)[1] if isinstance(value, str) else self._test(value)[1]
+
+    def _test(self, value: Any) -> tuple[bool, bool]:
+        """Return whether a value is a problem, and whether it is clear."""
+        is_problem = self.when is None or is_met(self.when, value)
+        return is_problem, not is_problem and (self.until is None or is_met(self.until, value))
 
     def is_usable_reading(self, value: Any) -> bool:
         """Whether a value is recorded as a reading of this rule.
@@ -400,3 +407,9 @@ def tolerance_rules(tile: str, *, low: float | None, high: float | None, explana
         action=explanation[:500],
     )
     return [rule]
+
+
+@cache_by_identity
+def _test_text(rule: AlertRule) -> Callable[[str], tuple[bool, bool]]:
+    """Return a rule's test with a cache, because every decision asks about the same few grades hundreds of times."""
+    return lru_cache(maxsize=64)(rule._test)

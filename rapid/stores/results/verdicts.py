@@ -7,6 +7,7 @@ import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
+from itertools import chain
 from operator import attrgetter
 from pathlib import Path
 
@@ -19,6 +20,7 @@ from payloads.verdict.features.extract import extract_features, read_setup
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
 from payloads.verdict.grades import SEVERITY
+from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import is_judged_by_features, judge, judge_features, select_science
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
@@ -290,16 +292,12 @@ def _find_references(
     ]
 
     def rank(earlier_features: Features) -> tuple[bool, bool, bool, float]:
-        ellipticity = (
-            earlier_features.psf.ellipticity.value if earlier_features.psf and earlier_features.psf.ellipticity else 0.5
-        )
+        other = earlier_features.setup
         return (
-            setup.has_same_pointing(earlier_features.setup),
-            setup.has_similar_exposure_time(earlier_features.setup),
-            setup.target == earlier_features.setup.target,
-            (earlier_features.sources.n_star_like if earlier_features.sources else 0)
-            * (1.0 - ellipticity) ** 2
-            * (1.0 - earlier_features.star_loss) ** 4,
+            setup.has_same_pointing(other),
+            setup.has_similar_exposure_time(other),
+            setup.target == other.target,
+            _rate_reference(earlier_features),
         )
 
     if not candidates:
@@ -307,10 +305,21 @@ def _find_references(
     records, systems = zip(*candidates, strict=True)
     usual_system = statistics.mode(systems)
     usual_records = [record for record, system in candidates if system == usual_system]
-    chosen = [max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("position"))]
-    for record in {record.exposure_id: record for record in (*chosen, usual_records[0])}.values():
-        if (reference := _read_reference(summary, record, results)) is not None:
+    seen = set()
+    # The later choices are made only if the first ones do not match.
+    chosen = (max(group, key=key) for group in (records, usual_records) for key in (rank, attrgetter("position")))
+    for record in chain(chosen, usual_records[:1]):
+        if record.exposure_id not in seen and (reference := _read_reference(summary, record, results)) is not None:
             yield reference
+        seen.add(record.exposure_id)
+
+
+@cache_by_identity
+def _rate_reference(record: Features) -> float:
+    """Return a number that grows with the count of an exposure's stars, if they are round and intact."""
+    ellipticity = record.psf.ellipticity.value if record.psf and record.psf.ellipticity else 0.5
+    n_stars = record.sources.n_star_like if record.sources else 0
+    return n_stars * (1.0 - ellipticity) ** 2 * (1.0 - record.star_loss) ** 4
 
 
 def _find_same_sky_in_other_filter(

@@ -1,0 +1,106 @@
+"""Measure `rapid import` on a season of invented survey visits of LSSTCam, in ConsDB's columns.
+
+    python bench/bench_import.py --visits 30000
+
+The time is that of the whole command: reading, judging, storing, and trying the alert rules. ``--ccds`` adds the 189 rows
+of each visit's CCDs, to which the optics are fitted. ``--keep DIR`` keeps the tables and the data folder.
+"""
+
+import argparse
+import csv
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from datetime import date, timedelta
+from pathlib import Path
+
+import numpy as np
+
+VISITS_PER_NIGHT, VISITS_PER_FILTER, CADENCE_S, N_CCDS = 800, 50, 40.0, 189
+FIRST_NIGHT, FIRST_MJD = date(2026, 2, 1), 61073.02
+BANDS = {"g": (28.6, 20.0), "r": (28.5, 44.0), "i": (28.3, 70.0), "z": (27.9, 100.0)}
+"""The zero point [mag for an electron per second] and the sky [electron/s] of each band."""
+
+
+def invent_rows(n_visits: int, *, with_ccds: bool) -> Iterator[tuple[str, dict[str, object]]]:
+    """Yield the name of a table with each of its rows. The seeing wanders, and one visit in a hundred is out of focus."""
+    rng, log_seeing = np.random.default_rng(1), 0.0
+    for index in range(n_visits):
+        night, step = divmod(index, VISITS_PER_NIGHT)
+        visit = int(f"{FIRST_NIGHT + timedelta(days=night):%Y%m%d}") * 100_000 + step + 1
+        band, airmass = list(BANDS)[index // VISITS_PER_FILTER % len(BANDS)], rng.uniform(1.0, 1.5)
+        log_seeing = 0.9 * log_seeing + rng.normal(0.0, 0.09)
+        sigma_px = 2.0 * np.exp(log_seeing) * airmass**0.6 * (3.0 if rng.random() < 0.01 else 1.0)
+        zero_point_mag, sky_e_s = BANDS[band]
+        exposure = {"visit_id": visit, "band": band, "physical_filter": band, "img_type": "science", "exp_time": 30.0}
+        exposure |= {"obs_start_mjd": FIRST_MJD + night + step * CADENCE_S / 86_400, "airmass": airmass}
+        yield "visit1", exposure | {"s_ra": rng.uniform(0, 360), "s_dec": rng.uniform(-70, 0)}
+        for detector in (None, *range(N_CCDS * with_ccds)):
+            size_px, (e1, e2) = sigma_px * rng.normal(1.0, 0.03), rng.normal(0.0, 0.05, 2)
+            values = {
+                "psf_sigma": size_px,
+                "psf_ixx": size_px**2 * (1 + e1),
+                "psf_iyy": size_px**2 * (1 - e1),
+                "psf_ixy": size_px**2 * e2,
+                "n_psf_star": 200,
+                "sky_bg": 30.0 * sky_e_s * rng.normal(1.0, 0.02),
+                "sky_noise": (30.0 * sky_e_s + 50.0) ** 0.5,
+                "zero_point": zero_point_mag + 3.693 - 0.1 * (airmass - 1.0) + rng.normal(0.0, 0.01),
+            }
+            if detector is None:
+                yield "visit1_quicklook", {"visit_id": visit} | {f"{name}_median": x for name, x in values.items()}
+            else:
+                yield "ccdvisit1_quicklook", {"ccdvisit_id": visit * 1000 + detector} | values
+
+
+def write_tables(folder: Path, n_visits: int, *, with_ccds: bool) -> None:
+    """Write one CSV file for each table."""
+    folder.mkdir(parents=True)
+    writers: dict[str, csv.DictWriter] = {}
+    with ExitStack() as stack:
+        for table, row in invent_rows(n_visits, with_ccds=with_ccds):
+            if table not in writers:
+                writers[table] = csv.DictWriter(
+                    stack.enter_context((folder / f"{table}.csv").open("w", newline="")), row
+                )
+                writers[table].writeheader()
+            writers[table].writerow(row)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--visits", type=int, default=30_000)
+    parser.add_argument("--ccds", action="store_true")
+    parser.add_argument("--keep", type=Path, metavar="DIR")
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = arguments.keep or Path(temporary)
+        write_tables(folder / "tables", arguments.visits, with_ccds=arguments.ccds)
+        command = [
+            sys.executable,
+            "-m",
+            "rapid",
+            "import",
+            folder / "tables",
+            "--camera",
+            "LSSTCam",
+            "--data",
+            folder / "data",
+        ]
+        start_s = time.perf_counter()
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        wall_s, usage = time.perf_counter() - start_s, resource.getrusage(resource.RUSAGE_CHILDREN)
+        stored_mb = sum(path.stat().st_size for path in (folder / "data").iterdir()) / 1e6
+    cpu_s = usage.ru_utime + usage.ru_stime
+    print(
+        f"{arguments.visits} visits: {wall_s:.0f} s, {cpu_s:.0f} s of CPU ({1000 * cpu_s / arguments.visits:.1f} ms each)"
+    )
+    print(f"{usage.ru_maxrss / 1024:.0f} MB of memory, {stored_mb:.0f} MB stored")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,224 @@
+"""`rapid import` converts tables to our units, judges them, and keeps them apart from the live system."""
+
+import csv
+import json
+import math
+import sqlite3
+from contextlib import closing
+from datetime import datetime, timedelta
+
+import pytest
+from astropy.table import Table
+from typer.testing import CliRunner
+
+from payloads.verdict.verdict import Verdict
+from rapid.cli import app
+from rapid.errors import ConfigurationError
+from rapid.stores.alerts.exposures import read_history
+from rapid.stores.results.changes import DeliveryLedger
+from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.store import open_results
+from rapid.system.importing import service, visits
+from rapid.system.importing.rejected import read_rejected
+from tests.integration.rapid.publish.alerts.services import serve_web
+from tests.support.features import make_features
+from tests.support.records import make_summary
+
+CAMERA, NIGHT, FIRST = "LSSTComCam", 20241120, 2024112000001
+BEGIN = datetime.fromisoformat("2024-11-21T03:00:37")
+SIGMAS_PX = (2.0, 2.0, 2.0, 6.0, 6.0, 6.0, None)
+"""Three sharp visits, three that are far too wide, and one whose processing has failed."""
+
+VISIT1 = [
+    {"visit_id": FIRST + n, "day_obs": NIGHT, "seq_num": n + 1, "physical_filter": "r_03", "band": "r", "airmass": 1.0}
+    | {"obs_start": (BEGIN + timedelta(seconds=40 * n)).isoformat(), "exp_time": 30.0, "img_type": "OBJECT"}
+    for n in range(len(SIGMAS_PX))
+]
+QUICKLOOK = [
+    {
+        "visit_id": FIRST + n,
+        "psf_sigma_median": sigma,
+        "zero_point_median": sigma and 32.0,
+        "sky_bg_median": sigma and 900.0,
+    }
+    for n, sigma in enumerate(SIGMAS_PX)
+]
+CCDS = [
+    {"ccdvisit_id": FIRST * 1000 + n, "psf_ixx": 4.4, "psf_iyy": 3.6, "psf_ixy": 0.0, "n_psf_star": 80}
+    for n in range(8)
+]
+
+
+def write_table(path, rows):
+    if path.suffix == ".csv":
+        with path.open("w", newline="") as file:
+            writer = csv.DictWriter(file, rows[0])
+            writer.writeheader()
+            writer.writerows(rows)
+    elif path.suffix == ".ecsv":
+        Table(rows=[{name: math.nan if value is None else value for name, value in row.items()} for row in rows]).write(
+            path
+        )
+    else:
+        pyarrow = pytest.importorskip("pyarrow")
+        pytest.importorskip("pyarrow.parquet").write_table(pyarrow.Table.from_pylist(rows), path)
+    return path
+
+
+@pytest.fixture
+def run(tmp_path):
+    def invoke(*arguments, exit_code=0):
+        command = ["import", *map(str, arguments), "--camera", CAMERA, "--data", str(tmp_path / "data")]
+        result = CliRunner().invoke(app, command, catch_exceptions=False)
+        assert result.exit_code == exit_code, result.output
+        return result
+
+    return invoke
+
+
+@pytest.fixture
+def tables(tmp_path):
+    return write_table(tmp_path / "visit1.csv", VISIT1), write_table(tmp_path / "quicklook.csv", QUICKLOOK)
+
+
+@pytest.fixture
+def results(tmp_path):
+    with closing(open_results(str(tmp_path / "data" / "results.sqlite"), with_imported=True)) as store:
+        yield store
+
+
+def read_night(results):
+    return results.summaries(CAMERA, day_obs=NIGHT)[::-1]
+
+
+def check_night(results):
+    """Check the night that `VISIT1`, `QUICKLOOK` and `CCDS` describe."""
+    night = read_night(results)
+    assert [summary.verdict.judgement for summary in night] == [*["good"] * 3, *["bad"] * 3, "cannot_tell"]
+    with_ccds, second = night[:2]
+    assert second.metrics["psf_fwhm_arcsec_median"] == pytest.approx(2.0 * 2.355 * 0.2, rel=0.01)
+    assert second.metrics["zero_point_mag_median"] == pytest.approx(32.0 - 2.5 * math.log10(30.0))
+    assert second.metadata.begin == BEGIN + timedelta(seconds=40)
+    assert (with_ccds.metrics["psf_e_median"], with_ccds.n_expected) == (pytest.approx(0.1), 8)
+    assert [result.detector for result in results.results_of(with_ccds)] == list(range(8))
+    assert "visit1" in second.imported_from
+
+
+@pytest.mark.parametrize("suffix", [".csv", ".ecsv", ".parquet"])
+def test_the_tables_of_consdb_are_joined_and_converted(run, results, tmp_path, suffix, monkeypatch):
+    monkeypatch.setattr(visits, "MAX_BUFFERED_ROWS", 5)
+    (tmp_path / "tables").mkdir()
+    for name, rows in {"visit1": VISIT1, "visit1_quicklook": QUICKLOOK, "ccdvisit1_quicklook": CCDS}.items():
+        write_table(tmp_path / "tables" / f"{name}{suffix}", rows)
+    run(tmp_path / "tables")
+    check_night(results)
+
+
+def test_the_service_gives_the_same_night_and_an_outage_replaces_nothing(run, results, monkeypatch):
+    monkeypatch.setattr(service, "FIRST_DELAY_S", 0.0)
+    failed = [row | {"sky_bg_median": math.inf} for row in QUICKLOOK[-1:]]
+    contents, outages = (
+        {"visit1": VISIT1, "visit1_quicklook": QUICKLOOK[:-1] + failed, "ccdvisit1_quicklook": CCDS},
+        [1],
+    )
+    with closing(sqlite3.connect(":memory:", check_same_thread=False)) as database:
+        database.execute("ATTACH ':memory:' AS cdb_lsstcomcam")
+        for table, rows in contents.items():
+            database.execute(f"CREATE TABLE cdb_lsstcomcam.{table} ({', '.join(rows[0])})")
+            database.executemany(f"INSERT INTO {table} VALUES (:{', :'.join(rows[0])})", rows)  # noqa: S608 - ours
+
+        def answer(request):
+            if request.path.startswith("/schema/lsstcomcam/"):
+                if (rows := contents.get(request.path.rpartition("/")[2])) is None:
+                    return 404, "{}"
+                types = {float: "DOUBLE PRECISION", int: "BIGINT", str: "VARCHAR(128)"}
+                return 200, json.dumps({name: [types[type(value)], ""] for name, value in rows[0].items()})
+            query = json.loads(request.body)["query"]
+            if "ccdvisit1" in query and outages and outages.pop():
+                return 503, "{}"
+            return 200, json.dumps({"data": database.execute(query).fetchall()}, allow_nan=False)
+
+        with serve_web(answer) as web:
+            run("--consdb", web.url, "--nights", "20241101..20241130")
+            outages += [1] * service.MAX_ATTEMPTS
+            assert "night 20241120: ConsDB at" in run("--consdb", web.url, "--nights", NIGHT, exit_code=1).output
+    check_night(results)
+
+
+def test_any_table_is_read_as_a_spreadsheet_saves_it_and_a_bad_row_fails_alone(run, results, tmp_path):
+    table = tmp_path / "log.csv"
+    lines = [
+        "My log",
+        "Date;Seeing;Filter;Note",
+        "2024-11-21 03:00:00;0,9;r;x",
+        "2024-11-21 03:01:00;wide;r;",
+        "2024-11-21 03:02:00;NULL;r;",
+    ]
+    table.write_text("\r\n".join(lines), encoding="utf-8-sig")
+    output = run(table, "--column", "begin_utc=date", "--column", "fwhm_arcsec=Seeing", exit_code=1).output
+    assert "log.csv, line 4: Seeing: 'wide' is not a number" in output
+    first, last = read_night(results)
+    assert (first.metadata.begin, first.seq_num, first.metrics["psf_fwhm_arcsec_median"]) == (BEGIN, 15 * 3600, 0.9)
+    assert last.verdict.judgement == "cannot_tell"
+    with pytest.raises(ConfigurationError, match="no table has Width"):
+        run(table, "--column", "begin_utc=date", "--column", "fwhm_px=Width")
+
+
+def test_the_agreement_and_the_alerts_follow_the_limits(run, tables, tmp_path):
+    rejected, limits = tmp_path / "bad.ecsv", tmp_path / "limits.yaml"
+    entries = [f"{FIRST}, trailed", f"{FIRST + 3}, donuts, small", f"{FIRST + 99}, dome"]
+    rejected.write_text("\n".join(["# %ECSV 1.0", "# ---", "# delimiter: ','", "exposure,comment", *entries]))
+    report = json.loads(run(*tables, "--rejected", rejected, "--dry-run", "--json").stdout)
+    agreement = report["agreement"]
+    assert agreement["rejected"] == {"good": 1, "usable": 0, "bad": 1, "cannot_tell": 0}
+    assert agreement["kept"] == {"good": 2, "usable": 0, "bad": 2, "cannot_tell": 1}
+    assert (agreement["n_not_imported"], agreement["visits"][1]["comment"]) == (1, "donuts, small")
+    assert len(report["nights"][0]["alerts"]["bad_exposure"]) == 1
+    limits.write_text(
+        f"requirements: [{{require: image_quality, limit: 0.4, cameras: [{CAMERA}], reason: r, source: s}}]"
+    )
+    output = run(*tables, "--rejected", rejected, "--requirements", limits, "--dry-run").output
+    assert "7 visits (6 Bad, 1 Cannot tell)" in output
+    assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [f"{FIRST} {FIRST + 1}\n", f"# mine\n{FIRST}  # wind\n{FIRST + 1}\n", f"Band;Visit\nr;{FIRST}\nr;{FIRST + 1}.0\n"],
+)
+def test_lists_of_rejected_visits_have_many_forms(tmp_path, text):
+    (tmp_path / "list.txt").write_text(text)
+    assert list(read_rejected(tmp_path / "list.txt")) == [FIRST, FIRST + 1]
+
+
+def test_a_rounded_id_is_refused(tmp_path):
+    (tmp_path / "list.csv").write_text("exposure\n2.02411E+12\n")
+    with pytest.raises(ConfigurationError, match=r"line 2: .* has lost its last digits"):
+        read_rejected(tmp_path / "list.csv")
+
+
+def test_our_own_results_are_never_replaced_or_removed(run, tables, results):
+    results.put_summary(make_summary(1, day_obs=NIGHT, camera=CAMERA))
+    run(*tables)
+    assert "6 imported before, 1 left out as processed here" in run(*tables).output
+    results.put_summary(make_summary(2, day_obs=NIGHT, camera=CAMERA, verdict=Verdict(judgement="good")))
+    assert [summary.pipeline for summary in read_night(results)] == ["quicklook"] * 2 + ["imported"] * 5
+    run("--remove", "--nights", NIGHT)
+    assert [summary.seq_num for summary in read_night(results)] == [1, 2]
+
+
+def test_the_roles_do_not_see_imported_nights_and_learn_only_on_request(run, tables, results, tmp_path):
+    def list_learned_nights():
+        features = make_features(0, setup={"physical_filter": "r_03"})
+        history = FeatureStore(results.engine).history(make_summary(1, camera=CAMERA), features, [])
+        return [night.day_obs for night in history.nights]
+
+    run(*tables)
+    with closing(open_results(str(tmp_path / "data" / "results.sqlite"))) as live:
+        assert (live.nights(CAMERA), live.summaries(CAMERA), read_history(live, CAMERA)) == ([], [], [])
+    assert DeliveryLedger(results.engine).due("consdb", CAMERA, limit=10) == []
+    assert (results.nights(CAMERA), list_learned_nights()) == ([(NIGHT, 7)], [])
+    run(*tables, "--learn")
+    assert list_learned_nights() == [NIGHT]
+    run("--remove", "--nights", NIGHT)
+    assert (results.nights(CAMERA), list_learned_nights()) == ([], [])
