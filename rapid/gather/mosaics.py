@@ -27,9 +27,35 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.errors import NotFoundError
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.products.summary_document import put_summary
+from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
+
+MAX_PROMPT_MOSAIC_PIXELS = 100_000_000
+"""Number of detector pixels above which the mosaics take so long that the verdict is published first."""
+
+
+def is_slow_to_draw(summary: ExposureSummary) -> bool:
+    """Return whether the mosaics would noticeably delay a summary."""
+    detectors = camera_in_mode(load_camera(summary.camera), summary.metadata.readout_mode).detectors
+    return summary.n_finished * detectors[0].width * detectors[0].height > MAX_PROMPT_MOSAIC_PIXELS
+
+
+def add_pending_mosaics(
+    summary: ExposureSummary, results: ResultsStore, products: ProductsStore, array_pool: ArrayPool | None = None
+) -> dict[str, str]:
+    """Draw the mosaics of a stored summary, add them to it in both stores, and return their keys by kind."""
+    draft, start = summary.model_copy(update={"products": {}, "timings": {}}), time.perf_counter()
+    finished = {number for number, status in summary.detectors.items() if status.state is DetectorState.FINISHED}
+    add_mosaics(
+        draft, [result for result in results.results_of(summary) if result.detector in finished], products, array_pool
+    )
+    timings = {"mosaic_s": time.perf_counter() - start} | draft.timings  # there may be no image to draw
+    if (stored := results.add_to_summary(summary, products=draft.products, timings=timings)) is not None:
+        put_summary(stored, products, read_stored=results.same_summary)
+    return draft.products
 
 
 def add_mosaics(

@@ -49,6 +49,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import metric_catalogue
 from rapid.errors import NotFoundError, RapidError, Retry
+from rapid.gather.mosaics import add_pending_mosaics
 from rapid.gather.plot_messages import (
     PLOTS_DELAY_KEY,
     PLOTS_DURATION_KEY,
@@ -115,8 +116,11 @@ class PlotMaker:
             for result in self._results.results(task.exposure, camera=task.camera, run=task.run, pipeline=task.pipeline)
             if result.detector in summary.detectors
         ]
+        product_keys = {}
+        if summary.is_mosaic_pending:  # the gather has failed or ended before it could draw them
+            product_keys = add_pending_mosaics(summary, self._results, self._products)
         table = make_visit_summary(camera, summary, results)
-        product_keys = {"visit_summary": self._put_product(summary, "visit_summary", "ecsv", table)}
+        product_keys |= {"visit_summary": self._put_product(summary, "visit_summary", "ecsv", table)}
         psf_map = make_psf_map(camera, results, self._products, summary.info)
         product_keys |= {
             kind: self._put_product(summary, kind, extension, data)

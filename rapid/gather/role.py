@@ -5,6 +5,7 @@ A *gather job* is the task of making one version of one summary.
 
 import asyncio
 import contextlib
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -123,9 +124,15 @@ class Gatherer:
             await self._job_queue.complete_gather(
                 gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )
+            mosaics_ms = 0
+            if summary.is_mosaic_pending:
+                await cancel(renewal)
+                mosaics_start_s = time.monotonic()
+                await self._add_mosaics(summary, gather_job.batch)
+                mosaics_ms = round(1000 * (time.monotonic() - mosaics_start_s))
             self._on_summary(summary)
             await self._update_related(summary)
-            now_ms = await self._job_queue.now_ms()
+            now_ms = await self._job_queue.now_ms() - mosaics_ms  # the metrics are the delays of the verdict
             self._metrics.observe(
                 summary,
                 arrival_s=(now_ms - gather_job.posted_ms) / 1000 + float(summary.info.get("posted_after_s") or 0.0),
@@ -155,6 +162,15 @@ class Gatherer:
                 await self._job_queue.fail_gather(gather_job)
         finally:
             await cancel(renewal)
+
+    async def _add_mosaics(self, summary: ExposureSummary, batch: BatchKey) -> None:
+        """Draw and announce the mosaics of a published summary. After a failure, the plot process tries again."""
+        try:
+            products = await asyncio.to_thread(self._summary_maker.draw_pending_mosaics, summary)
+            data = {"version": summary.version, "products": products}
+            await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=batch, data=data)
+        except Exception as error:
+            log.exception("mosaics failed", batch=batch.id, error=str(error))
 
     async def _update_related(self, new_summary: ExposureSummary) -> None:
         """Update and announce the summaries that depend on a new one: those of the same exposure and of later ones."""

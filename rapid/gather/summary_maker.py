@@ -13,6 +13,7 @@ import rapid
 from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
+from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -21,7 +22,7 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import RapidError, Retry
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
-from rapid.gather.mosaics import add_mosaics
+from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
@@ -33,7 +34,7 @@ from rapid.stores.retention.ledger import RecordingStore
 log = structlog.get_logger()
 
 SummaryStep = Callable[[ExposureSummary, ResultsStore, ProductsStore], None]
-"""A function that adds data to a summary in place. Steps run after the mosaic is drawn."""
+"""A function that adds data to a summary in place. The steps of plugins run after the mosaic is drawn."""
 
 
 class SummaryMaker:
@@ -62,15 +63,18 @@ class SummaryMaker:
         self._drawing_lock, self._array_pool = threading.Lock(), ArrayPool()
 
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
-        """Make and store one version of a summary."""
+        """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
         detector_results = self._results.results(
             summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
         )
         if self._draws_mosaics and not is_calib_build_pipeline(gather_job.batch.pipeline):
-            with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
-                add_mosaics(summary, detector_results, self._products, self._array_pool)
+            if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
+                summary.timings["mosaic_s"] = 0.0
+            else:
+                with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
+                    add_mosaics(summary, detector_results, self._products, self._array_pool)
         self._add_field_metrics(summary, detector_results)
         for step in self._steps:
             self._run_step(step, summary)
@@ -94,6 +98,11 @@ class SummaryMaker:
             # metrics to the previous version only.
             summary = add_afterburner(summary, self._results, self._products) or summary
         return summary
+
+    def draw_pending_mosaics(self, summary: ExposureSummary) -> dict[str, str]:
+        """Draw and store the mosaics that a summary did not wait for, and return their keys by kind."""
+        with self._drawing_lock:
+            return add_pending_mosaics(summary, self._results, self._products, self._array_pool)
 
     def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
         name = getattr(step, "__name__", type(step).__name__)

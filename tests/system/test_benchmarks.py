@@ -16,6 +16,7 @@ TINY_ARGUMENTS = {
     "ordinary": "small --frames 2",
     "season": "--exposures 40 --detectors 1",
     "start": "--names 400",
+    "summit_delay": "--ccds 8 --exposures 1 --stars 100",
     "trends": "--metrics 1 --days 12 --only sqlite",
     "trend_alarms": "--days 60 --metrics 1 --rafts R22 --only quiet",
 }

@@ -3,7 +3,9 @@
 import hashlib
 import io
 import re
+import threading
 from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import quote
@@ -12,6 +14,7 @@ import structlog
 
 from payloads.measured import as_finite_float
 from rapid.base.text.plain_text import one_line
+from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
 from rapid.publish.alerts.decide import Notification, is_silenced, read_severity
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger()
 
+MAX_MOSAIC_WAIT, MOSAIC_POLL_S = timedelta(seconds=3), 0.2
 MAX_TITLE_LENGTH = 50
 """Maximum length of the problem's title in a subject line. A phone shows about 75 characters of the whole line."""
 
@@ -69,7 +73,7 @@ class AlertMessageComposer:
         ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`.
         """
         condition, status = alert.problem, notification.status
-        summary = self.read_summary(alert)
+        summary = self._read_summary_with_mosaic(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
         action = condition.action or (verdict.advice if verdict and verdict.advice in condition.text else "")
         cause = _remove_action(condition.text, action)
@@ -112,6 +116,14 @@ class AlertMessageComposer:
             summary for summary in reversed(versions) if summary.run == "prompt" and summary.verdict
         )
         return with_verdict[0] if with_verdict else None
+
+    def _read_summary_with_mosaic(self, alert: Alert) -> ExposureSummary | None:
+        """Return the alert's summary. If it is so new that its mosaic is being drawn, wait briefly for that."""
+        while (summary := self.read_summary(alert)) and summary.is_mosaic_pending and summary.gathered_at:
+            if abs(datetime.now(UTC) - as_utc(summary.gathered_at)) > MAX_MOSAIC_WAIT:
+                break
+            threading.Event().wait(MOSAIC_POLL_S)
+        return summary
 
     def _read_picture(self, key: str) -> bytes | None:
         from PIL import Image  # deferred, because only channels that attach an image need it

@@ -246,6 +246,11 @@ class ExposureSummary(NoExtraFieldsModel):
         return any(status.state in {DetectorState.QUEUED, DetectorState.RUNNING} for status in self.detectors.values())
 
     @property
+    def is_mosaic_pending(self) -> bool:
+        """Whether the mosaics are still to be drawn. Those of a large focal plane follow the verdict."""
+        return self.timings.get("mosaic_s") == 0.0
+
+    @property
     def not_arrived(self) -> frozenset[int]:
         """The detectors whose raws have not arrived."""
         return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.WAITING)

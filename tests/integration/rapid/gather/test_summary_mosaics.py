@@ -14,14 +14,17 @@ from payloads.focal_plane.mosaic import draw_mosaic
 from payloads.focal_plane.pyramid import TILE_PX, Pyramid, draw_pyramid
 from payloads.focal_plane.stretch import MIN_LEVEL
 from payloads.row_strips import RowStrips
+from rapid.board.dispatch.models import BatchKey, GatherJob
 from rapid.definitions.camera.store import load_camera
 from rapid.display.images.pyramids import Pyramids
 from rapid.errors import NotFoundError
 from rapid.gather.mosaics import add_mosaics
-from rapid.stores.products.naming import summary_key
+from rapid.gather.summary_maker import SummaryMaker
+from rapid.stores.products.naming import detector_key, summary_key
 from rapid.stores.products.store import open_products
-from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.support.records import make_summary
+from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
+from rapid.stores.results.store import open_results
+from tests.support.records import make_result, make_summary
 
 CAMERA = load_camera("LSSTCam")
 
@@ -109,3 +112,27 @@ def test_reused_buffers_leave_no_trace_of_the_previous_summary(tmp_path):
     alone = products.get(make_summary_with_mosaics(products, {94: item}).products["mosaic_calibrated"])
     make_summary_with_mosaics(products, {93: other, 94: other}, pool)
     assert products.get(make_summary_with_mosaics(products, {94: item}, pool).products["mosaic_calibrated"]) == alone
+
+
+def test_the_verdict_of_a_large_focal_plane_is_stored_before_its_mosaics(tmp_path):
+    numbers = frozenset(range(90, 99))
+    products, results = open_products(str(tmp_path / "products")), open_results(str(tmp_path / "results.sqlite"))
+    fits.writeto(file := io.BytesIO(), np.random.default_rng(1).normal(900.0, 4.0, (500, 512)).astype(np.float32))
+    result = make_result(1, 94)
+    result.products["binned"] = detector_key(result, kind="binned", extension="fits")
+    products.put(result.products["binned"], file.getvalue())
+    results.put_result(result)
+    job = GatherJob(
+        batch=BatchKey(exposure_id=result.exposure, pipeline=result.pipeline), camera="LSSTCam", image_type="science",
+        reason=GatherReason.COMPLETE, version=1, token=1, lease_ms=60_000, expected=numbers, finished=numbers,
+        detectors=dict.fromkeys(numbers, DetectorStatus(state=DetectorState.FINISHED)), posted_ms=0, due_ms=0,
+    )  # fmt: skip
+    maker = SummaryMaker(results, products, steps=(), requirements=None)
+    first = results.same_summary(maker.make_summary(job))
+    assert (first.verdict is not None, first.is_mosaic_pending, first.products) == (True, True, {})
+    keys = maker.draw_pending_mosaics(first)
+    final = results.same_summary(first)
+    assert {"mosaic", "mosaic_calibrated_tiles"} <= keys.keys()
+    assert (final.products, final.is_mosaic_pending, final.verdict) == (keys, False, first.verdict)
+    assert keys["mosaic"].encode() in products.get(summary_key(final, kind="summary", extension="json"))
+    results.close()
