@@ -194,6 +194,8 @@ def estimate_saturation_adu(files: Sequence[FitsStructure]) -> float:
     for structure in files[:MAX_FILES_READ]:
         pixels = read_pixels(structure, structure.images[0])
         image_maximum = int(np.nanmax(pixels, initial=0))
+        if image_maximum > MIN_16_BIT_SATURATION_ADU and type_maximum <= MAX_16_BIT_ADU:
+            return type_maximum  # no other file can change this
         if image_maximum > peak:
             is_bright = image_maximum >= MAX_12_BIT_ADU and image_maximum > 2 * np.nanmedian(pixels[::8, ::8])
             peak, is_clipped = (

@@ -19,6 +19,8 @@ from rapid.board.dispatch.models import WorkerSpec
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
+from rapid.system.limit_files import check_requirements as check_requirements
+from rapid.system.limit_files import check_thresholds
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_with_retries
 from rapid.system.store_watch import (
@@ -104,31 +106,6 @@ async def run_with_health(
             tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
         async with background_tasks(*tasks):
             await run()
-
-
-def check_thresholds(settings: RoleSettings) -> "Path | None":
-    """Validate the site's thresholds for calibration tests and return their path. A bad file stops a role at its start.
-
-    Raises
-    ------
-    ConfigurationError
-        Raised, naming the file and the entry, if they are invalid.
-    """
-    if not settings.thresholds:
-        return None
-    from payloads.verification.thresholds import check_detector_names, load_thresholds
-    from rapid.definitions.camera.store import load_camera
-
-    check_detector_names(load_thresholds(settings.thresholds), load_camera(settings.camera), file=settings.thresholds)
-    return settings.thresholds.absolute()
-
-
-def check_requirements(settings: RoleSettings) -> "Path | None":
-    """Validate the site's requirements on exposures and return their path. Raise `ConfigurationError` if invalid."""
-    from payloads.verdict.requirements import load_requirements
-
-    load_requirements(settings.requirements)
-    return settings.requirements.absolute() if settings.requirements else None
 
 
 def _open_source(

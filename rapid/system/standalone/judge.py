@@ -40,7 +40,7 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.first_compilation import assist_first_compilation
-from rapid.system.run import check_requirements, check_thresholds
+from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
 from rapid.system.standalone.batches import JobOutcomes, JobPool, fork_payload_processes, make_gather_job
 from rapid.system.standalone.calib_notes import CalibNotes
