@@ -1,10 +1,14 @@
 """Load the CPU time and memory that a pipeline's jobs need, from built-in measurements or from a results store."""
 
+import statistics
+from collections.abc import Iterable
+from datetime import datetime
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError
-from rapid.stores.results.models import DetectorResult
+from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from replay.simulated.cluster_plan import JobCosts, fit_costs
 
@@ -47,9 +51,8 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
         raise ConfigurationError("--costs-from", f"there is no results store at {results_url}")
     results = open_results(results_url)
     try:
-        exposures = sorted({result.exposure for result in results.summaries(camera.name, limit=3 * N_EXPOSURES)})[
-            -N_EXPOSURES:
-        ]
+        summaries = results.summaries(camera.name, limit=3 * N_EXPOSURES)
+        exposures = sorted({summary.exposure for summary in summaries})[-N_EXPOSURES:]
         detector_results = [
             result
             for exposure_id in exposures
@@ -59,13 +62,33 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
         results.close()
     if not detector_results:
         raise ConfigurationError("--costs-from", f"{results_url} has no result of {pipeline} on {camera.name}")
+    costs = built_in_costs or JobCosts(core_s=1.0)
+    if (gather_s := measure_gather_s(summaries, detector_results)) is not None:
+        costs = costs.model_copy(update={"gather_s": gather_s})
     return fit_costs(
-        built_in_costs or JobCosts(core_s=1.0),
+        costs,
         [result.timings for result in detector_results],
         [memory_mb for result in detector_results if (memory_mb := _get_private_memory_mb(result))],
         source=f"{len(detector_results)} jobs in {results_url}",
         exposures=[result.exposure for result in detector_results],
     )
+
+
+def measure_gather_s(summaries: Iterable[ExposureSummary], results: Iterable[DetectorResult]) -> float | None:
+    """Return the median time from the last result of an exposure to its complete summary [s]; None without any."""
+    last_times: dict[tuple[str, int, str], datetime] = {}
+    for result in results:
+        if result.finished_at is not None:
+            key, finished_at = (result.run, result.exposure, result.pipeline), as_utc(result.finished_at)
+            last_times[key] = max(finished_at, last_times.get(key, finished_at))
+    delays_s = [
+        (as_utc(summary.gathered_at) - last_time).total_seconds()
+        for summary in summaries
+        if summary.reason is GatherReason.COMPLETE and summary.gathered_at is not None
+        if (last_time := last_times.get((summary.run, summary.exposure, summary.pipeline))) is not None
+    ]
+    delays_s = [delay_s for delay_s in delays_s if delay_s >= 0.0]  # a result may have been replaced later
+    return statistics.median(delays_s) if delays_s else None
 
 
 def _store_exists(url: str) -> bool:
