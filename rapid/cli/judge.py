@@ -79,8 +79,8 @@ def judge(
 
     from rapid.cli.judge_cameras import sort_by_camera
     from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
+    from rapid.system.limit_files import check_requirements
     from rapid.system.logs import configure_logs
-    from rapid.system.run import check_requirements
     from rapid.system.settings import make_settings
 
     if as_csv + as_json + null > 1:

@@ -19,8 +19,7 @@ from rapid.board.dispatch.models import WorkerSpec
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
-from rapid.system.limit_files import check_requirements as check_requirements
-from rapid.system.limit_files import check_thresholds
+from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_with_retries
 from rapid.system.store_watch import (
