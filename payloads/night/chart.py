@@ -25,7 +25,7 @@ NARROW_PX, WIDE_PX = 300, 640
 CHARACTER_PX = 7.0
 """Generous width of a character of a label."""
 
-ROW_PX, GRADES_PX, PANEL_PX = 20, 24, 96
+ROW_PX, GRADES_PX, PANEL_PX = 20, 24, 98
 """Heights of a row of labels, of the strip of grades, and of a chart with its title."""
 
 GRADE_HEIGHTS = {"good": 0.35, "unjudged": 0.35, "usable": 0.65, "bad": 1.0}
@@ -182,7 +182,13 @@ def _draw_periods(digest: NightDigest, axis: NightAxis, *, bottom: int) -> Itera
             f"M{a - 0.2:.2f} 0H{b + 0.2:.2f}V{bottom}H{a - 0.2:.2f}Z" for _, a, b, of in periods if of == grade
         )
         yield _draw_stretched(f"period {grade}", path, top=0, height=bottom)
-    yield from _draw_labels(((begin, chapter.text, grade) for chapter, begin, _, grade in periods), y=ROW_PX - 6)
+    main_causes = {exposure.exposure_id: exposure.cause for exposure in digest.exposures}
+    labels = (
+        (begin, chapter.text, grade)
+        for chapter, begin, _, grade in periods
+        if chapter.cause in map(main_causes.get, chapter.exposures)
+    )
+    yield from _draw_labels(labels, y=ROW_PX - 6)
 
 
 def _draw_grades(exposures: Sequence[ReportedExposure], axis: NightAxis, *, top: int) -> Iterator[str]:
@@ -217,12 +223,12 @@ def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[s
     limits = [point.limit for point in points if point.limit is not None and low - reach < point.limit < high + reach]
     low, high = min([low, *limits]), max([high, *limits])
     pad = max(0.08 * (high - low), 0.03 * abs(high)) or 1.0
-    low, high, plot_top, height = low - pad, high + pad, top + ROW_PX, PANEL_PX - ROW_PX
+    low, high, plot_top, height = low - pad, high + pad, top + ROW_PX + 3, PANEL_PX - ROW_PX - 3
 
     def to_y(value: float) -> float:
         return height * min(max((high - value) / (high - low), 0.0), 1.0)
 
-    yield f'<text class="title" y="{plot_top - 3}">{escape(title)}</text>'
+    yield f'<text class="title" y="{plot_top - 6}">{escape(title)}</text>'
     for tick in round_ticks(low, high, 4):
         y = plot_top + to_y(tick)
         yield f'<line class="grid" x2="100%" y1="{y:.1f}" y2="{y:.1f}"/>'

@@ -10,7 +10,7 @@ from payloads.verdict.verdict import Judgement
 MAX_PICTURES = 59
 """Maximum number of rejects with a picture. With the comparison they fill whole rows, and the report can still be mailed."""
 
-MAX_LISTED = 15
+MAX_LISTED = 10
 """Maximum number of rejects that are shown at first if there are no pictures."""
 
 
@@ -40,6 +40,25 @@ def choose_comparison(digest: NightDigest) -> ReportedExposure | None:
 def list_pictured(digest: NightDigest) -> list[ReportedExposure]:
     """Return all exposures whose pictures the contact sheet needs."""
     return [*sample_rejects(digest, MAX_PICTURES), *filter(None, [choose_comparison(digest)])]
+
+
+def size_stars(exposures: Sequence[ReportedExposure], *, largest_px: float) -> dict[int, tuple[float, float]]:
+    """Return the axes of an ellipse that has each exposure's FWHM and ellipticity, all on one scale, by exposure id.
+
+    The pictures are binned too much to show the shape of stars, so the contact sheet draws it beside them.
+    """
+    axes = {}
+    for exposure in exposures:
+        if (
+            exposure.fwhm
+            and exposure.fwhm > 0
+            and (ellipticity := exposure.ellipticity) is not None
+            and 0 <= ellipticity < 1
+        ):
+            stretch = ((1 + ellipticity) / (1 - ellipticity)) ** 0.25
+            axes[exposure.exposure_id] = exposure.fwhm * stretch, exposure.fwhm / stretch
+    scale = largest_px / max((major for major, _ in axes.values()), default=1.0)
+    return {exposure_id: (scale * major, scale * minor) for exposure_id, (major, minor) in axes.items()}
 
 
 def _find_median(exposures: Sequence[ReportedExposure]) -> ReportedExposure:

@@ -12,7 +12,7 @@ from payloads.verdict.verdict import Judgement
 MAX_TARGETS_OF_A_PROGRAM = 12
 """Number of targets per program above which they are the fields of a survey, which nobody follows one by one."""
 
-FOCUS_ROW, UNNAMED_ROW = "Focus exposures", "Unnamed"
+FOCUS_ROW, UNNAMED_ROW = "Focus exposures", "No target named"
 
 
 class TargetTime(ReportModel):

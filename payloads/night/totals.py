@@ -1,5 +1,6 @@
 """The totals of a night, computed once for all reports."""
 
+import re
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -9,8 +10,9 @@ from typing import Generic, TypeVar
 from payloads.measured import as_finite_float
 from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.models import LostTime
+from payloads.night.wording import join_with_and, uncapitalise
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import Judgement, find_explanation
+from payloads.verdict.verdict import Judgement, Verdict, find_explanation
 from rapid.definitions.exposure.models import ImageType
 
 DEFOCUSED_IMAGE_TYPES = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
@@ -28,6 +30,20 @@ def is_for_focus(exposure: NightExposure) -> bool:
     return exposure.image_type in DEFOCUSED_IMAGE_TYPES or (
         exposure.verdict is not None and exposure.verdict.is_in_sweep
     )
+
+
+def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
+    """Return a verdict's reason for a list: without advice or start time, and with only the titles of further causes.
+
+    Parameters
+    ----------
+    with_numbers
+        Whether to keep the sentences after the first, which compare numbers with their limits.
+    """
+    reason = re.sub(r" Since [\d:]+ UTC\.", "", verdict.reason)
+    reason = reason if with_numbers or ". " not in reason else f"{reason.partition('. ')[0]}."
+    further = list(dict.fromkeys(uncapitalise(cause.kind.spec.title) for cause in verdict.further_causes))
+    return reason[:1].upper() + reason[1:] + (f" Also {join_with_and(further)}." if further else "")
 
 
 def format_cause(cause: str) -> str:
@@ -85,8 +101,7 @@ class Night(Generic[ExposureT]):
         observers_reason = self.override_reasons.get(exposure.exposure, "")
         if verdict is None or verdict.judgement is not self.get_grade(exposure):
             return observers_reason or ("" if exposure.exposure in self.observer_overrides else "It has no verdict.")
-        further = (f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes)
-        return " ".join(filter(None, (verdict.reason[:1].upper() + verdict.reason[1:], *further, observers_reason)))
+        return f"{summarise_reason(verdict)} {observers_reason}".strip()
 
     def find_main_cause(self, exposure: NightExposure) -> str:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""

@@ -16,17 +16,18 @@ def format_duration(hours: float) -> str:
     return f"{60 * hours:.0f} min" if hours < 1.5 else f"{hours:.1f} h"
 
 
-def format_minutes(minutes: float) -> str:
-    """Return minutes for a table, without their unit.
+def format_minutes(minutes: float, largest: float) -> str:
+    """Return minutes for a table, without their unit. The table's largest value decides on the decimals of all.
 
     Examples
     --------
-    >>> [format_minutes(minutes) for minutes in (0.0, 0.02, 7.5, 125.4)]
-    ['–', '<0.1', '7.5', '125']
+    >>> [format_minutes(minutes, 20.0) for minutes in (0.0, 0.02, 7.5)], format_minutes(7.4, 125.0)
+    (['–', '<0.1', '7.5'], '7')
     """
-    if minutes < 0.05:
-        return "<0.1" if minutes else "–"
-    return f"{minutes:.{1 if minutes < 99.95 else 0}f}"
+    decimals = 1 if largest < 100 else 0
+    if not round(minutes, decimals):
+        return f"<{10**-decimals:g}" if minutes else "–"
+    return f"{minutes:.{decimals}f}"
 
 
 def format_day(day_obs: int) -> str:

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
-from payloads.night.wording import format_fwhm, format_percent, uncapitalise
+from payloads.night.totals import summarise_reason
+from payloads.night.wording import format_fwhm, format_percent
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
 from rapid.base.text.plurals import pluralize
@@ -237,14 +238,9 @@ class TableOutput(GradeOutput):
                 "-" if row["ellipticity"] is None else f"{row['ellipticity']:.2f}",
                 "-" if row["transparency"] is None else format_percent(row["transparency"]),
             )
-            self._print_line(name, grade, numbers, _shorten_reason(verdict) or row["cause"], cut=True)
-
-
-def _shorten_reason(verdict: Verdict) -> str:
-    """Return the first sentence of the reason, because the columns have the numbers, and the titles of further causes."""
-    first = verdict.reason.partition(". ")[0].removesuffix(".")
-    further = ", ".join(dict.fromkeys(uncapitalise(cause.kind.spec.title) for cause in verdict.further_causes))
-    return first and first[:1].upper() + first[1:] + (f"; also {further}." if further else ".")
+            self._print_line(
+                name, grade, numbers, summarise_reason(verdict, with_numbers=False) or row["cause"], cut=True
+            )
 
 
 class CsvOutput(GradeOutput):
@@ -290,5 +286,5 @@ class FileListOutput(GradeOutput):
         """Whether a file could not be judged, or its name could not be printed because it contains a line break."""
         return super().has_errors or not self._file_list.is_complete
 
-    def _print(self, row: Row, _verdict: Verdict | None) -> None:
-        self._file_list.add_exposure(row["files"], Grade(row["grade"]), row["cause"][:1].upper() + row["cause"][1:])
+    def _print(self, row: Row, verdict: Verdict | None) -> None:
+        self._file_list.add_exposure(row["files"], Grade(row["grade"]), summarise_reason(verdict) if verdict else "")

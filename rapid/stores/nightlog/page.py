@@ -9,7 +9,14 @@ from typing import Any
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
 
 from payloads.night.chart import NightAxis, draw_series, draw_timeline
-from payloads.night.contact_sheet import MAX_LISTED, MAX_PICTURES, choose_comparison, sample_rejects
+from payloads.night.contact_sheet import (
+    MAX_LISTED,
+    MAX_PICTURES,
+    choose_comparison,
+    list_pictured,
+    sample_rejects,
+    size_stars,
+)
 from payloads.night.wording import format_day, format_duration, format_fwhm, format_minutes, format_percent
 from payloads.verdict.verdict import Judgement
 from rapid.stores.nightlog.handover import Handover
@@ -114,6 +121,7 @@ def _lay_out(night: IllustratedReport, *, link_to: str, with_handover: bool) -> 
         "charts": [chart for series in other_series if axis and (chart := draw_series(series, report, axis))],
         "shown_rejects": sample_rejects(report, MAX_PICTURES if night.pictures else MAX_LISTED),
         "comparison": comparison if comparison and comparison.exposure_id in night.pictures else None,
+        "stars": size_stars(list_pictured(report), largest_px=30.0),
         "unjudged": [one for one in report.exposures if one.grade in {None, Judgement.CANNOT_TELL}],
         "handover": with_handover and render_handover(report.handover, link_to=link_to or None),
     }

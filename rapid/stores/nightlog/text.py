@@ -46,11 +46,12 @@ def _align(rows: Sequence[Sequence[str]], *, n_text_columns: int) -> Iterator[st
 
 def _describe_targets(report: NightReport) -> Iterator[str]:
     header = (*(("Program", "Band") if report.is_survey else ("Target", "Filter")), "Good [min]", "Usable", "Bad")
+    largest = max((row.minutes for row in report.targets), default=0.0)
     rows = [
         (
             row.target,
             row.physical_filter or "–",
-            *map(format_minutes, (row.good_minutes, row.usable_minutes, row.bad_minutes)),
+            *(format_minutes(minutes, largest) for minutes in (row.good_minutes, row.usable_minutes, row.bad_minutes)),
         )
         for row in report.targets
     ]
