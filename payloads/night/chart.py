@@ -175,6 +175,7 @@ def _draw_periods(digest: NightDigest, axis: NightAxis, *, bottom: int) -> Itera
         (chapter, min(span[0] for span in spans), max(span[1] for span in spans), "bad" if chapter.n_bad else "usable")
         for chapter in sorted(digest.story, key=lambda chapter: (-chapter.hours, -chapter.n_bad, -chapter.n_usable))
         if chapter.n_bad + chapter.n_usable
+        and not chapter.is_secondary
         and (spans := [axis.spans[exposure_id] for exposure_id in chapter.exposures if exposure_id in axis.spans])
     ]
     for grade in ("usable", "bad"):  # One path for all periods, so that those that overlap are no darker.
@@ -182,13 +183,7 @@ def _draw_periods(digest: NightDigest, axis: NightAxis, *, bottom: int) -> Itera
             f"M{a - 0.2:.2f} 0H{b + 0.2:.2f}V{bottom}H{a - 0.2:.2f}Z" for _, a, b, of in periods if of == grade
         )
         yield _draw_stretched(f"period {grade}", path, top=0, height=bottom)
-    main_causes = {exposure.exposure_id: exposure.cause for exposure in digest.exposures}
-    labels = (
-        (begin, chapter.text, grade)
-        for chapter, begin, _, grade in periods
-        if chapter.cause in map(main_causes.get, chapter.exposures)
-    )
-    yield from _draw_labels(labels, y=ROW_PX - 6)
+    yield from _draw_labels(((begin, chapter.text, grade) for chapter, begin, _, grade in periods), y=ROW_PX - 6)
 
 
 def _draw_grades(exposures: Sequence[ReportedExposure], axis: NightAxis, *, top: int) -> Iterator[str]:
@@ -235,7 +230,7 @@ def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[s
         yield f'<text class="end" x="-6" y="{y + 4:.1f}">{_format_number(tick)}</text>'
     edges = [points[0].x - 0.5, *((before.x + after.x) / 2 for before, after in pairwise(points)), points[-1].x + 0.5]
     steps = (
-        f"M{max(begin, point.x - 3):.2f} {to_y(point.limit):.1f}H{min(end, point.x + 3):.2f}"
+        f"M{max(begin, point.x - 1.5):.2f} {to_y(point.limit):.1f}H{min(end, point.x + 1.5):.2f}"
         for point, (begin, end) in zip(points, pairwise(edges), strict=True)
         if point.limit is not None and low <= point.limit <= high
     )

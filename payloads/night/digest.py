@@ -114,22 +114,36 @@ def _describe_losses(digest: NightDigest) -> str:
     losses = [loss for loss in digest.lost if loss.n_bad]
     if not losses:
         if not digest.lost:
-            return "No time was lost."
+            longest = max(digest.story, key=lambda chapter: len(chapter.exposures), default=None)
+            if longest is None:
+                return "No time was lost."
+            affected = pluralize(len(longest.exposures), "exposure")
+            return (
+                f"No time was lost, although {uncapitalise(longest.text)} affected {affected}{_describe_time(longest)}."
+            )
         main_loss = max(digest.lost, key=lambda loss: loss.n_usable)
         return f"No time was lost, and the main problem of the Usable ones was {_name_cause(main_loss)}."
     main_loss, *others = losses
-    periods = [chapter for chapter in digest.story if chapter.cause == main_loss.cause and chapter.n_bad]
+    periods = [
+        chapter
+        for chapter in digest.story
+        if chapter.cause == main_loss.cause and chapter.n_bad and not chapter.is_secondary
+    ]
     worst = max(periods, key=lambda chapter: (chapter.hours, chapter.n_bad), default=None)
-    when = ""
-    if worst is not None and worst.begin is not None and worst.end is not None:
-        first, last = f"{worst.begin:%H:%M}", f"{worst.end:%H:%M}"
-        when = f" at {first} UTC" if first == last else f" from {first} to {last} UTC"
+    when = _describe_time(worst)
     if worst is not None and len(periods) > 1:
         when = f" in {len(periods)} periods" + (f", the worst{when}" if when and worst.n_bad > 1 else "")
     further = [f"{_name_cause(loss)} ({_describe_amount(loss)})" for loss in others[:MAX_NAMED]]
     further += [pluralize(len(others) - MAX_NAMED, "smaller one")] if len(others) > MAX_NAMED else []
     ending = f"; next came {join_with_and(further)}" if further else ""
     return f"The main problem was {_name_cause(main_loss)}, which cost {_describe_amount(main_loss)}{when}{ending}."
+
+
+def _describe_time(period: Chapter | None) -> str:
+    if period is None or period.begin is None or period.end is None:
+        return ""
+    first, last = f"{period.begin:%H:%M}", f"{period.end:%H:%M}"
+    return f" at {first} UTC" if first == last else f" from {first} to {last} UTC"
 
 
 def _name_cause(loss: LostTime) -> str:

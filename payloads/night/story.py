@@ -44,6 +44,7 @@ class Chapter(ReportModel):
     text: str = Field(description="Title of the cause.")
     n_bad: int
     n_usable: int
+    is_secondary: bool = Field(default=False, description="Whether all its degraded exposures have another main cause.")
     hours: float = Field(description="Open-shutter time of the bad exposures that are lost to this cause [h].")
     first: int = Field(description="Sequence number of its first exposure.")
     last: int
@@ -71,8 +72,8 @@ class Chapter(ReportModel):
 def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     """Return the chapters of a night in time order. An exposure with two problems appears in both chapters.
 
-    Good exposures end a chapter only if there are several in a row. A chapter that has degraded exposures runs from the
-    first to the last of them, as the verdicts and the alerts do.
+    Good exposures end a chapter only if there are several in a row. A chapter runs from the first to the last exposure
+    that its cause has degraded, as the verdicts and the alerts do.
     """
     periods: list[tuple[str, list[NightExposure]]] = []
     open_periods: dict[str, tuple[int, list[NightExposure]]] = {}
@@ -88,14 +89,17 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
                 periods.append((cause, period_exposures))
             period_exposures.append(exposure)
             open_periods[cause] = (index, period_exposures)
-    chapters = [_make_chapter(cause, _trim(period_exposures, night), night) for cause, period_exposures in periods]
+    chapters = [
+        _make_chapter(cause, _trim(cause, period_exposures, night), night) for cause, period_exposures in periods
+    ]
     order = {exposure.exposure: index for index, exposure in enumerate(night.sky)}
     return sorted(chapters, key=lambda chapter: order[chapter.exposures[0]])
 
 
-def _trim(period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
+def _trim(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
     degraded = [index for index, one in enumerate(period_exposures) if night.get_grade(one) in DEGRADED_GRADES]
-    return period_exposures[degraded[0] : degraded[-1] + 1] if degraded else period_exposures
+    ends = [index for index in degraded if night.find_main_cause(period_exposures[index]) == cause] or degraded
+    return period_exposures[ends[0] : ends[-1] + 1] if ends else period_exposures
 
 
 def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
@@ -123,6 +127,7 @@ def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[s
 
 def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
     bad = [exposure for exposure in period_exposures if night.get_grade(exposure) is Judgement.BAD]
+    main_causes = {night.find_main_cause(one) for one in period_exposures if night.get_grade(one) in DEGRADED_GRADES}
     begins = [
         (begin, get_exposure_time(exposure))
         for exposure in period_exposures
@@ -135,6 +140,7 @@ def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Nigh
         text=format_cause(cause),
         n_bad=len(bad),
         n_usable=sum(night.get_grade(exposure) is Judgement.USABLE for exposure in period_exposures),
+        is_secondary=bool(main_causes) and cause not in main_causes,
         hours=sum(get_exposure_time(exposure) for exposure in bad if night.find_main_cause(exposure) == cause) / 3600,
         first=period_exposures[0].seq_num,
         last=period_exposures[-1].seq_num,

@@ -1,5 +1,7 @@
 """The forms in which reports write durations, dates and numbers."""
 
+import math
+import re
 from collections.abc import Sequence
 
 
@@ -13,7 +15,7 @@ def format_duration(hours: float) -> str:
     """
     if hours < 2 / 60:  # the same threshold as on the display's pages
         return f"{3600 * hours:.{1 if 0 < 3600 * hours < 1 else 0}f} s"
-    return f"{60 * hours:.0f} min" if hours < 1.5 else f"{hours:.1f} h"
+    return f"{math.floor(60 * hours + 0.5)} min" if hours < 1.5 else f"{hours:.1f} h"
 
 
 def format_minutes(minutes: float, largest: float) -> str:
@@ -43,6 +45,11 @@ def format_fwhm(fwhm: float, unit: str) -> str:
 def format_percent(fraction: float) -> str:
     """Return a fraction, such as the transparency, in whole percent."""
     return f"{100 * fraction:.0f} %"
+
+
+def bind_units(text: str) -> str:
+    """Return a text in which no line can break between a number and its unit."""
+    return re.sub(r"(?<=\d) (?=%|(?:s|min|h|px|mag|UTC)\b)", "\N{NO-BREAK SPACE}", text)
 
 
 def uncapitalise(title: str) -> str:

@@ -1,6 +1,5 @@
 """The report of a night as one HTML file that loads nothing else: it can be mailed and archived."""
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +16,7 @@ from payloads.night.contact_sheet import (
     sample_rejects,
     size_stars,
 )
-from payloads.night.wording import format_day, format_duration, format_fwhm, format_minutes, format_percent
+from payloads.night.wording import bind_units, format_day, format_duration, format_fwhm, format_minutes, format_percent
 from payloads.verdict.verdict import Judgement
 from rapid.stores.nightlog.handover import Handover
 from rapid.stores.nightlog.report_models import NightReport
@@ -44,11 +43,6 @@ def _format_percent(value: float | None) -> str:
     return MISSING_VALUE if value is None else format_percent(value)
 
 
-def _bind_units(text: str) -> str:
-    """Return a text in which no line can break between a number and its unit."""
-    return re.sub(r"(?<=\d) (?=%|(?:s|min|h|px|mag|UTC)\b)", "\N{NO-BREAK SPACE}", text)
-
-
 _ENVIRONMENT = Environment(
     loader=FileSystemLoader(Path(__file__).parent / "templates"),
     autoescape=select_autoescape(default=True),
@@ -63,7 +57,7 @@ _ENVIRONMENT.filters |= {
     "minutes": format_minutes,
     "fwhm": format_fwhm,
     "day": format_day,
-    "bind_units": _bind_units,
+    "bind_units": bind_units,
 }
 
 

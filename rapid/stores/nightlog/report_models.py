@@ -106,7 +106,8 @@ class NightReport(NightDigest):
     @property
     def main_periods(self) -> list[Chapter]:
         """The periods that cost most, in order of time. A short one without a reject is none of them."""
-        notable = [period for period in self.story if period.n_bad or len(period.exposures) >= MIN_EXPOSURES_OF_PERIOD]
+        primary = (period for period in self.story if not period.is_secondary)
+        notable = [period for period in primary if period.n_bad or len(period.exposures) >= MIN_EXPOSURES_OF_PERIOD]
         worst = sorted(notable, key=lambda one: (-one.hours, -one.n_bad, -one.n_usable))[:MAX_MAIN_PERIODS]
         return [period for period in notable if period in worst]
 

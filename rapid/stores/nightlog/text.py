@@ -3,7 +3,7 @@
 import textwrap
 from collections.abc import Iterator, Sequence
 
-from payloads.night.wording import format_duration, format_minutes
+from payloads.night.wording import bind_units, format_duration, format_minutes
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.stores.nightlog.report_models import NightReport
@@ -15,7 +15,8 @@ MAX_REGRADED = 10
 
 def wrap_sentences(sentences: Sequence[str]) -> str:
     """Return each sentence on lines of its own."""
-    return "\n".join(textwrap.fill(one_line(sentence), WIDTH, subsequent_indent="  ") for sentence in sentences)
+    lines = (textwrap.fill(bind_units(one_line(sentence)), WIDTH, subsequent_indent="  ") for sentence in sentences)
+    return "\n".join(lines).replace("\N{NO-BREAK SPACE}", " ")
 
 
 def describe_report(report: NightReport) -> str:

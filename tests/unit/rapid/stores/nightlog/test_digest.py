@@ -69,6 +69,12 @@ def test_a_period_begins_with_its_first_degraded_exposure():
     assert period.line == "02:28–02:29 cloud, 1 exposure"
 
 
+def test_a_further_cause_of_a_reject_does_not_stretch_its_own_period():
+    blurred = expose(9, FOCUS, judgement=Judgement.USABLE)
+    story = digest_night(Night.of([expose(1, CLOUDS, FOCUS), blurred]), ONE_CCD).story
+    assert [(period.cause, period.first, period.n_bad) for period in story] == [("clouds", 1, 1), ("focus", 9, 0)]
+
+
 def test_a_sample_of_many_rejects_has_every_cause():
     digest = digest_night(Night.of([*(expose(n, CLOUDS) for n in range(40)), expose(40, FOCUS)]), ONE_CCD)
     assert [reject.cause for reject in sample_rejects(digest, 5)] == ["clouds"] * 4 + ["focus"]
