@@ -34,12 +34,13 @@ requirements:
     bad_limit: 1.6
     cameras: [LSSTComCam]
     reason: In Rubin's Data Preview 1, the fields that LSSTComCam observed had a mean FWHM of 0.9 to 1.3 arcsec over all bands.
-    source: default limit; see image quality on dp1.lsst.io
+    source: default limit, from Data Preview 1 (November and December 2024); see image quality on dp1.lsst.io
   - require: image_quality
     limit: 1.8
+    bad_limit: 2.2
     cameras: [LATISS]
-    reason: A small telescope for spectra of standard stars, whose slitless images tolerate wider stars.
-    source: default limit
+    reason: Its direct images have a median FWHM of 1.35 arcsec, and reach 1.7 arcsec.
+    source: default limit, from RubinTV's measurements of 19 exposures of 2023-01-31
 
   - require: ellipticity
     limit: 0.25
@@ -48,10 +49,11 @@ requirements:
     reason: The median of the survey's visits is 0.08 to 0.10, and Rubin keeps visits with up to 0.25.
     source: default limit, from Rubin's measurements of February and March 2026
   - require: ellipticity
-    limit: 0.12
+    limit: 0.25
+    bad_limit: 0.35
     cameras: [LATISS]
-    reason: This elongation is visible by eye; a well-aligned telescope usually has half this ellipticity.
-    source: default limit
+    reason: Its direct images have a median ellipticity of 0.06, and reach 0.21.
+    source: default limit, from RubinTV's measurements of 19 exposures of 2023-01-31
 
   - require: transparency
     limit: 0.75
