@@ -66,4 +66,5 @@ def _have_parts_changed_places(
     all_shifts = (stars[:, None] - reference).ravel()
     n_pairs = (np.abs(all_shifts - other_shifts[:, None]) < TOLERANCE_PX).sum(axis=1).max()
     chance = len(all_shifts) * np.pi * TOLERANCE_PX**2 / (2 * width * height)
-    return bool(agrees.sum(axis=1).max() >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)
+    n_agreeing = votes.max() + 1  # a shift agrees with itself too
+    return bool(n_agreeing >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)
