@@ -105,9 +105,11 @@ def subtract_level(binned: NDArray[np.float32], level: NDArray[np.float32], leve
     line = np.empty(width, dtype=np.float32)
     for first in range(0, binned.shape[0], level_binning):
         row = level[first // level_binning]
-        for column in range(row.shape[0]):
-            for x in range(column * level_binning, min((column + 1) * level_binning, width)):
-                line[x] = row[column]
+        # The long loop is the inner one, because starting a loop costs more than a few steps of it.
+        for offset in range(level_binning):
+            targets = line[offset::level_binning]
+            for column in range(min(targets.shape[0], row.shape[0])):
+                targets[column] = row[column]
         for y in range(first, min(first + level_binning, binned.shape[0])):
             _subtract_row(binned[y], line)
 

@@ -7,6 +7,7 @@ edges. The counts are searched before any calib is applied, because a calib woul
 
 from typing import Any
 
+import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
@@ -32,15 +33,21 @@ def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float
     return np.asarray(np.sort(np.abs(steps), axis=0)[N_SEGMENTS // 2])
 
 
+def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[np.float32]:
+    """Return some columns with contiguous rows, along which sorting is several times faster."""
+    if abs(counts.strides[0]) < abs(counts.strides[1]):  # a transposed image
+        return np.asarray(cv2.transpose(counts.T[columns].astype(np.float32)), np.float32)
+    sampled = counts.take(columns, axis=1) if counts.flags.c_contiguous else counts[:, columns]
+    return sampled.astype(np.float32, order="C")
+
+
 def find_seam(counts: NDArray[Any]) -> int | None:
     """Return the row at which an image really begins, to within a few rows; None if it shows no seam."""
     n_samples = min(counts.shape[1] // N_SEGMENTS, N_SEGMENT_SAMPLES)
     if n_samples < 4:
         return None
     columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * n_samples).astype(np.intp)
-    # Sorting is several times faster along contiguous rows.
-    sampled = counts.take(columns, axis=1) if counts.flags.c_contiguous else counts[:, columns]
-    samples = sampled.astype(np.float32, order="C").reshape(len(counts), N_SEGMENTS, n_samples)
+    samples = _copy_columns(counts, columns).reshape(len(counts), N_SEGMENTS, n_samples)
     samples.sort()
     rows = np.flatnonzero((samples[..., -1] > samples[..., 0]).any(axis=1))  # Empty rows have no level.
     if len(rows) < 4 * LASTING_ROWS:
