@@ -178,7 +178,8 @@ class _Follower:
         growth, last = (point.size or 0.0) / history.size, history.accepted[-1]
         recent = history.accepted[-N_RECENT:]
         steps = [abs(second.position - first.position) for first, second in pairwise(recent)]
-        depth, usual_step = self._model.depth, statistics.median_low(steps or [0.0])
+        moves, depth = list(filter(None, steps)), self._model.depth
+        usual_step = statistics.fmean(moves) if moves and 2 * len(moves) >= len(steps) else 0.0
         if abs(point.position - last.position) < (
             MIN_HARMFUL_DEPTHS * depth if depth else MIN_JUMP_TO_STEP * usual_step
         ):

@@ -8,12 +8,13 @@ of the stars follows these moves. Other reasons for moving a focuser fail one of
 * Temperature compensation leaves the size of the stars as it is, and its moves follow the temperature.
 """
 
+import math
 import statistics
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property, lru_cache
-from itertools import groupby, pairwise
+from itertools import compress, groupby, pairwise
 
 from payloads.focus.points import FocusPoint
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
@@ -23,6 +24,8 @@ MAX_INTERVAL, MAX_LABELLED_INTERVAL = timedelta(minutes=5), timedelta(minutes=30
 """Maximum time between the starts of two exposures of a sweep, without and with a label."""
 MAX_EXPOSURE_TIME_RATIO = 2.0
 """Focusing takes exposures of one length, which usually differs from that of the science exposures around it."""
+MAX_USUAL_EXPOSURE_TIME_S = 60.0
+"""Longer exposures are seldom spent on focusing."""
 MAX_EXPOSURES_PER_POSITION, MAX_POSITIONS = 3, 60
 """Autofocus programs average up to three exposures at a position. With more, the observer has stayed there."""
 MAX_STEP_RANGE, MAX_NEXT_STEP_RATIO = 10.0, 3.5
@@ -32,7 +35,9 @@ MIN_JUMP_RATIO = 1.9
 MIN_STEP_EFFECT = 1.15
 """Ratio of two star sizes that the seeing seldom causes between successive exposures."""
 MIN_SIZE_RANGE, UNAMBIGUOUS_SIZE_RANGE = 1.4, 2.0
-"""Ratio of the largest to the smallest stars that a sweep needs, and that no change of the seeing within it explains."""
+"""Ratio of the outermost to the smallest stars that a sweep needs, usually and if its moves might have another purpose."""
+MIN_SHORT_SIZE_RANGE = 1.7
+"""The same for a sweep of three or four positions, which the seeing imitates more easily."""
 MIN_GENTLE_POSITIONS = 5
 """Number of positions from which a well-fitting curve proves a sweep even if its single steps have little effect."""
 MAX_GENTLE_SCATTER = 0.07
@@ -105,33 +110,33 @@ def find_sweeps(points: Sequence[FocusPoint]) -> list[Sweep]:
             sweeps.append(Sweep(tuple(series)))
             continue
         stops = [list(stop) for _, stop in groupby(series, key=lambda point: point.position)]
-        sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain)]
+        sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain, chain)]
     return sweeps
 
 
-def _find_in_chain(stops: Sequence[Stop]) -> list[Sweep]:
-    """Return the sweeps in a run of short stops.
+def _find_in_chain(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
+    """Return the sweeps in a part of a chain of short stops.
 
     A pass in one direction that brackets best focus is a sweep of its own, so that later corrections do not join its fit.
     """
     moves, start = _list_moves(stops), 0
     for _, same_direction in groupby(moves, key=lambda move: move > 0):
         end = start + len(list(same_direction))
-        sweeps = _find_by_step_size(stops[start : end + 1])
+        sweeps = _find_by_step_size(stops[start : end + 1], chain)
         if any(sweep.best for sweep in sweeps):
-            return [*_find_by_step_size(stops[:start]), *sweeps, *_find_in_chain(stops[end + 1 :])]
+            return [*_find_by_step_size(stops[:start], chain), *sweeps, *_find_in_chain(stops[end + 1 :], chain)]
         start = end
-    return _find_by_step_size(stops)
+    return _find_by_step_size(stops, chain)
 
 
-def _find_by_step_size(stops: Sequence[Stop]) -> list[Sweep]:
+def _find_by_step_size(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
     whole = _trim_jumps(stops)
     steps = [abs(move) for move in _list_moves(whole)]
     if len(steps) < MIN_SWEEP_POINTS - 1:
         return []
-    if max(steps) <= MAX_STEP_RANGE * min(steps) and _is_sweep(whole):
+    if max(steps) <= MAX_STEP_RANGE * min(steps) and _is_sweep(whole, chain):
         return [_make_sweep(whole)]
-    return [_make_sweep(part) for part in _split_by_step_size(stops) if _is_sweep(part)]
+    return [_make_sweep(part) for part in _split_by_step_size(stops) if _is_sweep(part, chain)]
 
 
 def _split_into_series(points: Sequence[FocusPoint]) -> list[list[FocusPoint]]:
@@ -203,22 +208,44 @@ def _measure_size(stop: Stop) -> float | None:
     return statistics.median(sizes) if sizes else None
 
 
-def _is_sweep(stops: Sequence[Stop]) -> bool:
+def _is_sweep(stops: Sequence[Stop], chain: Sequence[Stop]) -> bool:
     measured = [(stop[0].position, size) for stop in stops if (size := _measure_size(stop))]
     if len(stops) > MAX_POSITIONS or len(measured) < 2 or not _has_enough_positions(stops):
         return False
+    if _have_growing_rings(stops):
+        return True
     sizes = [size for _, size in sorted(measured)]
-    size_range = max(sizes) / min(sizes)
-    if size_range < MIN_SIZE_RANGE or not _has_one_minimum(sizes):
+    size_range = max(sizes[0], sizes[-1]) / min(sizes)
+    min_range = MIN_SIZE_RANGE if len(sizes) >= MIN_GENTLE_POSITIONS else MIN_SHORT_SIZE_RANGE
+    if _resembles_compensation(stops, chain):
+        min_range = UNAMBIGUOUS_SIZE_RANGE
+    if size_range < min_range or not _has_one_minimum(sizes):
         return False
-    if size_range < UNAMBIGUOUS_SIZE_RANGE and _follows_temperature(stops):
+    # One blurred exposure must not provide the whole range. Of three, the second must be wider too.
+    min_second_range = math.sqrt(min_range) if len(sizes) == MIN_SWEEP_POINTS else min_range / MIN_STEP_EFFECT
+    if sorted(sizes)[-2] / min(sizes) < min_second_range:
         return False
     effects = [_ratio(first, second) >= MIN_STEP_EFFECT for (_, first), (_, second) in pairwise(measured)]
     if 2 * sum(effects) > len(effects) or (size_range >= UNAMBIGUOUS_SIZE_RANGE and _is_monotonic(sizes)):
         return True
-    best = _make_sweep(stops).best if len(measured) >= MIN_GENTLE_POSITIONS else None
-    is_rising_on_both_sides = min(sizes[0], sizes[-1]) >= MIN_STEP_EFFECT * min(sizes)
-    return best is not None and is_rising_on_both_sides and (best.fractional_scatter or 0.0) <= MAX_GENTLE_SCATTER
+    return len(measured) >= MIN_GENTLE_POSITIONS and _follows_curve(_make_sweep(stops))
+
+
+def _follows_curve(sweep: Sweep) -> bool:
+    """Return whether the stars follow a curve of defocus closely, and over a range that no single outlier has made."""
+    if (best := sweep.best) is None or (best.fractional_scatter or 0.0) > MAX_GENTLE_SCATTER:
+        return False
+    used = compress(sweep.fitted_points, best.used)
+    sizes = [point.size or 0.0 for point in sorted(used, key=lambda point: point.position)]
+    return max(sizes) >= MIN_SIZE_RANGE * min(sizes) and min(sizes[0], sizes[-1]) >= MIN_STEP_EFFECT * min(sizes)
+
+
+def _have_growing_rings(stops: Sequence[Stop]) -> bool:
+    """Return whether all stars are rings whose diameter changes steadily with the position, which no seeing can cause."""
+    diameters = [diameter for stop in stops if (diameter := stop[0].ring_diameter)]
+    is_steady = diameters in (sorted(diameters), sorted(diameters, reverse=True))
+    has_only_rings = len(diameters) >= MIN_SWEEP_POINTS and len(diameters) == sum(bool(stop[0].size) for stop in stops)
+    return has_only_rings and is_steady and _ratio(diameters[0], diameters[-1]) >= MIN_STEP_EFFECT
 
 
 def _has_enough_positions(stops: Sequence[Stop]) -> bool:
@@ -234,10 +261,26 @@ def _is_monotonic(sizes: list[float]) -> bool:
 
 
 def _has_one_minimum(sizes: Sequence[float]) -> bool:
-    """Return whether sizes, in order of position, fall and then rise. Every sixth step may be disturbed."""
+    """Return whether sizes, in order of position, fall and then rise. One in eight may be disturbed."""
     lowest = sizes.index(min(sizes))
-    outwards = [*pairwise(sizes[lowest::-1]), *pairwise(sizes[lowest:])]
-    return sum(inner >= MIN_STEP_EFFECT * outer for inner, outer in outwards) <= len(sizes) // 6
+    sides = (sizes[lowest::-1], sizes[lowest:])
+    n_disturbed = sum(
+        size >= MIN_STEP_EFFECT * min(side[index:]) for side in sides for index, size in enumerate(side)
+    )
+    return n_disturbed <= len(sizes) // 8
+
+
+def _resembles_compensation(stops: Sequence[Stop], chain: Sequence[Stop]) -> bool:
+    """Return whether the exposures are long, the moves follow the temperature, or many similar moves surround them."""
+    step = statistics.median(abs(move) for move in _list_moves(stops))
+    others = [
+        abs(second[0].position - first[0].position)
+        for first, second in pairwise(chain)
+        if not stops[0][0].exposure_id <= first[0].exposure_id < stops[-1][0].exposure_id
+    ]
+    n_similar = sum(step / MAX_NEXT_STEP_RATIO <= other < MIN_JUMP_RATIO * step for other in others)
+    is_long = (stops[0][0].exposure_time_s or 0.0) > MAX_USUAL_EXPOSURE_TIME_S
+    return is_long or n_similar >= MIN_SWEEP_POINTS or _follows_temperature(stops)
 
 
 def _follows_temperature(stops: Sequence[Stop]) -> bool:

@@ -58,7 +58,7 @@ def find_defocus(comparison: BaselineComparison) -> Finding | None:
         return fitted
     if (wrong_position := _find_wrong_position(comparison, rings)) is not None:
         return wrong_position
-    if (rings or flat_tops) and comparison.equally_defocused_series:
+    if (rings or flat_tops) and comparison.equally_defocused_series and _find_sweep(comparison) is None:
         return _describe_size(comparison, variant="steady")
     return rings or flat_tops or _find_new_defocus(comparison)
 

@@ -8,7 +8,7 @@ import pytest
 from payloads.focus.advice import advise
 from payloads.focus.learning import learn_focus_model
 from payloads.focus.night import NightFocus
-from payloads.focus.points import FocuserUnit
+from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.sweep import fit_focus_sweep
 from payloads.verdict.focus_points import read_focus_points
 from payloads.verdict.judge import judge_records
@@ -99,6 +99,21 @@ def test_temperature_compensation_is_no_sweep_and_is_not_blamed_for_the_seeing(s
         telescope.compensate(1)
     assert telescope.list_sweeps() == []
     assert "focuser" not in judge_last(telescope.records).text
+
+
+def test_one_blurred_exposure_does_not_turn_the_moves_of_a_real_night_into_a_sweep():
+    positions, fwhms = (1.936, 1.923, 1.91, 1.897, 1.871, 1.883), (6.9, 2.9, 2.6, 2.7, 3.4, 2.9)
+    points = [
+        FocusPoint(exposure_id=n, position=z, fwhm=fwhm, exposure_time_s=90.0)
+        for n, (z, fwhm) in enumerate(zip(positions, fwhms, strict=True))
+    ]
+    assert NightFocus(points).sweeps == []
+
+
+@pytest.mark.parametrize(("diameters", "n_sweeps"), [((39.5, 37.3, 33.7), 1), ((39.5, 39.2, 38.9), 0)])
+def test_rings_show_a_sweep_far_from_focus(diameters, n_sweeps):
+    points = [FocusPoint(exposure_id=n, position=3 * n, ring_diameter=size) for n, size in enumerate(diameters)]
+    assert len(NightFocus(points).sweeps) == n_sweeps
 
 
 def test_filter_offsets_and_a_refocus_are_no_sweep():
