@@ -264,9 +264,7 @@ def _has_one_minimum(sizes: Sequence[float]) -> bool:
     """Return whether sizes, in order of position, fall and then rise. One in eight may be disturbed."""
     lowest = sizes.index(min(sizes))
     sides = (sizes[lowest::-1], sizes[lowest:])
-    n_disturbed = sum(
-        size >= MIN_STEP_EFFECT * min(side[index:]) for side in sides for index, size in enumerate(side)
-    )
+    n_disturbed = sum(size >= MIN_STEP_EFFECT * min(side[index:]) for side in sides for index, size in enumerate(side))
     return n_disturbed <= len(sizes) // 8
 
 

@@ -14,6 +14,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.protocol import LeaderContext
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.orders.models import SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
 from tests.integration.rapid.display.sample_night import (
@@ -23,6 +24,7 @@ from tests.integration.rapid.display.sample_night import (
     write_sweep_point,
 )
 from tests.integration.rapid.display.stage import DAY_OBS, Stage, serve_display
+from tests.support.features import make_features
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -125,6 +127,19 @@ def test_the_focus_page_gives_sizes_in_pixels_without_a_pixel_scale(
     page = open_and_wait(open_page, f"{serve(stage.settings)}/focus/{DAY_OBS}")
     expect(page.locator("#sweep-facts")).to_contain_text("0.70 px")
     expect(page.locator("#sweep-facts")).not_to_contain_text("″")
+
+
+def test_a_telescope_with_a_focuser_gets_advice_and_no_wavefront_panels(open_page, make_stage, serve):
+    stage = make_stage("LATISS")
+    for index, (z_mm, fwhm) in enumerate([(1.5, 2.0)] * 4 + [(1.7, 3.2)] * 2):
+        summary = write_summary(stage, index + 1)
+        features = make_features(index, fwhm=fwhm, setup={"focus_position_mm": z_mm, "temperature_c": 9.0 - index})
+        FeatureStore(stage.results.engine).put(summary, features, [])
+    page = open_and_wait(open_page, f"{serve(stage.settings)}/focus/{DAY_OBS}")
+    expect(page.locator("main .panel:visible > header h2")).to_have_text(
+        ["Set the focuser to 1.500 mm.", "FWHM by position", "FWHM by temperature"]
+    )
+    expect(page.locator("#by-position")).to_have_attribute("data-points", "6")
 
 
 def test_a_night_without_focus_says_so(open_page, url):
