@@ -135,7 +135,7 @@ def verdict_lines(summary: ExposureSummary) -> Table:
         return lines
     fwhm = as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median"))
     reason = verdict.reason or (f"{summary.image_type.upper()} exposure." if fwhm is None else f"FWHM {fwhm:.2f}″.")
-    unchecked = f" Not checked: {', '.join(verdict.unchecked)}." if verdict.unchecked else ""
+    unchecked = "".join(f" {note}" for note in verdict.unchecked_notes)
     grade = Text(verdict.judgement.word.upper(), style=GRADE_STYLES[verdict.judgement])
     lines.add_row(f"{summary.seq_num:06d}", grade, Text(f"{reason[:1].upper()}{reason[1:]}{unchecked}"))
     if verdict.advice:

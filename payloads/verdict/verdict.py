@@ -54,6 +54,17 @@ UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCo
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
 
 
+def describe_unchecked(*names: str) -> str:
+    """Return the words for checks of `UNCHECKED` that were not made.
+
+    Examples
+    --------
+    >>> describe_unchecked("clouds", "focus")
+    'cloud and focus not checked'
+    """
+    return f"{' and '.join('cloud' if name == 'clouds' else name for name in names)} not checked"
+
+
 class Check(FrozenModel):
     """One measured quantity and its requirement."""
 
@@ -122,6 +133,11 @@ class Verdict(FrozenModel):
         return tuple(UNCHECKED[unmeasured.code] for unmeasured in self.not_measured if unmeasured.code in UNCHECKED)
 
     @property
+    def unchecked_notes(self) -> list[str]:
+        """A sentence for each of `unchecked`, such as ``Cloud not checked.``."""
+        return [f"{describe_unchecked(name).capitalize()}." for name in self.unchecked]
+
+    @property
     def is_provisional(self) -> bool:
         """Whether some CCDs are late or still being processed, so that a later summary will judge again."""
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
@@ -140,8 +156,7 @@ class Verdict(FrozenModel):
             return ""
         if self.reason:
             return "with notes"
-        names = ["cloud" if name == "clouds" else name for name in self.unchecked]
-        return f"{' and '.join(names)} not checked" if names else ""
+        return describe_unchecked(*self.unchecked) if self.unchecked else ""
 
     @property
     def grade_word(self) -> str:

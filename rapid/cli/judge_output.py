@@ -60,11 +60,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         as_finite_float(summary.metrics.get(f"psf_{name}_median")) for name in ("fwhm_arcsec", "sigma_px")
     )
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
-    unchecked_notes = [
-        f"{name.replace('clouds', 'cloud').capitalize()} not checked."
-        for name in verdict.unchecked
-        if verdict.judgement is Judgement.GOOD
-    ]
+    unchecked_notes = verdict.unchecked_notes if verdict.judgement is Judgement.GOOD else []
     ellipticity, transparency = as_finite_float(summary.metrics.get("psf_e_median")), measured_transparency(summary)
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     return {

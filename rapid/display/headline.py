@@ -14,7 +14,16 @@ from pydantic import Field, model_validator
 
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import UNCHECKED, Check, Judgement, LimitedQuantity, NotMeasured, UnmeasuredCode, Verdict
+from payloads.verdict.verdict import (
+    UNCHECKED,
+    Check,
+    Judgement,
+    LimitedQuantity,
+    NotMeasured,
+    UnmeasuredCode,
+    Verdict,
+    describe_unchecked,
+)
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.documents import FrozenModel
@@ -237,7 +246,7 @@ def _describe_missing_checks(verdict: Verdict) -> list[str]:
     if verdict.judgement not in {Judgement.GOOD, Judgement.USABLE}:
         return []
     return [
-        f"{UNCHECKED[unmeasured.code].capitalize()} not checked: {unmeasured.why}."
+        f"{describe_unchecked(UNCHECKED[unmeasured.code]).capitalize()}: {unmeasured.why}."
         for unmeasured in verdict.not_measured
         if unmeasured.code in UNCHECKED
         and not any(cause.explains(unmeasured.code) for cause in verdict.causes_to_correct)

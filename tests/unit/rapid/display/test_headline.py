@@ -259,4 +259,4 @@ def test_a_missing_cloud_check_is_shown_only_where_it_qualifies_the_grade(
     unmeasured = NotMeasured(code="transparency", what="Transparency", why="there is no catalogue")
     causes = (Cause(kind=kind, text="a cause", evidence=blurred().causes[0].evidence),) if kind else ()
     headline = make_verdict_headline(Verdict(judgement=grade, causes=causes, not_measured=(unmeasured,)))
-    assert headline.unchecked == ["Clouds not checked: there is no catalogue."] * is_shown
+    assert headline.unchecked == ["Cloud not checked: there is no catalogue."] * is_shown

@@ -28,6 +28,25 @@ export function expandExposureNumbers(text, dayObs) {
 }
 
 /**
+ * Replace the file names and times of a night's exposures, and ranges `FIRST..LAST` of them, by exposure ids.
+ * @param {string} text
+ * @param {?number} dayObs
+ */
+export async function replaceExposureNames(text, dayObs) {
+  if (!dayObs || !/[a-z:]/i.test(text)) return text;
+  /** @type {{exposures: {exposure_id: number, name: string, short_name: string}[]}} */
+  const { exposures } = await getJSON(`/api/nights/${dayObs}`).catch(() => ({ exposures: [] }));
+  const rows = [...exposures].sort((a, b) => a.exposure_id - b.exposure_id);
+  /** @param {string} item */
+  const replace = (item) => {
+    const ends = item.split("..").map((name) => rows.findIndex((row) => [row.name, row.short_name].includes(name)));
+    const named = ends.includes(-1) ? [] : rows.slice(ends[0], ends[ends.length - 1] + 1);
+    return named.map((row) => row.exposure_id).join(" ");
+  };
+  return replace(text.trim()) || text.replace(/[^,;\s]+/g, (item) => replace(item) || item);
+}
+
+/**
  * Throw an error for a form's field if all short numbers are below those of the night. A request would wait for them in
  * vain. This happens with cameras whose numbers are the second of the day.
  * @param {string} text

@@ -3,7 +3,7 @@
 import { change, clearErrors, showError } from "../shared/access.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, el, setText } from "../shared/dom.js";
-import { checkExposureNumbers, expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { checkExposureNumbers, expandExposureNumbers, replaceExposureNames } from "../shared/exposure_numbers.js";
 import { combinationTitle, imageTypeTitle, pipelineTitle, priorityTitle } from "../shared/titles.js";
 
 const WAYS = [["exposures", "numbers"], ["group", "GROUPID"], ["next", "next exposures"], ["sequence", "whole sequence"], ["time", "time range"]];
@@ -138,6 +138,7 @@ export class RequestForm {
     const button = $("#send", this.root);
     button.disabled = true;
     try {
+      for (const input of [this.inputs.get("select.exposures"), this.inputs.get("select.sequence.of")]) input.value = await replaceExposureNames(input.value, getCurrentNight());
       if (this.way() === "exposures") await checkExposureNumbers(this.inputs.get("select.exposures").value, getCurrentNight(), "select.exposures");
       const { request } = await change("POST", "/api/requests", this.spec());
       setText(this.note, request.state === "posted" ? "Submitted. It starts as soon as it has been checked." : `The request is ${request.state}. Its progress is in the list.`);
