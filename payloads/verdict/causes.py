@@ -198,6 +198,10 @@ class CauseKind(StrEnum):
                            "Check that the mount is tracking before the next long exposure.", BAD),
          "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
                             "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
+         "excursion": Message("The mount left its track: stars have sharp cores, and much of their light is in trails",
+                              "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
+         "brief": Message("The mount left its track for a moment: bright stars may have faint trails",
+                          "If it happens again, check the mount and the guider."),
          "tails": Message("Faint tails: {percent} of the starlight is up to {distance} from the stars",
                           "If the next exposure has them too, check the mount and the guider.", Judgement.USABLE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)

@@ -6,8 +6,9 @@ from dataclasses import replace
 from payloads.verdict.baselines import BaselineQuantity, select_comparable
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
-from payloads.verdict.features.models import MotionSource
+from payloads.verdict.features.models import BlurBudget, MotionSource
 from payloads.verdict.formatting import axis_ratio, format_arcsec, format_percent
+from payloads.verdict.grades import Judgement
 from payloads.verdict.signatures.blur_measures import (
     find_excess_blur,
 )
@@ -16,6 +17,8 @@ from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, has_doubles, ha
 
 FAILED_DISPLACED_FRACTION = 0.2
 """Fraction of the starlight in tails or secondary images that is a failure."""
+MAX_HIDDEN_MOTION = 2.0
+"""Maximum motion in the telemetry, in units of the measured FWHM, that can be a part of that FWHM."""
 
 
 def _find_trails(comparison: BaselineComparison) -> Finding | None:
@@ -51,9 +54,27 @@ def _find_smear(comparison: BaselineComparison) -> Finding | None:
     )
 
 
+def _has_excursion(budget: BlurBudget | None) -> bool:
+    """Return whether the telemetry shows more motion than the stars' cores could hide. A shake would have widened them."""
+    return budget is not None and budget.motion is not None and budget.motion.value > MAX_HIDDEN_MOTION * budget.total
+
+
+def _find_excursion(comparison: BaselineComparison) -> Finding | None:
+    """Find that the mount has left its track for a part of the exposure. It is a failure if the cores have lost light."""
+    budget, extinction = comparison.budget, comparison.extinction
+    if budget is None or budget.motion is None or not _has_excursion(budget):
+        return None
+    remaining = 10.0 ** (-0.4 * extinction.value) if extinction else 1.0
+    remaining *= 1.0 - measure_displaced_fraction(comparison.features)
+    return Finding(
+        variant="excursion" if remaining < 1.0 - FAILED_DISPLACED_FRACTION else "brief",
+        evidence=(make_evidence("Motion in the telemetry, as a FWHM", budget.motion.value, unit="″"),),
+    )
+
+
 def _find_motion(comparison: BaselineComparison, source: MotionSource) -> Finding | None:
     budget, psf = comparison.budget, comparison.features.psf
-    if budget is None or psf is None or budget.motion_source is not source:
+    if budget is None or psf is None or budget.motion_source is not source or _has_excursion(budget):
         return None
     finding = find_excess_blur(comparison, BaselineQuantity.MOTION, budget.motion)
     if finding is None or psf.ellipticity is None:
@@ -84,9 +105,16 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
 
 @register_signature_test(CauseKind.TRACKING)
 def find_tracking_error(comparison: BaselineComparison) -> Finding | None:
-    """Find long trails, smeared stars, or an elongation that telemetry shows to be a drift."""
-    findings = (_find_trails(comparison), _find_smear(comparison), _find_motion(comparison, MotionSource.DRIFT))
-    return max(filter(None, findings), key=lambda finding: finding.is_significant, default=None)
+    """Find long trails, smeared stars, or a drift or an excursion in the telemetry."""
+    findings = (
+        _find_trails(comparison),
+        _find_smear(comparison),
+        _find_excursion(comparison),
+        _find_motion(comparison, MotionSource.DRIFT),
+    )
+    messages = CauseKind.TRACKING.spec.messages
+    failures = {name for name, message in messages.items() if message.grade is Judgement.BAD}
+    return max(filter(None, findings), key=lambda item: (item.variant in failures, item.is_significant), default=None)
 
 
 @register_signature_test(CauseKind.WIND_SHAKE)

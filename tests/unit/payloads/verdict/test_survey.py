@@ -5,6 +5,8 @@ import math
 import numpy as np
 import pytest
 
+from payloads.verdict.contributions import AuxiliaryMeasurements
+from payloads.verdict.features.blur_budget import split_elongation
 from payloads.verdict.features.inputs import DetectorRow
 from payloads.verdict.features.models import Features, TelescopeState
 from payloads.verdict.features.rotation import measure_arcs
@@ -83,6 +85,13 @@ def test_the_telemetry_names_the_subsystem_and_leaves_the_grade(telescope, field
 def test_the_routine_motion_of_a_hexapod_is_not_blamed_for_poor_seeing():
     routine = {"camera_hexapod_travel_arcsec": 0.2, "hexapod_focus_travel_um": 8.0, "active_optics": "open"}
     assert reported(judge_after_ordinary_visits(fwhm=1.9, telescope=routine)) == ["blur"]
+
+
+@pytest.mark.parametrize(("light", "grade"), [(0.6, "bad"), (1.0, "good")])
+def test_a_mount_that_leaves_its_track_is_neither_wind_nor_cloud(light, grade):
+    budget = split_elongation(1.0, None, AuxiliaryMeasurements(mount_fwhm_arcsec=30.0))
+    verdict = judge_after_ordinary_visits(light=light, psf={"budget": budget})
+    assert (verdict.judgement, reported(verdict)) == (grade, ["tracking"])
 
 
 def test_without_telemetry_a_jump_may_be_the_hexapods():
