@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from payloads.quality.measure import SIGMA_TO_FWHM
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quantiles import median
 from payloads.verdict.features.inputs import DetectorLike, read_column
 from payloads.verdict.features.models import Arcs
