@@ -55,7 +55,7 @@ def _print_table(settings: "list[SettingInEffect]") -> None:
     rows = [("setting", "value", "from"), *((each.name, each.value or "-", each.origin) for each in settings)]
     name_width, value_width = (min(max(len(row[column]) for row in rows), 40) for column in (0, 1))
     for name, value, origin in rows:
-        print(one_line(f"{name:{name_width}}  {value:{value_width}}  {origin}"))
+        print(f"{name:{name_width}}  {one_line(value):{value_width}}  {one_line(origin)}")
 
 
 def _explain(settings: "list[SettingInEffect]") -> None:

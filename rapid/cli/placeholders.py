@@ -35,7 +35,18 @@ def _describe_option(option: Any, context: Any) -> tuple[str, str] | None:
         return " " + (_WORD_BY_PARAMETER.get(option.name) or _WORD_BY_TYPE.get(type_name, own_word))
 
     record = type(option).get_help_record(option, context)
-    return record and (_TYPE.sub(choose_word, record[0]), record[1])
+    return record and (_TYPE.sub(choose_word, record[0]), _spell_range(record[1]))
+
+
+def _spell_range(text: str) -> str:
+    """Replace a range such as ``x>=1`` by words.
+
+    Examples
+    --------
+    >>> _spell_range("Workers.  [x>=1]"), _spell_range("[default: 2; 1<=x<=9]")
+    ('Workers.  [at least 1]', '[default: 2; 1 to 9]')
+    """
+    return re.sub(r"([-\d.]+)<=x<=", r"\1 to ", text).replace("x>=", "at least ").replace("x<=", "at most ")
 
 
 def _describe_argument(argument: Any, context: Any) -> tuple[str, str] | None:

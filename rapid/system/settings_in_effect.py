@@ -11,10 +11,11 @@ from pydantic import SecretStr
 from rapid.base.runtime.settings_file import FOUND_VARIABLE
 from rapid.base.text.plain_text import strip_credentials
 from rapid.config import CONFIG_VARIABLE, PREFIX, find_origins
-from rapid.redaction import PLACEHOLDER, hide_known_secrets
+from rapid.redaction import hide_known_secrets
 from rapid.system.settings import RoleSettings, make_settings, settings_table
 
 DEFAULT_ORIGIN = "default"
+HIDDEN = "(hidden)"
 
 _SECRET_KEYS = ("token", "passw", "secret", "user")
 """Parts of the keys whose values are hidden in a setting that is a mapping."""
@@ -78,7 +79,7 @@ def _format_value(name: str, value: object) -> str:
     if value is None or value in ("", {}):
         return ""
     if isinstance(value, SecretStr) or name == "publish_webhook":
-        return PLACEHOLDER if value else ""
+        return HIDDEN if value else ""
     plain = _hide_secrets(value)
     return hide_known_secrets(plain if isinstance(plain, str) else json.dumps(plain, default=str))
 
@@ -86,7 +87,7 @@ def _format_value(name: str, value: object) -> str:
 def _hide_secrets(value: object) -> object:
     if isinstance(value, Mapping):
         return {
-            str(key): PLACEHOLDER if any(part in str(key).lower() for part in _SECRET_KEYS) else _hide_secrets(item)
+            str(key): HIDDEN if any(part in str(key).lower() for part in _SECRET_KEYS) else _hide_secrets(item)
             for key, item in value.items()
         }
     if isinstance(value, str) and "://" in value:
