@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 import threading
+from functools import partial
 from pathlib import Path
 from typing import Annotated, TextIO
 
@@ -14,6 +15,9 @@ from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.known_names import find_misspelled
 from rapid.cli.options import CameraName, DataFolderOption, Host, Port
 from rapid.errors import ConfigurationError
+
+DISPLAY_WAIT_S = 120.0
+"""Maximum time for which the message that the workers are ready waits for the display [s]."""
 
 
 def up(
@@ -151,7 +155,7 @@ def up(
         f"{role} ended with status {status}; restarting it. Its last log lines:\n{supervisor.read_log_tail(role)}",
         sys.stderr,
     )
-    stop = threading.Event()
+    stop, has_printed_addresses = threading.Event(), threading.Event()
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signal_number, lambda *_: stop.set())
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
@@ -175,7 +179,7 @@ def up(
             args=(supervisor.redis_url, camera_name),
             kwargs={
                 "n_workers": sum(role.startswith("worker-") for role in supervisor.role_names),
-                "report": lambda text: _print_line(f"workers   {text}"),
+                "report": partial(_report_workers, has_printed_addresses=has_printed_addresses),
                 "stop": stop,
             },
             daemon=True,
@@ -195,10 +199,18 @@ def up(
             _print_line(f"butler    {hide_known_secrets(settings.butler)}")
         _print_line(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}")
         _print_line("Ctrl-C stops all roles.")
+        has_printed_addresses.set()
         end_startup()
         stop.wait()
         _print_line("rapid: stopping, workers finish their jobs")
     _print_line("rapid: stopped")
+
+
+def _report_workers(text: str, *, has_printed_addresses: threading.Event) -> None:
+    """Print how far the workers are. "ready" follows the addresses, because scripts wait for it and then read them."""
+    if text.startswith("ready"):
+        has_printed_addresses.wait(DISPLAY_WAIT_S)
+    _print_line(f"workers   {text}")
 
 
 def _print_line(text: str, stream: TextIO | None = None) -> None:
