@@ -136,6 +136,10 @@ def _describe_grades(exposures: Sequence[NightExposure], night: Night[NightExpos
     return f"{counts} ({titles})" if titles else counts or f"{len(exposures)} exposures"
 
 
+def _is_defocused_on_purpose(exposure: NightExposure) -> bool:
+    return exposure.image_type in DEFOCUSED_TYPES or (exposure.verdict is not None and exposure.verdict.is_in_sweep)
+
+
 def describe_last_hour(night: Night[NightExposure], *, has_pixel_scale: bool = True) -> LastHour | None:
     """Describe the hour up to the newest exposure of the sky; None if it has fewer than two with a start time.
 
@@ -144,7 +148,7 @@ def describe_last_hour(night: Night[NightExposure], *, has_pixel_scale: bool = T
     dated = [
         (begin, exposure)
         for exposure in night.sky
-        if (begin := begin_utc(exposure)) is not None and exposure.image_type not in DEFOCUSED_TYPES
+        if (begin := begin_utc(exposure)) is not None and not _is_defocused_on_purpose(exposure)
     ]
     dated.sort(key=lambda pair: pair[0])
     recent = [(begin, exposure) for begin, exposure in dated if dated[-1][0] - begin <= PERIOD]

@@ -44,6 +44,7 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
     from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+    from rapid.definitions.exposure.names import name_exposure
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
     from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
@@ -61,7 +62,12 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
             keys = (key for key in job_queue.recent(MAX_RECENT) if key.exposure_id == verdict.exposure_id)
             judged_batch = next(filter(None, map(job_queue.state, keys)), None)
         file_name = StoredMetadata(judged_batch.info).single_file_name if judged_batch else None
-        verdict_fields = {"exposure_id": verdict.exposure_id, "file_name": file_name, "text": verdict.text}
+        verdict_fields = {
+            "exposure_id": verdict.exposure_id,
+            "name": name_exposure(verdict.exposure_id, judged_batch.info if judged_batch else {}),
+            "file_name": file_name,
+            "text": verdict.text,
+        }
     detectors_by_state: dict[str, list[int]] = {}
     for detector, status in sorted(batch_state.detectors.items()):
         detectors_by_state.setdefault(status.state.value, []).append(detector)
@@ -103,9 +109,10 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
         lines.append("  It is from an archive, so it raises no alarm.")
     if (verdict := newest_exposure["verdict"]) is not None:
         fwhm = recent.fwhms.get(verdict["exposure_id"])
-        finding, label, action = verdict["text"].partition(" Action: ")
-        text = f"{finding} FWHM {fwhm}.{label}{action}" if fwhm and fwhm not in finding else verdict["text"]
-        lines.insert(0, f"Verdict on {label_exposure(verdict['exposure_id'], verdict['file_name'])}: {text}")
+        finding, separator, action = verdict["text"].partition(" Action: ")
+        text = f"{finding} FWHM {fwhm}.{separator}{action}" if fwhm and fwhm not in finding else verdict["text"]
+        label = label_exposure(verdict["exposure_id"], verdict["file_name"], verdict["name"])
+        lines.insert(0, f"Verdict on {label}: {text}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():

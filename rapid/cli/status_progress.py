@@ -12,6 +12,7 @@ from rapid.cli.options import read_exposure
 from rapid.cli.status_labels import label_detector_state, label_exposure
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -73,7 +74,9 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
     summaries = {summary.pipeline: summary for summary in versions if summary.run == PROMPT}
     for summary in summaries.values():
         if summary.verdict is not None:
-            yield f"Verdict on {label_exposure(exposure_id, summary.metadata.single_file_name)}: {summary.verdict.text}"
+            name = name_exposure(exposure_id, summary.info)
+            label = label_exposure(exposure_id, summary.metadata.single_file_name, name)
+            yield f"Verdict on {label}: {summary.verdict.text}"
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}

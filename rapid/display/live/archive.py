@@ -52,6 +52,7 @@ from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
+from rapid.stores.results.named_exposures import find_night_of_date
 from rapid.stores.results.store import ResultsStore
 
 ROWS_PER_YIELD = 10
@@ -139,6 +140,20 @@ class NightArchive:
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
             exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs),
         )
+
+    async def find_meant_night(self, day: int) -> int | None:
+        """Return the night before a day without exposures, if its files have that day's date; otherwise None."""
+        if day in {self._reader.night.day_obs, self.camera.day_obs_at(datetime.now(UTC))}:
+            return None
+
+        def find() -> int | None:
+            has_exposures = any(day_obs == day for day_obs, _ in self._results.nights(self.camera.name))
+            return None if has_exposures else find_night_of_date(self._results, self.camera.name, day)
+
+        try:
+            return await self._reader.query_results(find)
+        except StoreError:  # The page reports the outage.
+            return None
 
     async def list_unmeasured_metrics(self, rows: Iterable[ExposureRow]) -> set[str]:
         """Return the statistics that summaries leave out if no detector has a value, such as ``zero_point_mag_median``.

@@ -289,8 +289,12 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
         return RedirectResponse(f"{settings.base_path}/night/{day_obs}/report", status_code=307)
 
     @router.get("/night/{day_obs}")
-    async def night(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "night") or render("night", read_day(day))
+    async def night(request: Request, day: DayParameter) -> Response:
+        if redirect := _redirect_to_day(settings, "night"):
+            return redirect
+        if meant := await archive.find_meant_night(read_day(day)):
+            return RedirectResponse(f"{settings.base_path}/night/{meant}{_get_query_string(request)}", status_code=307)
+        return render("night", read_day(day))
 
     @router.get("/exposure/{exposure_id}")
     async def exposure(exposure_id: ExposureId) -> Response:

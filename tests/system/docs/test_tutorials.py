@@ -23,7 +23,7 @@ def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tm
     with user.running(lines) as system:
         display = system.display
         user.is_forking = True
-        user.repeat("rapid status", until=r"Verdict on \d+.*: ")
+        user.repeat("rapid status", until=r"Verdict on \S+.*: ")
         assert "psf_fwhm_arcsec" in user.type("rapid process /data/raws/*.fits")
         whole = raw.read_bytes()
         (tmp_path / "data/raws/cut.fits").write_bytes(whole[:100_000])

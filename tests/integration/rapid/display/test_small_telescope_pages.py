@@ -78,3 +78,9 @@ def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(
     expect(page.locator(".viewer")).to_be_hidden()
     page.locator("#verdict-details").click()
     expect(page.locator("#evidence").get_by_text("design specification S1")).to_be_visible()
+
+
+def test_the_date_of_the_file_names_leads_to_their_night(stage, serve):
+    write_cloudy_night(stage)
+    response = httpx.get(f"{serve(stage.settings)}/night/20261121?sort=begin", timeout=TIMEOUT_S)
+    assert response.headers["location"] == f"/night/{DAY_OBS}?sort=begin"

@@ -75,7 +75,7 @@ function visible() {
 function drawHead() {
   const cells = visible();
   const heads = cells.map((column) => el("th", {
-    class: column.isNumber ? "num" : "", scope: "col", title: describeMetric(column),
+    class: column.isNumber && column.key !== "seq_num" ? "num" : "", scope: "col", title: describeMetric(column),
     "aria-sort": sort.key === column.key ? (sort.down ? "descending" : "ascending") : null,
   }, el("button", { onclick: () => sortBy(column) }, column.unit ? `${column.title} [${column.unit}]` : column.title),
     !column.isNumber ? null : el("button", { class: "tint", "aria-pressed": String(coloured.has(column.key)), title: "Colour by value", "aria-label": `Colour ${column.title} by value`, onclick: () => tint(column) }, "◧")));
@@ -206,8 +206,7 @@ function nameCell(row, name) {
 function cellOf(column, row) {
   const value = column.value(row);
   const text = column.text(value, row);
-  if (column.key === "reason" && !row.headline.reason) return el("td");
-  if (column.key === "reason") return el("td", { title: text }, el("div", { class: "reason" }, text));
+  if (column.key === "reason") return el("td", { title: value }, el("div", { class: "reason" }, value));
   if (column.key === "verdict") {
     const { word, grade, qualifier, reason, advice } = row.headline;
     return el("td", { class: "grade", title: [word, reason, advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, grade, qualifier ? el("small", {}, ` (${qualifier})`) : null));
@@ -332,11 +331,11 @@ async function load() {
   drawCalendar($("#calendar"), await getJSON("/api/nights"), data.day_obs);
 }
 
-const story = gently(() => showStory($("#story"), data.day_obs, (first, last) => {
+const story = gently(() => timeline.loadStory(() => showStory($("#story"), data.day_obs, (first, last) => {
   filters = new Map([["seq_num", `${first}..${last}`]]);
   drawHead();
   arrange();
-}), (error) => setText($("#story"), error.message));
+})), (error) => setText($("#story"), error.message));
 let stream = null;
 const failFlags = (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`);
 const fail = (error) => setText($("#count"), error.message);

@@ -25,6 +25,7 @@ import { isSweep } from "../widgets/timeline_data.js";
 
 const TREND_MS = 30 * 60_000;
 const LONG_S = 120; // a later change comes from a late CCD or repeated work, and is not the processing time
+const STORY_MS = 60_000; // The story judges the whole night again, so it is not read after every exposure.
 const data = boot();
 const camera = data.camera;
 
@@ -39,6 +40,7 @@ let problem = data.now.problem;
 let stream = null;
 let observed = {}; // observers' verdicts of the night, by exposure
 let pictured = null; // name of the exposure in the picture
+let isStoryOld = false;
 let kind = "mosaic"; // which mosaic is looked at
 
 const scaleBar = new ScaleBar($("#scale"));
@@ -77,7 +79,10 @@ function addressOf(exposureId) {
 
 function learn(row) {
   learnName(row);
-  if (row.version > (rows.get(row.exposure_id)?.version ?? 0)) updateLastHour();
+  if (row.version > (rows.get(row.exposure_id)?.version ?? 0)) {
+    updateLastHour();
+    isStoryOld = true;
+  }
   // An exposure read alone does not know its place in the night.
   if (row.day_obs === dayObs) rows.set(row.exposure_id, { ...row, place: Math.max(row.place, rows.get(row.exposure_id)?.place ?? 0) });
 }
@@ -350,10 +355,18 @@ function live() {
   }
 }
 
+/** If the story cannot be read, the timeline makes its bands from the grades that it has. */
+function loadStory() {
+  isStoryOld = false;
+  timeline.loadStory(() => getJSON(`/api/nights/${dayObs}/story`)).catch(() => {});
+}
+setInterval(() => isStoryOld && loadStory(), STORY_MS);
+
 async function loadObserved() {
   const log = await getJSON(`/api/log/${dayObs}`);
   observed = log.verdicts;
   updateLastHour();
+  isStoryOld = true;
   timeline.annotate({ notes: log.entries });
   showJudgement();
   showNight();
@@ -369,6 +382,7 @@ async function loadNight() {
   if (shown && rows.has(shown.row.exposure_id) && !shown.row.version) rows.set(shown.row.exposure_id, shown.row);
   sortRows();
   showNight();
+  loadStory();
 }
 
 async function reload() {

@@ -10,6 +10,7 @@ import {
   findFaultPeriods,
   findProblemLane,
   makeSeries,
+  placeChapters,
   placeOnAxis,
   findWorstLane,
   valueRange,
@@ -24,7 +25,7 @@ import {
 } from "./timeline_drawing.js";
 
 /** @import { Camera, ExposureRow, LogEntry, SunCrossing, Tile } from "../shared/types.js" */
-/** @import { FaultPeriod, NightEvent, Point, TimedRow } from "./timeline_data.js" */
+/** @import { Chapter, FaultPeriod, NightEvent, Point, TimedRow } from "./timeline_data.js" */
 
 const MIN_SPAN_MS = 2 * 60_000;
 const HOUR_MS = 3_600_000;
@@ -38,6 +39,8 @@ export class NightTimeline {
   /** @type {TimedRow[]} */ rows = [];
   /** @type {{tile: Tile, points: Point[]}[]} In order of priority; the first ones that fit are drawn. */ series = [];
   /** @type {FaultPeriod[]} */ periods = [];
+  /** @type {Chapter[]} */ chapters = [];
+  /** @type {Set<number>} The exposures that had a verdict when the chapters were requested. */ told = new Set();
   /** @type {NightEvent[]} */ events = [];
   /** @type {SunCrossing[]} */ twilight = [];
   /** @type {LogEntry[]} */ notes = [];
@@ -101,6 +104,13 @@ export class NightTimeline {
     this.update();
   }
 
+  /** @param {() => Promise<Chapter[]>} read Reads the story of the night, whose periods become the bands. */
+  async loadStory(read) {
+    const told = new Set(this.rows.filter(({ row }) => row.version).map(({ row }) => row.exposure_id));
+    Object.assign(this, { chapters: await read(), told });
+    this.update();
+  }
+
   /** The exposures that the charts are about: those of the sky, unless a calibration is selected or there are none. */
   get mainRows() {
     const isSky = this.selected?.is_sky ?? this.rows.some(({ row }) => row.is_sky);
@@ -124,7 +134,12 @@ export class NightTimeline {
       .filter(({ points }) => points.length);
     this.showLaneButtons(series.map(({ tile }) => tile));
     this.series = series.sort((a, b) => rank(a.tile) - rank(b.tile));
-    this.periods = findFaultPeriods(this.rows, this.camera.cause_titles, this.isByOrder);
+    // A new fault gets its band at once, although the story does not know it yet.
+    const untold = this.rows.filter(({ row }) => !this.told.has(row.exposure_id));
+    this.periods = [
+      ...placeChapters(this.chapters, this.rows, this.isByOrder),
+      ...findFaultPeriods(untold, this.camera.cause_titles, this.isByOrder),
+    ];
     this.events = findEvents(this.rows, this.notes);
     const points = series.flatMap((one) => one.points);
     find("[data-key=goal]", this.legend).hidden = !points.some(({ goal }) => goal !== null);

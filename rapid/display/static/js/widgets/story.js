@@ -20,7 +20,8 @@ function chapter(one, onPick) {
 /** Fill a box with the night's three sentences and its troubles; `onPick` gets the sequence numbers of one. */
 export async function showStory(box, dayObs, onPick) {
   const { story: chapters, sentences, targets } = await getJSON(`/api/nights/${dayObs}/digest`);
-  const digest = el("p", { class: "digest", style: "flex: 0 0 min(36em, 86vw); margin: 0" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
+  const digest = el("p", { class: "digest" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
   box.hidden = !targets.length;
-  box.replaceChildren(digest, ...chapters.map((one) => chapter(one, onPick)));
+  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.map((one) => chapter(one, onPick))));
+  return chapters;
 }

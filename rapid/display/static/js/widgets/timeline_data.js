@@ -7,6 +7,7 @@ import { whenOf } from "./charts.js";
 /** @import { Camera, ExposureRow, LogEntry, Tile } from "../shared/types.js" */
 /** @typedef {{row: ExposureRow, time: number}} TimedRow */
 /** @typedef {TimedRow & {value: number, limit: ?number, baseline: ?number, goal: ?number, judgement: string, isSweep: boolean}} Point */
+/** @typedef {{exposures: number[], text: string, n_bad: number, n_usable: number}} Chapter */
 /** @typedef {{begin: number, end: number, title: string, isBad: boolean}} FaultPeriod */
 /** @typedef {{time: number, kind: "focus" | "filter" | "calib" | "note", label: string, text: string}} NightEvent */
 
@@ -32,7 +33,7 @@ const MAX_GAP_MS = 30 * 60_000;
  * Whether an exposure is out of focus on purpose.
  * @param {ExposureRow} row
  */
-export const isSweep = (row) => row.image_type === "focus" || row.image_type === "cwfs";
+export const isSweep = (row) => row.image_type === "focus" || row.image_type === "cwfs" || row.headline.cause === "deliberate_defocus";
 
 /** The distance between two exposures on an axis that shows only their order. */
 export const ORDER_STEP_MS = 60_000;
@@ -153,11 +154,34 @@ export function findFaultPeriods(rows, titles, isByOrder) {
       open = { begin: time, end: time, title, isBad: false };
       periods.push(open);
     }
-    open.end = time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
+    open.end = findEnd({ row, time }, isByOrder);
     open.isBad ||= mark === "bad";
   }
   return periods;
 }
+
+/**
+ * Return the periods of the night's story, which the report and the terminal tell too.
+ * @param {Chapter[]} chapters
+ * @param {TimedRow[]} rows
+ * @param {boolean} isByOrder
+ * @returns {FaultPeriod[]}
+ */
+export function placeChapters(chapters, rows, isByOrder) {
+  const placed = new Map(rows.map((one) => [one.row.exposure_id, one]));
+  return chapters.flatMap(({ exposures, text: title, n_bad: nBad, n_usable: nUsable }) => {
+    const members = exposures.flatMap((id) => placed.get(id) ?? []);
+    if (!members.length || !(nBad + nUsable)) return [];
+    const begin = Math.min(...members.map(({ time }) => time));
+    return [{ begin, end: Math.max(...members.map((one) => findEnd(one, isByOrder))), title, isBad: nBad > 0 }];
+  });
+}
+
+/**
+ * @param {TimedRow} exposure
+ * @param {boolean} isByOrder
+ */
+const findEnd = ({ row, time }, isByOrder) => time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
 
 /**
  * Return focus moves, filter changes, new calibs and the observers' notes.
