@@ -9,10 +9,10 @@ import {
   findEvents,
   findFaultPeriods,
   findProblemLane,
+  findWorstLane,
   makeSeries,
   placeChapters,
   placeOnAxis,
-  findWorstLane,
   valueRange,
 } from "./timeline_data.js";
 import {

@@ -33,7 +33,8 @@ const MAX_GAP_MS = 30 * 60_000;
  * Whether an exposure is out of focus on purpose.
  * @param {ExposureRow} row
  */
-export const isSweep = (row) => row.image_type === "focus" || row.image_type === "cwfs" || row.headline.cause === "deliberate_defocus";
+export const isSweep = (row) =>
+  row.image_type === "focus" || row.image_type === "cwfs" || row.headline.cause === "deliberate_defocus";
 
 /** The distance between two exposures on an axis that shows only their order. */
 export const ORDER_STEP_MS = 60_000;
@@ -181,7 +182,8 @@ export function placeChapters(chapters, rows, isByOrder) {
  * @param {TimedRow} exposure
  * @param {boolean} isByOrder
  */
-const findEnd = ({ row, time }, isByOrder) => time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
+const findEnd = ({ row, time }, isByOrder) =>
+  time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
 
 /**
  * Return focus moves, filter changes, new calibs and the observers' notes.
