@@ -1,5 +1,6 @@
 """`rapid status`: the newest verdict and what needs attention, or the progress of one exposure."""
 
+import re
 import time
 from dataclasses import asdict
 from functools import lru_cache
@@ -110,7 +111,8 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     if (verdict := newest_exposure["verdict"]) is not None:
         fwhm = recent.fwhms.get(verdict["exposure_id"])
         finding, separator, action = verdict["text"].partition(" Action: ")
-        text = f"{finding} FWHM {fwhm}.{separator}{action}" if fwhm and fwhm not in finding else verdict["text"]
+        has_fwhm = re.search(r"FWHM \d", finding)
+        text = f"{finding} FWHM {fwhm}.{separator}{action}" if fwhm and not has_fwhm else verdict["text"]
         label = label_exposure(verdict["exposure_id"], verdict["file_name"], verdict["name"])
         lines.insert(0, f"Verdict on {label}: {text}")
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}

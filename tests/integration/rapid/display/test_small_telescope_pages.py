@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 
 from payloads.verdict.models import CauseKind
 from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
+from rapid.stores.results.imported import ImportedStore
+from rapid.stores.results.models import IMPORTED_PIPELINE
 from tests.integration.rapid.display.sample_night import write_bias, write_summary
 from tests.integration.rapid.display.stage import DAY_OBS
 from tests.integration.rapid.display.test_observer_pages import make_verdict
@@ -61,7 +63,9 @@ def test_one_ccd_has_the_image_of_a_calibration_in_place_of_a_focal_plane(open_p
 
 def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(open_page, make_stage, serve):
     stage = make_stage("LSSTCam")
-    write_cloudy_night(stage, pipeline="imported")
+    imported = ImportedStore(stage.results.engine, stage.camera.name)
+    stage.results.put_summary = lambda summary: imported.put([summary], [], [])
+    write_cloudy_night(stage, pipeline=IMPORTED_PIPELINE)
     url = serve(stage.settings)
     page = open_page(url, may_complain=True)  # The browser logs the refusal of the grade.
     expect(page.locator(".tag")).to_be_visible()

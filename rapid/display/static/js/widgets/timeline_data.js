@@ -7,7 +7,7 @@ import { whenOf } from "./charts.js";
 /** @import { Camera, ExposureRow, LogEntry, Tile } from "../shared/types.js" */
 /** @typedef {{row: ExposureRow, time: number}} TimedRow */
 /** @typedef {TimedRow & {value: number, limit: ?number, baseline: ?number, goal: ?number, judgement: string, isSweep: boolean}} Point */
-/** @typedef {{exposures: number[], text: string, n_bad: number, n_usable: number}} Chapter */
+/** @typedef {{exposures: number[], text: string, n_bad: number, n_usable: number, is_secondary: boolean}} Chapter */
 /** @typedef {{begin: number, end: number, title: string, isBad: boolean}} FaultPeriod */
 /** @typedef {{time: number, kind: "focus" | "filter" | "calib" | "note", label: string, text: string}} NightEvent */
 
@@ -170,9 +170,9 @@ export function findFaultPeriods(rows, titles, isByOrder) {
  */
 export function placeChapters(chapters, rows, isByOrder) {
   const placed = new Map(rows.map((one) => [one.row.exposure_id, one]));
-  return chapters.flatMap(({ exposures, text: title, n_bad: nBad, n_usable: nUsable }) => {
+  return chapters.flatMap(({ exposures, text: title, n_bad: nBad, n_usable: nUsable, is_secondary: isSecondary }) => {
     const members = exposures.flatMap((id) => placed.get(id) ?? []);
-    if (!members.length || !(nBad + nUsable)) return [];
+    if (!members.length || !(nBad + nUsable) || isSecondary) return [];
     const begin = Math.min(...members.map(({ time }) => time));
     return [{ begin, end: Math.max(...members.map((one) => findEnd(one, isByOrder))), title, isBad: nBad > 0 }];
   });
