@@ -37,8 +37,9 @@ def publishing(url: str) -> dict | None:
 def test_the_cluster_page_shows_the_publishing_status(open_page, stage, url):
     assert publishing(url) is None
     page = open_page(f"{url}/cluster")
-    panel = page.get_by_role("region", name="Publishing")
+    panel = page.locator("section[aria-label=Publishing]")
     expect(panel).to_contain_text("no publishing process is running")
+    expect(panel).to_be_hidden()
     dead = UndeliveredMessage(key="lsstcomcam/x/metadata.json", error="refused: no such bucket", failures=6, at=WHEN)
     down = DestinationStatus(
         name="consdb",
