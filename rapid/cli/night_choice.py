@@ -34,7 +34,8 @@ def choose_night(stores: Stores, day_obs: int | None) -> int:
     nights = [day for day, _ in stores.results.nights(stores.camera.name)]
     if day_obs is None:
         if (newest := last_night(nights, now=datetime.now(UTC))) is None:
-            raise NotFoundError("night", "with exposures")
+            advice = "Choose another camera with --camera, or another data folder with --data"
+            raise NotFoundError("night", "with exposures", owner=stores.camera.name, advice=advice)
         return newest
     if (night := find_night_of_date(stores.results, stores.camera.name, day_obs)) is None:
         return day_obs
