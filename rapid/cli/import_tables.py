@@ -37,7 +37,7 @@ def import_tables(
         list[str] | None,
         typer.Option("--column", metavar="QUANTITY=COLUMN", help="Name a column, such as fwhm_arcsec=Seeing."),
     ] = None,
-    ccds: Annotated[bool, typer.Option(help="Whether to read the rows of single CCDs from the server.")] = True,
+    ccds: Annotated[bool, typer.Option(help="Judge single CCDs, or only medians, which is much faster.")] = True,
     rejected: Annotated[
         list[Path] | None, typer.Option(help="List of rejected visits, with which the grades are compared.")
     ] = None,
@@ -94,6 +94,7 @@ def import_tables(
             rejected={key: text for path in rejected for key, text in read_rejected(path).items()}
             if rejected
             else None,
+            with_ccds=ccds,
             teaches=LEARNING_PIPELINE if learn else None,
             is_stored=not dry_run,
             service=_open_service(consdb, stores, with_ccds=ccds) if consdb else None,

@@ -62,8 +62,8 @@ class NightImporter:
         self._ignored = self._feature_store.observer_input(camera.name).ignored
         self._records: list[Features] = []
 
-    def run(self, visits: Mapping[int, Visit], *, teaches: str | None = None) -> ImportedNight:
-        """Judge and store visits, given oldest first. The verdicts of the pipeline ``teaches`` then learn from them."""
+    def run(self, visits: Mapping[int, Visit], *, with_ccds: bool, teaches: str | None) -> ImportedNight:
+        """Judge and store visits, given oldest first. The options are those of `ImportPlan`."""
         processed = self._store.list_processed(self._day_obs) & visits.keys()
         night, stale = ImportedNight(n_processed_here=len(processed)), visits.keys() | self._ignored
         stored = self._feature_store.night(self._camera.name, self._day_obs, pipeline=self._store.series.pipeline)
@@ -71,7 +71,7 @@ class NightImporter:
         batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]] = []
         for exposure in (exposure for exposure in visits if exposure not in processed):
             try:
-                summary, results = make_summary(exposure, visits[exposure], self._camera)
+                summary, results = make_summary(exposure, visits[exposure], self._camera, with_ccds=with_ccds)
                 verdict, features = self._judge(summary, results)
             except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
                 log.debug("an imported visit cannot be judged", exposure_id=exposure, exc_info=True)

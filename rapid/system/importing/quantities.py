@@ -29,6 +29,14 @@ JULIAN_DATE_AT_MJD_ZERO = 2_400_000.5
 TIME_ZERO = datetime(1970, 1, 1)  # noqa: DTZ001 - each quantity has its own time scale
 """The values of times are seconds since this moment."""
 
+_MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+_DAY_FIRST_DATE = re.compile(
+    rf"(?P<day>\d\d?)(\.(?P<month>\d\d?)\.|[ -](?P<name>{'|'.join(_MONTHS)})[a-z]*[ -])(?P<year>\d{{4}})",
+    re.IGNORECASE | re.ASCII,
+)
+"""21.11.2026 or 21 Nov 2026. With slashes, the day may come first or second."""
+_GROUPED_INTEGER = re.compile(r"\d{1,3}([,. ]\d{3}){2,}")
+
 
 def read_number(cell: object) -> float | None:
     """Return a cell as a number; None if it is not finite."""
@@ -53,7 +61,7 @@ def read_integer(cell: object) -> int:
     if isinstance(cell, int):
         return cell
     try:
-        number = Decimal(str(cell).replace(",", "") if re.fullmatch(r"\d{1,3}(,\d{3}){2,}", str(cell)) else str(cell))
+        number = Decimal(re.sub(r"\D", "", str(cell)) if _GROUPED_INTEGER.fullmatch(str(cell)) else str(cell))
     except InvalidOperation:
         raise ValueError("is not a whole number") from None
     if not number.is_finite() or number.adjusted() > 20 or number != number.to_integral_value():
@@ -72,6 +80,9 @@ def _read_day(cell: object) -> int:
 
 def _read_time(cell: object) -> float:
     text = re.sub(r"\s*(UTC|TAI)$", "", str(cell))
+    if match := _DAY_FIRST_DATE.match(text):
+        month = match["month"] or _MONTHS.index(match["name"].lower()) + 1
+        text = f"{match['year']}-{int(month):02d}-{int(match['day']):02d}{text[match.end() :]}"
     if ":" not in text or (moment := parse_iso_datetime(text)) is None:
         raise ValueError("is not a time such as 2026-11-21T03:00:00")
     return (moment - TIME_ZERO).total_seconds()

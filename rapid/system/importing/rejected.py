@@ -13,7 +13,10 @@ from rapid.system.importing.quantities import read_integer
 ID_COLUMNS = ("exposure", "visit", "visit_id", "exposure_id")
 COMMENT_COLUMNS = ("comment", "reason")
 
-_ENTRY = re.compile(r"""["']?(?P<id>\d[\d.]*(?:[eE][-+]?\d+)?)["']?(?:[\s,;|#]+|$)(?P<comment>.*)""")
+_ENTRY = re.compile(
+    r"""["']?(?P<id>\d{1,3}(?:,\d{3}){4}|\d[\d.]*(?:[eE][-+]?\d+)?)["']?(?:[\s,;|#]+|$)(?P<comment>.*)"""
+)
+_HEADER = re.compile(r"(exposure|visit)\D*", re.IGNORECASE)
 _ONLY_IDS = re.compile(r"(\d{13}[\s,;]*)+")
 
 
@@ -48,7 +51,8 @@ def read_rejected(path: Path) -> dict[int, str]:
 
 def _read_lines(path: Path) -> dict[int, str]:
     rejected: dict[int, str] = {}
-    for number, line in enumerate(map(str.strip, normalize_text(read_text(path)).splitlines()), 1):
+    text = normalize_text(read_text(path))
+    for number, line in enumerate(map(str.strip, text.splitlines()), 1):
         if _ONLY_IDS.fullmatch(line):
             rejected |= {_read_id(word, path, f"line {number}"): "" for word in re.findall(r"\d{13}", line)}
         elif match := _ENTRY.fullmatch(line):
@@ -56,7 +60,8 @@ def _read_lines(path: Path) -> dict[int, str]:
         # A line without an id is a title, a header or a comment.
         elif not line.startswith("#") and re.search(r"\d{12}", line):
             raise ConfigurationError(str(path), f"line {number} does not start with an exposure id")
-    if not rejected:
+    is_header_only = _HEADER.fullmatch(text.strip().rpartition("\n")[2])
+    if not (rejected or is_header_only):
         raise ConfigurationError(str(path), "has no exposure id, such as 2026112000012")
     return rejected
 

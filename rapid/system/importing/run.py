@@ -33,6 +33,8 @@ class ImportPlan:
         The user's choices of columns, as ``QUANTITY=COLUMN``.
     rejected
         The comments on the rejected visits by id; None without such a list.
+    with_ccds
+        Whether single CCDs are stored and judged. If not, only their medians are.
     teaches
         The pipeline whose live verdicts learn from the imported nights; None for none.
     is_stored
@@ -48,6 +50,7 @@ class ImportPlan:
     columns: Sequence[str] = ()
     rules: Sequence[AlertRule] = ()
     rejected: Mapping[int, str] | None = None
+    with_ccds: bool = True
     teaches: str | None = None
     is_stored: bool = True
 
@@ -87,7 +90,9 @@ def import_visits(
             )
         for camera, day_obs, visits in collector.take_nights():
             results = open_store()
-            night = NightImporter(results, camera, day_obs, plan.requirements).run(visits, teaches=plan.teaches)
+            night = NightImporter(results, camera, day_obs, plan.requirements).run(
+                visits, with_ccds=plan.with_ccds, teaches=plan.teaches
+            )
             dated = [summary for summary in night.summaries if summary.metadata.begin is not None]
             trials = try_rules(rules, results, camera, day_obs, telemetry=lambda _, __: [], summaries=dated)
             on_night(builder.add(camera.name, day_obs, night, trials))

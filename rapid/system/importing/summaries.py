@@ -52,10 +52,12 @@ _INFO_NAMES = {
 _NOT_METRICS = QUANTITIES.keys() - {*METRIC_NAMES, "psf_sigma_px", "zero_point_mag"}
 
 
-def make_summary(exposure: int, visit: Visit, camera: Camera) -> tuple[ExposureSummary, list[DetectorResult]]:
-    """Return the summary of a visit without a verdict, and the results of those science CCDs that have measurements.
+def make_summary(
+    exposure: int, visit: Visit, camera: Camera, *, with_ccds: bool
+) -> tuple[ExposureSummary, list[DetectorResult]]:
+    """Return the summary of a visit without a verdict, and ``with_ccds`` the results of its science CCDs.
 
-    If there are such results, the summary's metrics are computed from them. CCDs that a table lacks are not expected,
+    If CCDs have measurements, the summary's metrics are computed from them. Those that a table lacks are not expected,
     because it does not say whether they were read out.
     """
     info = _make_info(exposure, next(iter(visit.detectors.values()), {}) | visit.values)
@@ -97,6 +99,7 @@ def make_summary(exposure: int, visit: Visit, camera: Camera) -> tuple[ExposureS
             **shared, detector=number, detector_name=camera.by_id[number].name, metrics=values, provenance=_PROVENANCE
         )
         for number, values in by_detector.items()
+        if with_ccds
     ]
     return summary, results
 

@@ -78,7 +78,7 @@ class VisitCollector:
     camera
         The camera of the rows that name none.
     only_camera
-        Whether the rows of other cameras are left out.
+        Whether the rows of other defined cameras are left out. A name that is not defined then means ``camera``.
     nights
         The first and the last night that are kept.
     folder
@@ -147,7 +147,9 @@ class VisitCollector:
                 # A cell may only name a camera, and not a file with a definition.
                 self._cameras[name] = load_camera(name.replace(".", " ").replace("/", " "))
             except NotFoundError as error:
-                raise ValueError(error.message) from None
+                if not self._only_camera:
+                    raise ValueError(f"camera: {name[:40]!r} is not defined; give --camera") from error
+                self._cameras[name] = self._camera
         camera = self._cameras[name]
         return self._cameras.setdefault(camera.name, camera)
 

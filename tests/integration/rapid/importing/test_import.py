@@ -114,6 +114,12 @@ def test_the_tables_of_consdb_are_joined_and_converted(run, results, tmp_path, s
     check_night(results)
 
 
+def test_ccds_can_be_reduced_to_their_medians(run, tables, results, tmp_path):
+    run(*tables, write_table(tmp_path / "ccds.csv", CCDS), "--no-ccds")
+    first = read_night(results)[0]
+    assert (first.metrics["psf_e_median"], results.results_of(first)) == (pytest.approx(0.1), [])
+
+
 def test_the_service_gives_the_same_night_and_an_outage_replaces_nothing(run, results, monkeypatch):
     monkeypatch.setattr(service, "FIRST_DELAY_S", 0.0)
     failed = [row | {"sky_bg_median": math.inf} for row in QUICKLOOK[-1:]]
@@ -150,9 +156,9 @@ def test_any_table_is_read_as_a_spreadsheet_saves_it_and_a_bad_row_fails_alone(r
     lines = [
         "My log",
         "Date;Seeing;Filter;Note",
-        "2024-11-21 03:00:00;0,9;r;x",
+        "21.11.2024 03:00:00;0,9;r;x",
         "2024-11-21 03:01:00;wide;r;",
-        "2024-11-21 03:02:00;NULL;r;",
+        "21 Nov 2024 03:02;NULL;r;",
     ]
     table.write_text("\r\n".join(lines), encoding="utf-8-sig")
     output = run(table, "--column", "begin_utc=date", "--column", "fwhm_arcsec=Seeing", exit_code=1).output
