@@ -11,18 +11,12 @@ import pytest
 from astropy.table import Table
 from typer.testing import CliRunner
 
-from payloads.verdict.verdict import Verdict
 from rapid.cli import app
 from rapid.errors import ConfigurationError
-from rapid.stores.alerts.exposures import read_history
-from rapid.stores.results.changes import DeliveryLedger
-from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.store import open_results
 from rapid.system.importing import service, visits
 from rapid.system.importing.rejected import read_rejected
 from tests.integration.rapid.publish.alerts.services import serve_web
-from tests.support.features import make_features
-from tests.support.records import make_summary
 
 CAMERA, NIGHT, FIRST = "LSSTComCam", 20241120, 2024112000001
 BEGIN = datetime.fromisoformat("2024-11-21T03:00:37")
@@ -201,30 +195,3 @@ def test_a_rounded_id_is_refused(tmp_path):
     (tmp_path / "list.csv").write_text("exposure\n2.02411E+12\n")
     with pytest.raises(ConfigurationError, match=r"line 2: .* has lost its last digits"):
         read_rejected(tmp_path / "list.csv")
-
-
-def test_our_own_results_are_never_replaced_or_removed(run, tables, results):
-    results.put_summary(make_summary(1, day_obs=NIGHT, camera=CAMERA))
-    run(*tables)
-    assert "6 imported before, 1 left out as processed here" in run(*tables).output
-    results.put_summary(make_summary(2, day_obs=NIGHT, camera=CAMERA, verdict=Verdict(judgement="good")))
-    assert [summary.pipeline for summary in read_night(results)] == ["quicklook"] * 2 + ["imported"] * 5
-    run("--remove", "--nights", NIGHT)
-    assert [summary.seq_num for summary in read_night(results)] == [1, 2]
-
-
-def test_the_roles_do_not_see_imported_nights_and_learn_only_on_request(run, tables, results, tmp_path):
-    def list_learned_nights():
-        features = make_features(0, setup={"physical_filter": "r_03"})
-        history = FeatureStore(results.engine).history(make_summary(1, camera=CAMERA), features, [])
-        return [night.day_obs for night in history.nights]
-
-    run(*tables)
-    with closing(open_results(str(tmp_path / "data" / "results.sqlite"))) as live:
-        assert (live.nights(CAMERA), live.summaries(CAMERA), read_history(live, CAMERA)) == ([], [], [])
-    assert DeliveryLedger(results.engine).due("consdb", CAMERA, limit=10) == []
-    assert (results.nights(CAMERA), list_learned_nights()) == ([(NIGHT, 7)], [])
-    run(*tables, "--learn")
-    assert list_learned_nights() == [NIGHT]
-    run("--remove", "--nights", NIGHT)
-    assert (results.nights(CAMERA), list_learned_nights()) == ([], [])

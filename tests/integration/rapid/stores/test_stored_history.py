@@ -17,12 +17,6 @@ from tests.support.stored_features import store_features
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 
-@pytest.fixture
-def results(tmp_path):
-    with closing(open_results(str(tmp_path / "results.sqlite"))) as store:
-        yield store
-
-
 def judge_and_store(results, seq_num, *, day_obs=20261120, **fields):
     summary, result = make_summary_and_result(seq_num, **fields)
     place = {"day_obs": day_obs, "exposure": day_obs * 100_000 + seq_num}
@@ -49,13 +43,13 @@ def test_after_the_clock_is_set_back_the_exposures_with_higher_ids_are_the_earli
     assert order == ([500, 501, 502, 1] if day_obs == 20261120 else [20261120, 1])
 
 
-def test_a_process_sees_what_another_has_added_or_changed(results, tmp_path):
+def test_a_process_sees_what_another_has_added_or_changed(results, results_url):
     def list_widths():
         return [record.psf.fwhm_arcsec.value for record in FeatureStore(results.engine).tonight(make_summary(9))]
 
     store_features(results, "LSSTCam", [make_features(0, fwhm=1.0), make_features(2, fwhm=3.0)])
     assert list_widths() == [1.0, 3.0]
-    with closing(open_results(str(tmp_path / "results.sqlite"))) as other:
+    with closing(open_results(results_url)) as other:
         store_features(other, "LSSTCam", [make_features(1, fwhm=2.0), make_features(2, fwhm=4.0)])
         assert list_widths() == [1.0, 2.0, 4.0]
         ForgettingStore(other.engine).forget("LSSTCam", [2026112000001], subject="s", author="a", now=datetime.now(UTC))
