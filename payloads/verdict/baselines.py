@@ -519,5 +519,5 @@ def _measure_scatter(values: Sequence[float]) -> float:
     if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
     median_value = statistics.median(values)
-    median_step = statistics.median(map(abs, map(sub, values[1:], values)))
+    median_step: float = statistics.median(map(abs, map(sub, values[1:], values)))
     return MAD_TO_SIGMA * max(statistics.median([abs(value - median_value) for value in values]), median_step)

@@ -64,6 +64,9 @@ def judge(
     null: NullOption = False,
     as_csv: AsCsv = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print JSON, with the complete verdicts.")] = False,
+    solve: Annotated[
+        bool, typer.Option("--solve", help="Check the pointing of each field with astrometry.net, if it is installed.")
+    ] = False,
     workers: Annotated[
         int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")
     ] = None,
@@ -107,7 +110,12 @@ def judge(
         for problem in file_problems:
             output.add_problem(problem)
         judged = _judge_cameras(
-            cameras, settings, output, folder=Path(temporary_folder), n_workers=workers or os.cpu_count() or 1
+            cameras,
+            settings,
+            output,
+            folder=Path(temporary_folder),
+            n_workers=workers or os.cpu_count() or 1,
+            solves=solve,
         )
         nights = _report_nights(judged, with_pictures=report) if report or isinstance(output, TableOutput) else []
     output.finish([night.report for night in nights])
@@ -130,7 +138,13 @@ def _report_nights(judged: "Sequence[JudgedCamera]", *, with_pictures: bool) -> 
 
 
 def _judge_cameras(
-    cameras: "Sequence[CameraFiles]", settings: "RoleSettings", output: "GradeOutput", *, folder: Path, n_workers: int
+    cameras: "Sequence[CameraFiles]",
+    settings: "RoleSettings",
+    output: "GradeOutput",
+    *,
+    folder: Path,
+    n_workers: int,
+    solves: bool,
 ) -> "list[JudgedCamera]":
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
@@ -165,7 +179,9 @@ def _judge_cameras(
             )
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
             asyncio.run(
-                judge_exposures(camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers)
+                judge_exposures(
+                    camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers, solves=solves
+                )
             )
             judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
     return judged

@@ -169,9 +169,7 @@ class ChildWorker:
         self.calibs = CalibStore(settings.calibs_path, self.results)
         self._bad_exposures = BadExposureStore(self.results.engine)
         self._calib_cache = CalibCache(self.calibs, self.results)
-        self.runner = PipelineRunner(
-            calibs_for=self._make_frame_calibs, sky_search="background" if settings.searches_sky else "never"
-        )
+        self.runner = PipelineRunner(calibs_for=self._make_frame_calibs, sky_search=settings.sky_search)
         self.preloads = PreloadedVisits(self.results, self._calib_cache, self.runner.list_payloads)
         self._exclusions = ExclusionStore(self.results.engine)
         self.verifier = CalibVerifier(self.runner, self._make_frame_calibs, settings.thresholds)

@@ -2,7 +2,7 @@
 
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -30,7 +30,9 @@ class ChildSettings(NoExtraFieldsModel):
         default=None, description="File with an observatory's thresholds for verifying calibrations."
     )
     astrometry_folder: Path | None = Field(default=None, description="Folder of Gaia stars and camera orientations.")
-    searches_sky: bool = Field(default=True, description="Whether astrometry.net may solve fields in the background.")
+    sky_search: Literal["wait", "background", "never"] = Field(
+        default="background", description="When astrometry.net solves fields."
+    )
     templates: Path | None = Field(default=None, description="Folder of templates for image subtraction.")
     camera: str | None = Field(default=None, description="Camera whose definition to load before the first job.")
     pipelines_to_preload: list[str] = Field(

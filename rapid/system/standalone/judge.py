@@ -101,6 +101,7 @@ async def judge_exposures(
     *,
     folder: Path,
     n_workers: int,
+    solves: bool = False,
 ) -> None:
     """Judge exposures of one camera, which are given in time order.
 
@@ -110,6 +111,8 @@ async def judge_exposures(
         Supplies requirements, thresholds and similar settings. The stores that it names are not used.
     folder
         An empty folder for results, products and calibs.
+    solves
+        Whether to wait for astrometry.net, once for each field.
     """
     camera = exposures[0].camera
     settings = settings.model_copy(update={"camera": camera.name})
@@ -121,7 +124,7 @@ async def judge_exposures(
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
         logs_only_errors=True,
-        searches_sky=False,  # a verdict would depend on whether the search had ended
+        sky_search="wait" if solves else "never",  # In the background, a verdict would depend on chance.
     )
     steps: tuple[SummaryStep, ...] = (
         add_focus_sweep,
