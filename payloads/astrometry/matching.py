@@ -195,13 +195,13 @@ def _find_most_voted_offset(
     points: CoordinateArray, references: CoordinateArray, radius_arcsec: float, vote_radius_arcsec: float
 ) -> tuple[NDArray[np.float64], float] | None:
     """Return the offset with the most pairs, and its probability by chance; None without pairs."""
-    neighbour_lists = spatial.cKDTree(references).query_ball_point(points, radius_arcsec)
+    neighbour_lists = np.asarray(spatial.cKDTree(references).query_ball_point(points, radius_arcsec))
     reference_indices = [index for neighbours in neighbour_lists for index in neighbours]
     if not reference_indices:
         return None
     offsets = references[reference_indices] - np.repeat(points, list(map(len, neighbour_lists)), axis=0)
     tree = spatial.cKDTree(offsets)
-    votes = tree.query_ball_point(offsets, vote_radius_arcsec, return_length=True)
+    votes = np.asarray(tree.query_ball_point(offsets, vote_radius_arcsec, return_length=True))
     best = int(np.argmax(votes))
     expected_votes = len(offsets) * min(1.0, (vote_radius_arcsec / radius_arcsec) ** 2)
     false_match_probability = float(min(1.0, special.pdtrc(max(votes[best] - 1, 0), expected_votes) * len(offsets)))

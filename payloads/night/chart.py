@@ -225,9 +225,9 @@ def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[s
 
     yield f'<text class="title" y="{plot_top - 6}">{escape(title)}</text>'
     for tick in round_ticks(low, high, 4):
-        y = plot_top + to_y(tick)
-        yield f'<line class="grid" x2="100%" y1="{y:.1f}" y2="{y:.1f}"/>'
-        yield f'<text class="end" x="-6" y="{y + 4:.1f}">{_format_number(tick)}</text>'
+        tick_y = plot_top + to_y(tick)
+        yield f'<line class="grid" x2="100%" y1="{tick_y:.1f}" y2="{tick_y:.1f}"/>'
+        yield f'<text class="end" x="-6" y="{tick_y + 4:.1f}">{_format_number(tick)}</text>'
     edges = [points[0].x - 0.5, *((before.x + after.x) / 2 for before, after in pairwise(points)), points[-1].x + 0.5]
     steps = (
         f"M{max(begin, point.x - 1.5):.2f} {to_y(point.limit):.1f}H{min(end, point.x + 1.5):.2f}"

@@ -136,7 +136,7 @@ def _check_fwhm(comparison: BaselineComparison) -> Check | None:
     baseline = None if usual is None else usual.value * zenith_factor
     if name in comparison.requirements:
         learned = comparison.long_term_baseline(BaselineQuantity.LOG_ZENITH_FWHM)
-        lowest = _find_lowest_packaged_limit(comparison, name, learned and math.exp(learned.value))
+        lowest = _find_lowest_packaged_limit(comparison, name, math.exp(learned.value) if learned else None)
         return _check_configured_limit(comparison, name, value, baseline=baseline, min_limit=lowest)
     if usual is None or baseline is None or comparison.is_motion_declared:
         return None

@@ -66,7 +66,7 @@ def publish(
     from rapid.system.publish import publish_nights, read_status
     from rapid.system.settings import make_settings
 
-    settings = make_settings(inherit_from_running_system=True, **overrides)
+    settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
     if status:
         publish_status = asyncio.run(read_status(settings))
         if publish_status is None:

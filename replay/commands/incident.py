@@ -45,7 +45,7 @@ def incident(
     from replay.recording.recorder import save_recording
 
     overrides = {"camera": camera, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(inherit_from_running_system=True, **overrides)
+    settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
     if settings.results_url:
         check_database_exists(settings.results_url)
     if not settings.raws:

@@ -62,7 +62,7 @@ def record(
     from replay.recording.recorder import Recorder, read_stored_arrivals, save_recording
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
-    settings = make_settings(inherit_from_running_system=True, **overrides)
+    settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
     if settings.results_url:
         check_database_exists(settings.results_url)
     if not settings.raws:

@@ -144,7 +144,7 @@ class ReplaySystem:
         raws = self.bucket_proxy.url if self.bucket_proxy is not None else self.options.raws or str(self.raws)
         defaults = {"camera": self.camera.name, "raws": raws, "data": self.folder / "data", "port": 0}
         self.settings: RoleSettings = make_settings(
-            inherit_from_running_system=False, **(defaults | dict(self.options.settings or {}))
+            inherit_from_running_system=False, uses_camera=True, **(defaults | dict(self.options.settings or {}))
         )
         self.supervisor = Supervisor(
             # The metrics port belongs to the head.

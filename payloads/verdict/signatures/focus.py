@@ -241,7 +241,7 @@ def _find_sweep(comparison: BaselineComparison) -> Finding | None:
     features, setup = comparison.features, comparison.setup
     if setup.focus_position_mm is None or (setup.is_defocused and setup.focuser_unit is None):
         return None  # A labelled sweep of a hexapod has its result in the metrics, where the observatory's scripts read it.
-    later = [record for record in comparison.history.tonight if record.exposure_id > features.exposure_id]
+    later = [record for record in comparison.history.tonight if record.position > features.position]
     earlier = comparison.select_earlier(comparison.history.tonight)
     night = NightFocus(read_focus_points([*earlier, features, *later], setup)) if later else comparison.focus
     if (sweep := night.sweep_by_exposure.get(features.exposure_id)) is None:

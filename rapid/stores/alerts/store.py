@@ -183,7 +183,7 @@ class AlertStore(SqlStore):
 
     def list_report_destinations(self, day_obs: int) -> set[str]:
         """Return the destinations that have received a night's report."""
-        rows = self._fetch(sa.select(_DELIVERY.destination).where(-day_obs == _DELIVERY.alert))
+        rows = self._fetch(sa.select(_DELIVERY.destination).where(_DELIVERY.alert.in_([-day_obs])))
         return {row.destination for row in rows}
 
     def _list(self, statement: sa.Select[Any]) -> list[Alert]:

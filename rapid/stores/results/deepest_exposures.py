@@ -43,7 +43,7 @@ _DEEPEST = (
     .order_by(_COLUMNS.n_stars.desc(), _COLUMNS.exposure.desc())
     .limit(sa.bindparam("limit"))
 )
-_DEC_RANGE = sa.bindparam("min_dec_deg"), sa.bindparam("max_dec_deg")
+_DEC_RANGE = sa.bindparam("min_dec_deg", type_=sa.Float()), sa.bindparam("max_dec_deg", type_=sa.Float())
 _AMONG_ALL = _DEEPEST.where(_COLUMNS.dec_deg.between(*_DEC_RANGE))
 _AMONG_NEWEST = _DEEPEST.where(
     without_index(_COLUMNS.dec_deg).between(*_DEC_RANGE),

@@ -257,7 +257,7 @@ class FeatureStore(SqlStore):
             known |= self._parse(summary.camera, self._fetch(_BY_IDS, series._asdict() | {"ids": unknown}))
         return sorted((known[exposure] for exposure in ids if exposure in known), key=lambda record: record.position)
 
-    def _parse(self, camera: str, rows: Iterable[sa.Row[Any]]) -> dict[int, Features]:
+    def _parse(self, camera: str, rows: Iterable[tuple[int, str]]) -> dict[int, Features]:
         records, dark_skies = {}, self._dark_skies.get(camera, ())
         for exposure, document in rows:
             try:

@@ -16,7 +16,8 @@ from payloads.verdict.focus_points import read_focus_points
 from rapid.definitions.camera.models import Camera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RefusedError
-from rapid.stores.results.features import FeatureStore, exposure_features
+from rapid.stores.results.feature_schema import exposure_features
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
 

@@ -197,7 +197,7 @@ class SqlStore:
         else:
             connection.exec_driver_sql("BEGIN IMMEDIATE")
 
-    def _fetch(self, statement: sa.Executable, parameters: dict[str, Any] | None = None) -> Sequence[sa.Row[Any]]:
+    def _fetch(self, statement: sa.Executable, parameters: dict[str, Any] | None = None) -> Sequence[Any]:
         with database_errors(), self.engine.connect() as connection:
             return connection.execute(statement, parameters).fetchall()
 
@@ -206,7 +206,8 @@ class SqlStore:
         rows = self._fetch(sa.select(table).where(table.c.camera == camera, table.c.id == row_id))
         if not rows:
             raise NotFoundError(what, row_id, owner=camera)
-        return rows[0]
+        row: sa.Row[Any] = rows[0]
+        return row
 
     def _upsert(self, table: sa.Table, rows: list[dict[str, Any]], keys: Sequence[str]) -> None:
         if rows:

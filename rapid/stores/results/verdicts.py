@@ -176,7 +176,7 @@ def judge_stored_night(
     }
     store = FeatureStore(results.engine)
     for summary in summaries:
-        if (verdict := revised.get(id(summary)) or (store.get(summary) and summary.verdict)) is not None:
+        if (verdict := revised.get(id(summary)) or (summary.verdict if store.get(summary) else None)) is not None:
             yield summary, verdict
 
 

@@ -65,9 +65,9 @@ def make_summary(
     metadata, pixel_arcsec = StoredMetadata(info), visit.values.get("pixel_arcsec", camera.pixel_scale_arcsec)
     convert = _MetricConverter(camera, metadata, pixel_arcsec).convert
     by_detector = {
-        detector: metrics
+        detector: converted
         for detector, values in sorted(visit.detectors.items())
-        if detector in camera.science_ids and (metrics := convert(values))
+        if detector in camera.science_ids and (converted := convert(values))
     }
     catalogue = metric_catalogue()
     metrics: dict[str, Any] = {
