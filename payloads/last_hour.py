@@ -18,7 +18,7 @@ from payloads.verdict.verdict import Judgement, LimitedQuantity
 PERIOD = timedelta(hours=1)
 
 N_AT_EACH_END = 3
-"""Maximum number of exposures whose median stands for the start or the end of the hour."""
+"""Number of exposures whose median stands for each end of the hour. It is odd, so that the median was measured."""
 
 MIN_CHANGE_IN_STEPS = 3.0
 """A change must be this many times the median step between consecutive exposures, or it may be mere scatter."""
@@ -104,7 +104,7 @@ def _describe_change(
     if len(measured) < 2:
         return None
     values = [value for _, value in measured]
-    n = max(min(len(values) // 3, N_AT_EACH_END), 1)
+    n = N_AT_EACH_END if len(values) >= 2 * N_AT_EACH_END else 1
     first, last = statistics.median(values[:n]), statistics.median(values[-n:])
     scatter = statistics.median(abs(b - a) for a, b in pairwise(values)) if len(values) > N_AT_EACH_END else 0.0
     threshold = max(quantity.min_change, quantity.min_fraction * abs(first), MIN_CHANGE_IN_STEPS * scatter)
