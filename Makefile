@@ -11,7 +11,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
           rapid.display.app, astropy.coordinates, astropy.wcs, scipy.optimize, galsim, danish
 
 .DEFAULT_GOAL := help
-.PHONY: image-check help install demo docs wheel screenshots quick test test-long edges stack-test cluster-test coverage lint bench bench-focal-plane chaos mutants lock clean
+.PHONY: image-check help install demo docs wheel screenshots quick test test-long edges stack-test cluster-test rehearsal coverage lint bench bench-focal-plane chaos mutants lock clean
 
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
@@ -73,6 +73,9 @@ edges: install ## The main job and the unit tests with the lowest allowed versio
 
 cluster-test: install ## A night of failures and upgrades on two real nodes of Kubernetes (as root; 8 GB in ~/.cache/rapid-cluster)
 	@$(BIN)/python -m tests.cluster $(ARGS)
+
+rehearsal: install ## A night of the Helm chart with the summit's own programs (ARGS=processes needs no root and no cluster)
+	@$(BIN)/python -m tests.rehearsal $(ARGS)
 
 coverage: install ## The lines and branches that the short selection runs, and then those of all tests
 	@$(RUN_TESTS) --cov --cov-report=

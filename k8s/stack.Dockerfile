@@ -4,7 +4,13 @@ FROM docker.io/mambaorg/micromamba:2
 ARG WEEKLY=0.2025.40
 USER root
 RUN micromamba create -y -q -p /opt/stack -c conda-forge stackvana=${WEEKLY} && micromamba clean -y --all
-COPY --chmod=755 k8s/in-stack /usr/local/bin/
+COPY --chmod=755 k8s/in-stack k8s/add-wavefront-tasks /usr/local/bin/
+# The wavefront tasks that work with this weekly release. The summit's present ones need a newer one.
+ARG TS_WEP=9ce400d7
+ARG DONUT_VIZ=18ea94d
+ARG SUMMIT_UTILS=28643597
+ARG DANISH=0.6.0
+RUN TS_WEP=${TS_WEP} DONUT_VIZ=${DONUT_VIZ} SUMMIT_UTILS=${SUMMIT_UTILS} DANISH=${DANISH} in-stack add-wavefront-tasks
 COPY pyproject.toml README.md LICENSE /build/
 COPY rapid /build/rapid
 COPY payloads /build/payloads

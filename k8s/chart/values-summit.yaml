@@ -1,7 +1,7 @@
 # LSSTCam at the summit, as an application of Phalanx. Addresses are those of lsst-sqre/phalanx (650a0ef2c).
 # Begin with `shadow: true`; see docs/howto/summit.md.
 
-# It must be built with ts_wep and donut_viz added, which k8s/stack.Dockerfile does not install.
+# It must have the versions of ts_wep and donut_viz that the summit uses, because they define the set point.
 image: ghcr.io/rapid-analysis/rapid-stack:0.3.0
 imagePullSecrets: [pull-secret]
 userId: 73006
@@ -14,6 +14,7 @@ settings:
   RAPID_PUBLISH_AOS: LSSTCam
   RAPID_PUBLISH_SASQUATCH: {url: "http://sasquatch-rest-proxy.sasquatch:8082", namespace: lsst.dm.rapid}
   RAPID_EXPOSURE_LOG: https://summit-lsp.lsst.codes/exposurelog/messages
+  # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14" # As the present system does, this removes our post_isr_image.
   AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
   AWS_PROFILE: butler
   AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
@@ -58,7 +59,11 @@ files:
                 output_chain: LSSTCam/runs/quickLook
                 n_cores: 4
                 pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#step1a-detectors
-                visit_pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#aggregateZernikeTablesTask,aggregateDonutTablesVisitTask,aggregateAOSVisitTableTask
+                visit_pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#step1b-visits
+                visit_overrides:
+                  plotAOSTask: {doRubinTVUpload: false}
+                  plotDonutTask: {doRubinTVUpload: false}
+                  plotPsfZernTask: {doRubinTVUpload: false}
       rules:
         - {pipeline: wavefront, beside: true, purposes: [WAVEFRONT], image_types: [science, acq, engtest]}
         - {pipeline: wavefront_fam, beside: true, purposes: [SCIENCE], image_types: [cwfs]}

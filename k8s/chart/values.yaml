@@ -139,7 +139,7 @@ butler:
   enabled: false
   # -- User of the Butler's database
   databaseUser: ""
-  # -- NFS shares, each with name, mountPath, server, path and optionally readOnly
+  # -- Shares, each with name, mountPath, either the server and path of NFS or a claimName, and optionally readOnly
   mounts: []
 
 kafka:

@@ -10,13 +10,14 @@ import shutil
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import psutil
 
 from tests.cluster.control_groups import limited_group
 from tests.cluster.control_plane import missing_programs
-from tests.cluster.image import LAYERS
+from tests.cluster.image import LAYERS, Image
 from tests.cluster.image_store import build_images, fill_store
 from tests.run_all import CONTROL_PLANE, PROGRAMS, ROOT, install_from_conda_forge, install_from_debian
 
@@ -70,7 +71,7 @@ def run_scenarios(arguments: list[str]) -> int:
     isolation += ["--mount-proc", "bash", "-c", '"$@"; exit', "-"]
     environment = os.environ | {"AWS_EC2_METADATA_DISABLED": "true", "KUBECACHEDIR": str(RUN / "kubectl")}
     with limited_group("rapid-cluster-test", memory_bytes=MEMORY_BYTES) as group:
-        command = group.child("tests").command([*isolation, *pytest, "tests/cluster/scenarios.py", *arguments])
+        command = group.child("tests").command([*isolation, *pytest, *arguments])
         with subprocess.Popen(command, cwd=ROOT, env=environment) as tests:
 
             def stop(*_: object) -> None:
@@ -82,7 +83,12 @@ def run_scenarios(arguments: list[str]) -> int:
     return tests.returncode
 
 
-def main(arguments: list[str]) -> int:
+def main(
+    arguments: list[str],
+    *,
+    scenarios: str = "tests/cluster/scenarios.py",
+    make_images: Callable[[], dict[str, Image]] = build_images,
+) -> int:
     """Install, build and run; return the exit status."""
     os.environ["PATH"] = os.pathsep.join(
         [str(Path(sys.executable).parent), os.environ["PATH"], str(PROGRAMS / "bin"), "/usr/sbin"]
@@ -98,10 +104,10 @@ def main(arguments: list[str]) -> int:
     LAYERS.mkdir(parents=True, exist_ok=True)
     with LAYERS.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # one cluster on a machine
-        fill_store(build_images())
+        fill_store(make_images())
         remove_old_layers()
         try:
-            if status := run_scenarios(arguments[is_optional:]):
+            if status := run_scenarios([scenarios, *arguments[is_optional:]]):
                 keep_logs()
         finally:
             shutil.rmtree(RUN, ignore_errors=True)

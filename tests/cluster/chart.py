@@ -1,5 +1,7 @@
 """Our chart, rendered by the real Helm."""
 
+import json
+import re
 import shutil
 import subprocess
 from functools import lru_cache
@@ -17,6 +19,10 @@ SUMMIT = (
 )
 """The arguments with which Argo CD renders the chart at the summit."""
 
+VAULT = {name: f"the-value-of-{name}" for name in yaml.safe_load((CHART / "secrets.yaml").read_text())}
+VAULT["efd-password"] = 'with "quotes" and \\'
+"""Entries of Vault for the tests."""
+
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is missing; make test installs conda-forge's")
 
 
@@ -30,3 +36,17 @@ def render_chart(*arguments: str) -> tuple[dict[str, Any], ...]:
     process = helm("template", "rapid", str(CHART), "--namespace=rapid", *arguments)
     assert process.returncode == 0, process.stderr
     return tuple(item for item in yaml.load_all(process.stdout, yaml.CSafeLoader) if item)
+
+
+def make_secrets(objects, vault: dict[str, str] = VAULT) -> dict[str, dict[str, str]]:
+    """Return the secrets of our namespace, as the Vault Secrets Operator fills their templates."""
+
+    def fill(template: str) -> str:
+        expression = r'{% index \.Secrets "([^"]+)"( \| toJson)? %}'
+        return re.sub(expression, lambda match: (json.dumps if match[2] else str)(vault[match[1]]), template)
+
+    return {
+        item["metadata"]["name"]: {key: fill(text) for key, text in item["spec"].get("templates", {}).items()}
+        for item in objects
+        if item["kind"] == "VaultSecret" and "namespace" not in item["metadata"]
+    }

@@ -181,11 +181,16 @@ def bare_debian(cache: Path) -> Image:
 
 
 def build(
-    context: Path = ROOT, cache: Path = LAYERS, *, is_quick: bool = False, dockerfile: str = "Dockerfile"
+    context: Path = ROOT,
+    cache: Path = LAYERS,
+    *,
+    is_quick: bool = False,
+    dockerfile: str = "Dockerfile",
+    base: Image | None = None,
 ) -> Image:
     """Carry out a Dockerfile of this checkout on the files of a folder; return its last stage.
 
-    A quick build reuses compiled kernels, and makes no bill of materials.
+    A quick build reuses compiled kernels, and makes no bill of materials. ``base`` replaces the bare Debian.
     """
     stages: dict[str, Image] = {}
     image, stage = Image(cache), ""
@@ -197,7 +202,7 @@ def build(
         # Files keep their modes here.
         match word, [part for part in rest.split() if part != "--chmod=755"]:
             case "FROM", [*_, stage]:
-                image = bare_debian(cache)
+                image = base or bare_debian(cache)
                 if "micromamba" in rest:
                     image = image.with_files({"/usr/bin/micromamba": Path(shutil.which("micromamba") or "micromamba")})
                     image = replace(image, environment=image.environment | {"MAMBA_ROOT_PREFIX": "/opt/conda"})
@@ -244,13 +249,14 @@ in-stack /opt/rapid/venv/bin/rapid --help > /dev/null
 in-stack /opt/rapid/venv/bin/python -c '
 import confluent_kafka, psycopg
 from payloads.lsst_pipeline.pipeline import load_pipeline
-load_pipeline("$DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#isr,calibrateImage", {})'
+load_pipeline("$DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#isr,calibrateImage", {})
+load_pipeline("$DONUT_VIZ_DIR/pipelines/production/lsstCamRapidAnalysisPipeline_Danish.yaml", {})'
 cp -a /opt/rapid/kernels /tmp/numba
 NUMBA_CACHE_DIR=/tmp/numba in-stack /opt/rapid/venv/bin/rapid warm-up
 diff -r /opt/rapid/kernels /tmp/numba
 test ! -w /opt/rapid -a ! -w /opt/stack
 """
-"""The checks of the image with the Science Pipelines. Its user can also load the summit's quick look."""
+"""The checks of the image with the Science Pipelines. Its user can also load the summit's quick look and wavefront pipeline."""
 
 
 def main() -> None:

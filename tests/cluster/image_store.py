@@ -20,6 +20,7 @@ EARLIER_COMMIT = "b122d50d"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.3.0", EARLIER_COMMIT, "slow", "broken")
 )
+WITH_BUTLER = "localhost/rapid-butler:1"
 VALKEY, PAUSE = "localhost/valkey:1", "localhost/pause:1"
 
 SLOW_DOWN = """
@@ -51,9 +52,19 @@ def build_images() -> dict[str, Image]:
         EARLIER: earlier_release(),
         SLOW: replace(new, layers=replace(new, user="0:0").with_run(SLOW_DOWN).layers),
         BROKEN: replace(new, entrypoint=("false",)),
-        VALKEY: image_of_program("valkey-server"),
-        PAUSE: image_of_program("sleep", "infinity"),
+        **build_helper_images(),
     }
+
+
+def build_helper_images() -> dict[str, Image]:
+    """Return the images that are not ours, by name."""
+    return {VALKEY: image_of_program("valkey-server"), PAUSE: image_of_program("sleep", "infinity")}
+
+
+def build_rehearsal_images() -> dict[str, Image]:
+    """Return the images of the rehearsal, by name. Ours has the Butler added."""
+    with_butler = build(dockerfile="k8s/components/ingest/Dockerfile", base=build(is_quick=True))
+    return {WITH_BUTLER: with_butler, **build_helper_images()}
 
 
 def pack_layer(layer: Path) -> Path:

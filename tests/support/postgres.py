@@ -11,6 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
+from rapid.board.dispatch.valkey import free_port
 from rapid.stores.results.engine import NEWEST_REVISION
 from tests.support.waiting import TIMEOUT_S
 
@@ -49,9 +50,15 @@ def serve_postgres(address: str = "") -> Iterator[str]:
             Path(data, "pg_hba.conf").write_text("local all all trust\nhost all all all trust\n")
         # The data live for one test session: waiting for the disk would only cost time.
         options = f"-c listen_addresses='{address}' -c unix_socket_directories={folder} -c fsync=off"
+        port = free_port()
+        options += f" -c port={port}" if address else ""
         call("pg_ctl", "-D", data, "-l", f"{folder}/log", "-o", options, "-w", "-t", "90", "start")
         try:
-            yield f"postgresql://rapid@{address}/postgres" if address else f"postgresql://rapid@/postgres?host={folder}"
+            yield (
+                f"postgresql://rapid@{address}:{port}/postgres"
+                if address
+                else f"postgresql://rapid@/postgres?host={folder}"
+            )
         finally:
             call("pg_ctl", "-D", data, "-m", "immediate", "-w", "-t", "60", "stop")
 

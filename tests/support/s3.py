@@ -17,7 +17,7 @@ _SERVE = """
 import sys
 from moto.server import DomainDispatcherApplication, create_backend_app
 from werkzeug.serving import make_server
-server = make_server("127.0.0.1", 0, DomainDispatcherApplication(create_backend_app), threaded=True)
+server = make_server(sys.argv[1], 0, DomainDispatcherApplication(create_backend_app), threaded=True)
 print(server.server_port, flush=True)
 server.serve_forever()
 """
@@ -54,12 +54,12 @@ class S3Server:
 
 
 @contextmanager
-def serve_s3() -> Iterator[S3Server]:
-    """Run a server on a free loopback port; our credentials are in the environment meanwhile."""
+def serve_s3(host: str = "127.0.0.1") -> Iterator[S3Server]:
+    """Run a server on a free port; our credentials are in the environment meanwhile."""
     before = {name: os.environ.get(name) for name in CREDENTIALS}
     os.environ.update(CREDENTIALS)
     process = subprocess.Popen(
-        [sys.executable, "-c", _SERVE], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+        [sys.executable, "-c", _SERVE, host], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     )
     try:
         with selectors.DefaultSelector() as selector:
@@ -69,7 +69,7 @@ def serve_s3() -> Iterator[S3Server]:
         port = process.stdout.readline().strip()
         if not port:
             raise ChildProcessError("moto's server ended at its start: is moto[server] installed?")
-        yield S3Server(f"http://127.0.0.1:{port}", process)
+        yield S3Server(f"http://{host}:{port}", process)
     finally:
         process.kill()
         process.wait(TIMEOUT_S)

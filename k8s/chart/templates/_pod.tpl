@@ -196,7 +196,11 @@ spec:
     {{- if $hasButler }}
     - {name: pgpass, secret: {secretName: rapid-observatory, items: [{key: pgpass, path: pgpass}]}}
     {{- range $all.butler.mounts }}
+    {{- if .claimName }}
+    - {name: {{ .name }}, persistentVolumeClaim: {claimName: {{ quote .claimName }}}}
+    {{- else }}
     - {name: {{ .name }}, nfs: {server: {{ quote .server }}, path: {{ quote .path }}}}
+    {{- end }}
     {{- end }}
     {{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.system.settings import RoleSettings, make_settings
-from tests.cluster.chart import CHART, SUMMIT, helm, needs_helm, render_chart
+from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, render_chart
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
 from tests.support.failover import run_server
 from tests.support.neighbours import needs
@@ -54,9 +54,6 @@ DEFINITIONS = {
     for kind in ("PodMonitor", "ServiceMonitor", "PrometheusRule")
 }
 """Where each custom resource is defined. Strimzi must be older than 1.0, as at the summit; 48c3632a39 will do."""
-
-VAULT = {name: f"the-value-of-{name}" for name in yaml.safe_load((CHART / "secrets.yaml").read_text())}
-VAULT["efd-password"] = 'with "quotes" and \\'
 
 
 def list_values(overlay: str) -> list[str]:
@@ -168,20 +165,6 @@ def test_wrong_values_are_refused(value, message):
 def test_the_schema_has_our_duties():
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert schema["properties"]["duties"]["items"]["enum"] == list(Duty)
-
-
-def make_secrets(objects) -> dict[str, dict[str, str]]:
-    """Return the secrets of our namespace, as the Vault Secrets Operator fills their templates."""
-
-    def fill(template: str) -> str:
-        expression = r'{% index \.Secrets "([^"]+)"( \| toJson)? %}'
-        return re.sub(expression, lambda match: (json.dumps if match[2] else str)(VAULT[match[1]]), template)
-
-    return {
-        item["metadata"]["name"]: {key: fill(text) for key, text in item["spec"].get("templates", {}).items()}
-        for item in objects
-        if item["kind"] == "VaultSecret" and "namespace" not in item["metadata"]
-    }
 
 
 def test_vault_provides_every_secret_that_the_pods_of_the_summit_need():

@@ -25,7 +25,6 @@ class AosRepository:
             insert = butler.registry.insertDimensionData
             insert("instrument", {"name": "LSSTCam"})
             insert("physical_filter", {**INSTRUMENT_DATA_ID, "name": "r_57", "band": "r"})
-            insert("day_obs", {**INSTRUMENT_DATA_ID, "id": 20261120})
             insert(
                 "detector",
                 *(
@@ -35,14 +34,17 @@ class AosRepository:
             )
         self.destination = ActiveOptics(self.root, CHAIN, self.products)
 
-    def define_visit(self, visit: int) -> None:
+    def define_visit(self, visit: int, *, physical_filter: str = "r_57") -> None:
         with Butler.from_config(self.root, writeable=True) as butler:
+            sync, day_obs = butler.registry.syncDimensionData, visit // 100_000
+            sync("physical_filter", {**INSTRUMENT_DATA_ID, "name": physical_filter, "band": physical_filter[0]})
+            sync("day_obs", {**INSTRUMENT_DATA_ID, "id": day_obs})
             record = {
                 **INSTRUMENT_DATA_ID,
                 "id": visit,
                 "name": str(visit),
-                "day_obs": 20261120,
-                "physical_filter": "r_57",
+                "day_obs": day_obs,
+                "physical_filter": physical_filter,
             }
             butler.registry.insertDimensionData("visit", record)
 

@@ -8,7 +8,8 @@ import os
 import subprocess
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,7 +24,7 @@ from tests.support.waiting import TIMEOUT_S
 
 CONSDB, SCHEMAS, PYTHON = "CONSDB_CHECKOUT", "SDM_SCHEMAS_CHECKOUT", "CONSDB_PYTHON"
 INSTRUMENTS = ("latiss", "lsstcam", "lsstcomcam")
-START_S = 120.0
+START_S = 600.0
 
 
 def find_skip_reason() -> str | None:
@@ -48,7 +49,7 @@ class RealConsDB:
     url: str
     database: str
 
-    def register(self, camera: str, exposure: int, image_type: str, detectors: range) -> None:
+    def register(self, camera: str, exposure: int, image_type: str, detectors: Iterable[int]) -> None:
         """Announce an exposure as the observatory's header service does."""
         schema, day_obs, seq_num = f"cdb_{camera.lower()}", exposure // 100_000, exposure % 100_000
         with psycopg.connect(self.database) as connection:
@@ -76,28 +77,32 @@ class RealConsDB:
 
 
 @contextmanager
-def serve_real_consdb(log: Path) -> Iterator[RealConsDB]:
+def serve_real_consdb(log: Path, host: str = "127.0.0.1") -> Iterator[RealConsDB]:
     """Run the server on an empty database with the schemas of all instruments."""
     python = Path(os.environ[PYTHON])
     with serve_postgres() as database:
         engine = database.replace("postgresql://", "postgresql+psycopg2://")
-        for name in INSTRUMENTS:
+
+        def create_schema(name: str) -> None:
             schema = Path(os.environ[SCHEMAS]) / "yml" / f"cdb_{name}.yaml"
             # It connects only to a server with a host's name, but prints what it would do.
             words = [python.parent / "felis", "create", "--engine-url", engine, "--dry-run", schema]
             done = subprocess.run(words, check=True, capture_output=True, timeout=300)
             with psycopg.connect(database) as connection:
                 connection.execute(f"CREATE SCHEMA cdb_{name};".encode() + done.stdout)
+
+        with ThreadPoolExecutor() as threads:
+            list(threads.map(create_schema, INSTRUMENTS))
         port = free_port()
         environment = os.environ | {
             "POSTGRES_URL": engine,
             "PYTHONPATH": str(Path(os.environ[CONSDB]) / "python"),
         }
-        words = [str(python), "-m", "uvicorn", "lsst.consdb.pqserver:app", "--port", str(port)]
+        words = [str(python), "-m", "uvicorn", "lsst.consdb.pqserver:app", "--host", host, "--port", str(port)]
         with log.open("wb") as output, subprocess.Popen(words, env=environment, stdout=output, stderr=output) as server:
             try:
-                wait_until_it_answers(f"http://127.0.0.1:{port}/consdb/schema", server, log)
-                yield RealConsDB(f"http://127.0.0.1:{port}/consdb", database)
+                wait_until_it_answers(f"http://{host}:{port}/consdb/schema", server, log)
+                yield RealConsDB(f"http://{host}:{port}/consdb", database)
             finally:
                 server.terminate()
 

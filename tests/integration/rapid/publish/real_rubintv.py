@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from importlib import resources
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import numpy as np
 import yaml
@@ -210,10 +211,12 @@ def serving(
     environment |= {
         "AWS_SHARED_CREDENTIALS_FILE": str(credentials),
         "AWS_CONFIG_FILE": str(folder / "none"),
+        "AWS_EC2_METADATA_DISABLED": "true",
         "S3_ENDPOINT_URL": endpoint_url,
         "RAPID_ANALYSIS_LOCATION": site,
-        "RA_REDIS_HOST": "127.0.0.1",
-        "RA_REDIS_PORT": redis_url.rsplit(":", 1)[1].split("/")[0],
+        "RA_REDIS_HOST": urlsplit(redis_url).hostname or "",
+        "RA_REDIS_PORT": str(urlsplit(redis_url).port),
+        "RA_REDIS_PASSWORD": urlsplit(redis_url).password or "",
         "PYTHONPATH": str(checkout / "python"),
     }
     command = [str(python_of_rubintv()), "-m", "uvicorn", "lsst.ts.rubintv.main:app", "--port", str(port)]

@@ -9,9 +9,9 @@ import logging
 import os
 import sys
 import types
-from contextlib import closing, nullcontext
+from contextlib import closing, contextmanager, nullcontext
 from pathlib import Path
-from unittest.mock import MagicMock
+from unittest.mock import MagicMock, patch
 
 import batoid
 import numpy as np
@@ -41,12 +41,10 @@ HEXAPOD_AXES = np.array([-1.0, -1.0, -1.0])
 """The controller's x, y and z in batoid's frame. The test confirms them with ray traces."""
 
 
-@pytest.fixture
-def observatory(monkeypatch):
-    """Return MTAOS's module ``model`` and the package ``ts_ofc``."""
-    before = set(sys.modules)
-    for checkout in CHECKOUTS:
-        monkeypatch.setattr("lsst.__path__", [*sys.modules["lsst"].__path__, str(checkout / "python/lsst")])
+@contextmanager
+def import_observatory():
+    """Yield MTAOS's module ``model`` and the package ``ts_ofc``."""
+    before, lsst = set(sys.modules), sys.modules["lsst"]
     for name, folder in (
         ("lsst.ts", CHECKOUTS[1] / "python/lsst/ts"),
         ("lsst.ts.mtaos", CHECKOUTS[0] / "python/lsst/ts/mtaos"),
@@ -54,10 +52,17 @@ def observatory(monkeypatch):
         sys.modules[name] = types.ModuleType(name)
         sys.modules[name].__path__ = [str(folder)]
     sys.modules.update({name: MagicMock() for name in MOCKED_MODULES})
-    yield importlib.import_module("lsst.ts.mtaos.model"), importlib.import_module("lsst.ts.ofc")
+    with patch.object(lsst, "__path__", [*lsst.__path__, *(str(path / "python/lsst") for path in CHECKOUTS)]):
+        yield importlib.import_module("lsst.ts.mtaos.model"), importlib.import_module("lsst.ts.ofc")
     for name in sys.modules.keys() - before:
         if name in MOCKED_MODULES or name.startswith("lsst.ts"):
             del sys.modules[name]
+
+
+@pytest.fixture
+def observatory():
+    with import_observatory() as modules:
+        yield modules
 
 
 def misaligned(offset_um: np.ndarray, rotator_deg: float = 0.0) -> batoid.Optic:

@@ -1,0 +1,42 @@
+"""`make rehearsal`: play `tests.rehearsal.scenarios` against the chart, first as processes and then on two real nodes.
+
+A first argument ``processes`` or ``cluster`` selects one stage. The others go to pytest.
+"""
+
+import os
+import subprocess
+import sys
+
+from tests.cluster.__main__ import main as run_on_cluster
+from tests.cluster.control_plane import missing_programs
+from tests.cluster.image_store import build_rehearsal_images
+from tests.run_all import PROGRAMS, ROOT, install_from_conda_forge
+
+STAGES = ("processes", "cluster")
+SCENARIOS = "tests/rehearsal/scenarios.py"
+CHECKOUTS = ("OCPS", "MTAOS", "OFC", "RUBINTV", "CONSDB", "SDM_SCHEMAS")
+VARIABLES = (*(f"{name}_CHECKOUT" for name in CHECKOUTS), "RUBINTV_PYTHON", "CONSDB_PYTHON")
+
+
+def run_stage(stage: str, arguments: list[str]) -> int:
+    """Run one stage; return its exit status."""
+    os.environ["REHEARSAL_STAGE"] = stage
+    if stage == "cluster":
+        return run_on_cluster(["-s", *arguments], scenarios=SCENARIOS, make_images=build_rehearsal_images)
+    pytest = [sys.executable, "-m", "pytest", "--noconftest", "-xsv", "--durations=0"]
+    return subprocess.run([*pytest, SCENARIOS, *arguments], cwd=ROOT, check=False).returncode
+
+
+def main(arguments: list[str]) -> int:
+    """Run the stages until one fails; return the exit status."""
+    if unset := [name for name in VARIABLES if not os.environ.get(name)]:
+        print(f"The rehearsal needs the observatory's programs. Set {', '.join(unset)}, as CONTRIBUTING.md says.")
+        return 1
+    os.environ["PATH"] += f"{os.pathsep}{PROGRAMS / 'bin'}"
+    install_from_conda_forge(["kubernetes-helm"] if missing_programs(["helm"]) else [])
+    stages = [arguments.pop(0)] if arguments and arguments[0] in STAGES else STAGES
+    return next(filter(None, (run_stage(stage, arguments) for stage in stages)), 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

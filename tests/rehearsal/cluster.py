@@ -1,0 +1,126 @@
+"""Install the chart with Helm on the two real nodes of `tests.cluster.nodes`.
+
+No operator runs: the secrets are made here from the chart's VaultSecret objects, and folders take the place of NFS.
+"""
+
+import contextlib
+import json
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import yaml
+
+from tests.cluster.chart import CHART
+from tests.cluster.control_plane import ADMIN, SERVICES, ControlPlane
+from tests.cluster.image_store import VALKEY, WITH_BUTLER
+from tests.cluster.nodes import Node, ip, wait_until
+from tests.rehearsal.deployment import WAIT_S, Deployment
+from tests.rehearsal.observatory import Observatory
+
+NAMESPACES = ("rapid", "rapid-analysis", "sasquatch")
+CUSTOM_KINDS = ("VaultSecret", "GafaelfawrIngress", "KafkaUser")
+
+
+def define_kind(kind: str, api_version: str) -> dict:
+    """Return a definition that accepts any object of a custom kind. test_chart.py checks them against the real ones."""
+    (group, version), plural = api_version.split("/"), f"{kind.lower()}s"
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
+    spec = {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural}, "versions": versions}
+    return make_object("CustomResourceDefinition", f"{plural}.{group}", "apiextensions.k8s.io/v1", spec=spec)
+
+
+def make_object(kind: str, name: str, api_version: str = "v1", **fields) -> dict:
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **fields}
+
+
+def make_volume(claim: str, spec: dict, folder: Path) -> dict:
+    """Return a folder as the volume of a claim."""
+    folder.mkdir(exist_ok=True)
+    subprocess.run(["chmod", "-R", "a+rwX", folder], check=True)
+    volume = {name: spec[name] for name in ("accessModes", "storageClassName") if name in spec}
+    volume |= {"capacity": spec["resources"]["requests"], "hostPath": {"path": str(folder)}}
+    return make_object("PersistentVolume", claim, spec=volume | {"claimRef": {"namespace": "rapid", "name": claim}})
+
+
+class Cluster(Deployment):
+    """The release ``rapid``."""
+
+    def __init__(self, observatory: Observatory, folder: Path, plane: ControlPlane, nodes: dict[str, Node]) -> None:
+        self._plane, self._nodes = plane, nodes
+        self._shares = yaml.safe_load((CHART / "values-summit.yaml").read_text())["butler"]["mounts"]
+        mounts = [
+            {name: value for name, value in share.items() if name not in {"server", "path"}}
+            | {"claimName": share["name"]}
+            for share in self._shares
+        ]
+        values = {"image": WITH_BUTLER, "valkey": {"image": VALKEY}, "butler": {"mounts": mounts}}
+        super().__init__(observatory, folder, values)
+        observatory.name_repository("/repo/LSSTCam")
+        ip(f"route add {SERVICES} via 10.98.0.12")  # node-2, which is never lost
+
+    def _list_prerequisites(self) -> Iterator[dict]:
+        yield from (make_object("Namespace", name) for name in NAMESPACES)
+        for kind, version in {item["kind"]: item["apiVersion"] for item in self.objects}.items():
+            if kind in CUSTOM_KINDS:
+                yield define_kind(kind, version)
+        yield from (make_object("Secret", name, stringData=data) for name, data in self.secrets.items())
+        for share in self._shares:
+            spec = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
+            yield make_object("PersistentVolumeClaim", share["name"], spec=spec)
+            yield make_volume(share["name"], spec, self.observatory.shares[share["mountPath"]])
+        (valkey_claim,) = self.find("StatefulSet", "rapid-valkey")["spec"]["volumeClaimTemplates"]
+        claims = {
+            "rapid-calibs": self.find("PersistentVolumeClaim", "rapid-calibs"),
+            "data-rapid-valkey-0": valkey_claim,
+        }
+        yield from (make_volume(name, claim["spec"], self.folder / name) for name, claim in claims.items())
+
+    def _apply(self, arguments: list[str]) -> None:
+        self._plane.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(self._list_prerequisites()))
+        self._plane.kubectl("wait", "--for=condition=Established", "crd", "--all", f"--timeout={WAIT_S}s")
+        command = ["helm", "upgrade", "--install", "rapid", CHART, "--namespace=rapid", "--force-conflicts", *arguments]
+        environment = os.environ | {"KUBECONFIG": str(self._plane.kubeconfig(ADMIN))}
+        subprocess.run(command, env=environment, check=True, timeout=WAIT_S)
+        self._wait_for_pods()
+
+    def _wait_for_pods(self) -> None:
+        def are_ready() -> bool:
+            groups = json.loads(self._plane.kubectl("get", "deployments,statefulsets", "-o=json").stdout)["items"]
+            return all(
+                group["status"].get("observedGeneration") == group["metadata"]["generation"]
+                and {group["status"].get(count, 0) for count in ("replicas", "updatedReplicas", "readyReplicas")}
+                == {group["spec"]["replicas"]}
+                for group in groups
+            )
+
+        wait_until(are_ready, "all pods ready")
+
+    def address(self, service: str) -> tuple[str, int]:
+        spec = json.loads(self._plane.kubectl("get", "service", service, "-o=json").stdout)["spec"]
+        return spec["clusterIP"], spec["ports"][0]["port"]
+
+    @contextlib.contextmanager
+    def without(self, *roles: str) -> Iterator[None]:
+        self._plane.kubectl("scale", "--replicas=0", *(f"deployment/rapid-{role}" for role in roles))
+        selector = f"-l=app.kubernetes.io/component in ({','.join(roles)})"
+        wait_until(lambda: not self._plane.kubectl("get", "pods", selector, "-o=name").stdout, f"end of {roles}")
+        yield
+        for name in (f"rapid-{role}" for role in roles):
+            n_replicas = self.find("Deployment", name)["spec"]["replicas"]
+            self._plane.kubectl("scale", f"--replicas={n_replicas}", f"deployment/{name}")
+        self._wait_for_pods()
+
+    @contextlib.contextmanager
+    def without_a_node(self) -> Iterator[None]:
+        node = self._nodes["node-1"]
+        node.switch_off()
+        yield
+        wait_until(
+            lambda: self._plane.kubectl("get", "node", node.name, "-o=jsonpath={.spec.taints}").stdout, "its loss"
+        )
+        node.start()
+        wait_until(node.is_ready, f"{node.name} ready")
+        self._wait_for_pods()

@@ -1,0 +1,57 @@
+"""What the two ways of running the chart have in common."""
+
+import json
+import re
+from abc import ABC, abstractmethod
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Any
+
+from tests.cluster.chart import CHART, make_secrets, render_chart
+from tests.rehearsal.observatory import Observatory
+
+WAIT_S = 900.0
+"""Timeout for any wait [s]. It is long enough for a busy machine."""
+
+
+class Deployment(ABC):
+    """The chart with the summit's values, installed beside an observatory."""
+
+    def __init__(self, observatory: Observatory, folder: Path, *own_values: dict) -> None:
+        self.observatory, self.folder = observatory, folder
+        self._value_files = [CHART / "values-summit.yaml", Path(__file__).with_name("values.yaml")]
+        for number, values in enumerate((observatory.values, *own_values)):
+            self._value_files.append(folder / f"values-{number}.json")
+            self._value_files[-1].write_text(json.dumps(values))
+
+    def install(self, *changes: str) -> None:
+        """Install or upgrade the chart with some values changed, as in ``shadow=true``, and wait for its pods."""
+        arguments = [*(f"--values={file}" for file in self._value_files), *(f"--set={change}" for change in changes)]
+        self.objects = render_chart(*arguments)
+        self.secrets = make_secrets(self.objects, self.observatory.vault)
+        settings = json.dumps([self.find("ConfigMap", "rapid-settings"), self.secrets])
+        assert not re.findall(r"[\w.-]*(?:lsst\.org|lsst\.codes|\.sasquatch|\.consdb)", settings), (
+            "the summit's addresses"
+        )
+        self._apply(arguments)
+
+    def find(self, kind: str, name: str) -> dict[str, Any] | None:
+        """Return an object of our namespace."""
+        ours = (item for item in self.objects if "namespace" not in item["metadata"])
+        return next((item for item in ours if (item["kind"], item["metadata"]["name"]) == (kind, name)), None)
+
+    @abstractmethod
+    def _apply(self, arguments: list[str]) -> None:
+        """Run the pods of `objects`, which Helm has made from these arguments."""
+
+    @abstractmethod
+    def address(self, service: str) -> tuple[str, int]:
+        """Return the host and the port of one of the chart's Services."""
+
+    @abstractmethod
+    def without(self, *roles: str) -> AbstractContextManager[None]:
+        """Return a context in which no pod of these roles runs."""
+
+    @abstractmethod
+    def without_a_node(self) -> AbstractContextManager[None]:
+        """Return a context in which a node is lost."""

@@ -1,0 +1,160 @@
+"""The observatory around the chart: a small camera, its buckets, Kafka, the Butler, PostgreSQL and ConsDB."""
+
+import contextlib
+import json
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import yaml
+from lsst.daf.butler import Butler
+
+from rapid.definitions.camera.packaged import PACKAGED
+from rapid.system.camera import load_and_register_camera
+from replay.simulated import render
+from replay.simulated.night import NightSimulator
+from replay.simulated.plan import make_plan
+from tests.cluster.chart import CHART, VAULT
+from tests.integration.rapid.outside.kafka.conftest import Broker
+from tests.integration.rapid.outside.kafka.test_raws import TOPIC
+from tests.integration.rapid.publish.aos_repository import AosRepository
+from tests.integration.rapid.publish.real_consdb import RealConsDB, serve_real_consdb
+from tests.integration.rapid.publish.real_rubintv import BUCKET, today
+from tests.support.kafka_login import serve_login
+from tests.support.postgres import serve_postgres
+from tests.support.s3 import CREDENTIALS, S3Server, serve_s3
+
+CAMERA, RAWS_BUCKET, RUBINTV_PROFILE = "LSSTCam", "rubinobs-raw-lsstcam", "summit-data-summit"
+CORNERS = {"R00": (191, 192), "R04": (195, 196), "R40": (199, 200), "R44": (203, 204)}
+SCIENCE = (93, 94)
+DETECTORS = (*SCIENCE, *(half for halves in CORNERS.values() for half in halves))
+
+
+def define_camera() -> str:
+    """Return LSSTCam with ten small CCDs. Their pixels have the true size, so that donuts can be fitted."""
+    ccd_types = yaml.safe_load((PACKAGED / f"{CAMERA}.yaml").read_text())["ccd_types"]
+    for ccd in ccd_types.values():
+        ccd["amp"] |= {"data_width": 64, "data_height": 256}
+    ccd_types["ITL_WF"]["amp"] |= {"data_width": 256, "data_height": 320}
+    return json.dumps({"name": CAMERA, "base": CAMERA, "only": DETECTORS, "ccd_types": ccd_types})
+
+
+def place_one_star(_camera, detector, *_) -> tuple[np.ndarray, ...]:
+    """Return x, y and the magnitude of a bright star in the middle of an amp. Few random donuts fit on so small a CCD."""
+    return np.array([3.5 * detector.width / len(detector.amps)]), np.array([detector.height / 2]), np.array([15.0])
+
+
+@dataclass
+class Observatory:
+    """The running services, and the folders that the summit shares by NFS."""
+
+    folder: Path
+    s3: S3Server
+    broker: Broker
+    kafka_servers: str
+    results_url: str
+    consdb: RealConsDB
+    butler: AosRepository
+
+    def __post_init__(self) -> None:
+        self.day_obs = today()
+        self.exposures: list[int] = []
+        self.bucket = self.s3.client()
+        for name in (RAWS_BUCKET, "rubin-rapid-products", BUCKET):
+            self.bucket.create_bucket(Bucket=name)
+        topics = yaml.safe_load((CHART / "values-summit.yaml").read_text())["kafka"]["topics"]
+        for topic in (name for names in topics.values() for name in names):
+            self.broker.put(topic, None)
+        (self.folder / "project").mkdir()
+        self.shares = {"/repo/LSSTCam": Path(self.butler.root), "/project": self.folder / "project"}
+
+    def name_repository(self, root: str) -> None:
+        """Write the index in which pods look up the repository's label."""
+        (self.shares["/project"] / "data-repos.yaml").write_text(json.dumps({CAMERA: root}))
+
+    @property
+    def vault(self) -> dict[str, str]:
+        """The entries of Vault."""
+        keys = "".join(
+            f"{name.lower()}={CREDENTIALS[name]}\n" for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+        )
+        return VAULT | {
+            "results-url": self.results_url,
+            "butler-aws-credentials.ini": f"[butler]\n{keys}",
+            "rubintv-aws-credentials.ini": f"[{RUBINTV_PROFILE}]\n{keys}",
+        }
+
+    @property
+    def values(self) -> dict:
+        """The chart's values for the camera and for the addresses of these services."""
+        endpoint = self.s3.endpoint_url
+        settings = {
+            "RAPID_PUBLISH_RUBINTV": f"s3://{BUCKET}?endpoint_url={endpoint}&profile={RUBINTV_PROFILE}",
+            "RAPID_PUBLISH_CONSDB": self.consdb.url,
+            "AWS_ENDPOINT_URL": endpoint,
+            "LSST_RESOURCES_S3_PROFILE_butler": endpoint,
+        }
+        return {
+            "settings": settings,
+            "files": {"cameras": {f"{CAMERA}.yaml": define_camera()}},
+            "kafka": {"servers": self.kafka_servers},
+            "global": {"host": "localhost", "vaultSecretsPath": "secret/phalanx/summit"},
+        }
+
+    def expose(
+        self, physical_filter: str, zernikes_um: dict[str, tuple[float, ...]], *, dark_corner: str | None = None
+    ) -> int:
+        """Take an exposure with these aberrations in each corner, and announce it to all services; return its id."""
+        block = {"kind": "science", "n": 1, "physical_filter": physical_filter, "exposure_time_s": 30.0}
+        plan = {"camera": CAMERA, "day_obs": self.day_obs, "seed": 5, "detectors": DETECTORS, "blocks": [block]}
+        plan |= {"stars_per_detector": 40, "first_seq_num": len(self.exposures) + 1}
+        with contextlib.closing(NightSimulator(make_plan(plan), lambda _key, _data: None)) as simulator:
+            (exposure,) = simulator.exposures
+            files = dict(simulator.raws(exposure.model_copy(update={"detectors": SCIENCE})))
+            with mock.patch.object(render, "catalogue", place_one_star):
+                for raft, halves in CORNERS.items():
+                    corner = {"detectors": halves, "zernikes_um": zernikes_um[raft]}
+                    corner["transparency"] = 1e-9 if raft == dark_corner else 1.0
+                    files |= dict(simulator.raws(exposure.model_copy(update=corner)))
+            files |= dict([next(simulator.raws(exposure))])  # the list of all expected sensors
+        self.butler.define_visit(exposure.exposure_id, physical_filter=physical_filter)
+        self.consdb.register(CAMERA, exposure.exposure_id, "science", DETECTORS)
+        notifications = []
+        for key, data in files.items():
+            self.bucket.put_object(Bucket=RAWS_BUCKET, Key=key, Body=data)
+            created = {"bucket": {"name": RAWS_BUCKET}, "object": {"key": key, "size": len(data)}}
+            notifications.append(
+                {"Records": [{"eventSource": "ceph:s3", "eventName": "ObjectCreated:Put", "s3": created}]}
+            )
+        self.broker.put(TOPIC, *notifications)
+        self.exposures.append(exposure.exposure_id)
+        return exposure.exposure_id
+
+    def read_stores(self) -> dict[str, object]:
+        """Return what the stores of RubinTV, ConsDB and MTAOS hold of a quick look."""
+        with Butler.from_config(self.butler.root) as butler:
+            names = [*butler.collections.query("*"), *(kind.name for kind in butler.registry.queryDatasetTypes())]
+        tables = ("visit1_quicklook", "ccdvisit1_quicklook", "exposure_quicklook", "ccdexposure_quicklook")
+        return {
+            "Butler": names,
+            "RubinTV": self.bucket.list_objects_v2(Bucket=BUCKET).get("Contents", []),
+            "ConsDB": [row for table in tables for row in self.consdb.rows(CAMERA, table)],
+        }
+
+
+@contextlib.contextmanager
+def run_observatory(folder: Path, host: str) -> Iterator[Observatory]:
+    """Run the services on one of this machine's addresses."""
+    (folder / f"{CAMERA}.yaml").write_text(define_camera())
+    load_and_register_camera(str(folder / f"{CAMERA}.yaml"))
+    with contextlib.ExitStack() as running:
+        with ThreadPoolExecutor() as threads:
+            servers = serve_s3(host), serve_postgres(host), serve_real_consdb(folder / "consdb.log", host)
+            starting = [threads.submit(running.enter_context, server) for server in servers]
+            broker, butler = Broker(), AosRepository(folder)
+        s3, results_url, consdb = (start.result() for start in starting)
+        kafka_servers = running.enter_context(serve_login(broker.servers, "rapid", VAULT["kafka-password"], host=host))
+        yield Observatory(folder, s3, broker, kafka_servers, results_url, consdb, butler)

@@ -1,0 +1,178 @@
+"""One night at the summit: shadow mode first, then all duties. Each test continues the night of the one before.
+
+`make rehearsal` runs this file once for each stage, which it names in ``REHEARSAL_STAGE``.
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import re
+import time
+from collections.abc import Iterator
+from functools import partial
+
+import httpx
+import numpy as np
+import pytest
+import redis
+
+from tests.cluster.nodes import GATEWAY, two_nodes
+from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
+from tests.integration.rapid.publish.real_rubintv import serving
+from tests.integration.rapid.publish.test_real_mtaos import import_observatory
+from tests.rehearsal.active_optics import ActiveOpticsLoop
+from tests.rehearsal.cluster import Cluster
+from tests.rehearsal.deployment import WAIT_S, Deployment
+from tests.rehearsal.observatory import CAMERA, CORNERS, RUBINTV_PROFILE, run_observatory
+from tests.rehearsal.processes import HOST, Processes
+from tests.support import waiting
+
+pytestmark = [pytest.mark.timeout(3600), pytest.mark.filterwarnings("ignore")]  # those of the observatory's code
+
+OFFSET_UM = (2000.0, -1500.0)
+wait_until = partial(waiting.wait_until, timeout_s=WAIT_S, interval_s=3.0)
+
+
+@pytest.fixture(scope="module")
+def summit(tmp_path_factory) -> Iterator[Deployment]:
+    """The chart in shadow mode, beside the observatory."""
+    folder, neighbours = tmp_path_factory.mktemp("pods"), tmp_path_factory.mktemp("observatory")
+    with contextlib.ExitStack() as running:
+        if os.environ["REHEARSAL_STAGE"] == "cluster":
+            machines = running.enter_context(two_nodes(tmp_path_factory.getbasetemp() / "cluster"))
+            deployment = Cluster(running.enter_context(run_observatory(neighbours, GATEWAY)), folder, *machines)
+        else:
+            deployment = Processes(running.enter_context(run_observatory(neighbours, HOST)), folder)
+            running.callback(deployment.close)
+        deployment.install("shadow=true")
+        yield deployment
+
+
+@pytest.fixture(scope="module")
+def loop(summit) -> Iterator[ActiveOpticsLoop]:
+    """OCPS with the summit's login, and MTAOS."""
+    host, port = summit.address("redis-service")
+    login = {"REDIS_HOST": host, "REDIS_PORT": str(port), "REDIS_PASSWORD": summit.observatory.vault["redis-password"]}
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in login.items():
+            patch.setenv(name, value)
+        ocps = asyncio.run(start_ocps(SalIndex.RA, "", patch))
+    with ocps.redis, import_observatory() as (mtaos, ofc):
+        yield ActiveOpticsLoop(summit.observatory, ocps, mtaos, ofc, OFFSET_UM)
+
+
+@pytest.fixture(scope="module")
+def rubintv(summit) -> Iterator[httpx.Client]:
+    """The API of the summit's RubinTV, which logs in to Redis as OCPS does."""
+    observatory, (host, port) = summit.observatory, summit.address("redis-service")
+    redis_url = f"redis://:{observatory.vault['redis-password']}@{host}:{port}"
+    with (
+        serving(
+            observatory.folder, observatory.s3.endpoint_url, redis_url, site="SUMMIT", profile=RUBINTV_PROFILE
+        ) as url,
+        httpx.Client(base_url=f"{url}/api", timeout=WAIT_S, trust_env=False) as web,
+    ):
+        yield web
+
+
+def get(summit: Deployment, service: str, path: str) -> str:
+    """Return a page of a Service, with the headers that Gafaelfawr's ingress sets; empty if it is not available."""
+    url, headers = "http://{}:{}".format(*summit.address(service)), {"Host": "localhost", "X-Auth-Request-User": "ann"}
+    with contextlib.suppress(httpx.TransportError):
+        response = httpx.get(f"{url}{path}", headers=headers, timeout=60, trust_env=False, verify=False)  # noqa: S501 - plain HTTP
+        return response.text if response.is_success else ""
+    return ""
+
+
+def wait_for_verdict(summit: Deployment, exposure: int) -> None:
+    def is_judged() -> bool:
+        versions = json.loads(get(summit, "rapid-display", f"/rapid/api/exposures/{exposure}/versions") or "[]")
+        return any(item["pipeline"] == "quicklook" and item["is_complete"] and item["verdict"] for item in versions)
+
+    wait_until(is_judged, f"the verdict of {exposure}")
+
+
+def read_answer(summit: Deployment, visit: int) -> dict | None:
+    """Return the answer to the request for a wavefront. OCPS itself may not read it."""
+    password = summit.observatory.vault["valkey-head-password"]
+    with redis.Redis(*summit.address("rapid-valkey"), username="rapid-head", password=password) as client:
+        return json.loads(client.lindex(f"{CAMERA}-FROM-OCS_CWFS:{visit}", 0) or "null")
+
+
+def close_loop(loop: ActiveOpticsLoop, visit: int, physical_filter: str, *, n_corners: int = len(CORNERS)) -> None:
+    """Ask for a wavefront and correct it. On a busy machine, tables without values come first; so poll again."""
+    start_s = time.monotonic()
+    loop.ask(visit)
+    wavefronts_um = wait_until(lambda: len(read := loop.read(visit)) >= n_corners and read, f"wavefronts of {visit}")
+    assert len(wavefronts_um) == n_corners
+    loop.correct(wavefronts_um, physical_filter)
+    print(f"{visit}: corrected after {time.monotonic() - start_s:.0f} s; the offset is {loop.offset_um.round()} um")
+
+
+def test_shadow_mode_judges_an_exposure_and_leaves_the_stores_of_the_neighbours_alone(summit, loop):
+    before = summit.observatory.read_stores()
+    visit = loop.expose("r_57")
+    loop.ask(visit)
+    wait_for_verdict(summit, visit)
+    wait_until(lambda: get(summit, "rapid-display", f"/rapid/api/exposures/{visit}/wavefront"), "a wavefront")
+    assert summit.observatory.read_stores() == before
+    assert read_answer(summit, visit) is None
+
+
+def test_an_upgrade_takes_over_all_duties(summit, loop):
+    summit.install()
+    close_loop(loop, summit.observatory.exposures[0], "r_57")
+    wait_until(lambda: all(summit.observatory.read_stores().values()), "results in each store")
+
+
+def test_a_corner_without_donuts_does_not_stall_the_active_optics(loop):
+    close_loop(loop, loop.expose("r_57", dark_corner="R04"), "r_57", n_corners=3)
+
+
+def test_raws_are_announced_through_kafka(summit):
+    taken = re.compile(r'rapid_kafka_records_total\{outcome="taken",topic="lsst.s3.raw.lsstcam"\} [1-9]')
+    wait_until(lambda: taken.search(get(summit, "rapid-head", "/metrics")), "announcements")
+
+
+def test_mtaos_is_answered_without_a_head_and_a_publisher_and_the_filter_is_changed(summit, loop):
+    with summit.without("head", "publish"):
+        visit = loop.expose("i_39")
+        loop.ask(visit)
+        assert loop.read(visit) == {}
+    close_loop(loop, visit, "i_39")
+
+
+def test_an_exposure_survives_a_lost_node_and_an_upgrade(summit, loop):
+    with summit.without_a_node():
+        visit = loop.expose("i_39")
+    summit.install("roles.head.replicas=2", "settings.RAPID_DRAIN_S=30")
+    close_loop(loop, visit, "i_39")
+
+
+def test_the_active_optics_has_converged(loop):
+    assert np.hypot(*loop.offset_um) < 0.2 * np.hypot(*OFFSET_UM)
+
+
+def test_every_exposure_has_its_verdict_its_answer_and_its_row_in_consdb(summit):
+    observatory = summit.observatory
+    for visit in observatory.exposures:
+        wait_for_verdict(summit, visit)
+        assert wait_until(partial(read_answer, summit, visit), f"the answer for {visit}")["state"] == "done"
+
+    def list_visits() -> list[int]:
+        return sorted(row["visit_id"] for row in observatory.consdb.rows(CAMERA, "visit1_quicklook"))
+
+    wait_until(lambda: list_visits() == observatory.exposures, "all rows")
+
+
+def test_rubintv_shows_the_newest_exposure_and_steers(summit, rubintv):
+    def read_seq_num() -> int | None:
+        response = rubintv.get("summit/lsstcam/focal_plane_mosaic/current")
+        return (response.json() or {}).get("seq_num") if response.is_success else None
+
+    wait_until(lambda: read_seq_num() == len(summit.observatory.exposures), "the newest mosaic")
+    key = "RUBINTV_CONTROL_VISIT_PROCESSING_MODE"
+    rubintv.post("redis", json={"key": key, "value": "ALTERNATING"}).raise_for_status()
+    readback = {"key": f"{key}_READBACK", "value": "ALTERNATING"}
+    wait_until(lambda: readback in rubintv.get("redis/controlvalues").json(), "the readback")

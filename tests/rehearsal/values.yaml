@@ -1,0 +1,26 @@
+# What the rehearsal changes in values-summit.yaml, apart from the camera's size and the addresses of the neighbours.
+
+# Our fit takes the place of ts_wep, which needs the image with the Science Pipelines and CCDs of full size.
+files:
+  pipelines: {wavefront.yaml: "pipelines: []"}
+
+# These services do not take part.
+settings:
+  RAPID_PUBLISH_SASQUATCH: null
+  RAPID_EXPOSURE_LOG: null
+  AWS_EC2_METADATA_DISABLED: "true"
+telemetry: null
+kafka: {schemas: ""}
+
+# All pods fit on one node with two cores.
+roles:
+  head: {replicas: 1, resources: &little {requests: {cpu: 100m, memory: 256Mi}}}
+  gather: {replicas: 1, resources: *little}
+  display: {replicas: 1, resources: *little}
+  publish: {resources: *little}
+workers:
+  science: {replicas: 1, resources: *little}
+  backlog: {replicas: 0}
+  wavefront: {replicas: 1, resources: *little}
+valkey: {resources: *little}
+autoscaler: none
