@@ -51,7 +51,12 @@ AOS_CHANNELS = next(page.channels for page in load_catalogue("LSSTCam").cameras 
 FASTER = {"isr": {"doAmpOffset": False}, "calcZernikesTask": {"donutStampSelector.maxSelect": 3}}
 WAIT_S = 3000.0
 TOLERANCE_UM = 0.12
-"""The fit of ts_wep to a few donuts is off by up to 0.09 um. A wrong sign or a swapped term would be off by 0.2 um or more."""
+"""A wrong sign or a swapped term would be off by 0.2 um or more.
+
+The corner's Z6 is 0.09 um off because ts_wep averages only three pairs of donuts. Its four pairs give -0.29, -0.66, -0.36
+and -0.28 um, whose mean is the simulated -0.40 um, and it rejects the second as an outlier. The set point is not the
+cause: the intrinsic Z6 that it subtracts is below 0.01 um for each pair, and agrees with its own model of the telescope.
+"""
 
 
 def site_pipelines(repository: str, intrinsic_collection: str) -> dict:
