@@ -1,13 +1,13 @@
 """Measure how often the verdict advises an action on simulated nights of Rubin's survey, and what it makes of faults.
 
-    python bench/bench_survey.py                               # about ten minutes of one core
+    python bench/bench_survey.py                               # three nights
     python bench/bench_survey.py --nights 1 --mistakes         # list the fault-free exposures with an action
     python bench/bench_survey.py --measured measured.jsonl     # keep the measurements, and only judge them the next time
 
 The nights are those of the packaged plan ``survey``, taken with 25 small CCDs across LSSTCam's field and the telescope as
 built. Each starts without any history, and has the packaged limits, zero points and sky levels. In its second half, every
 third exposure has one of the faults of Rubin's list. It is judged twice: from the images alone, and with telemetry. The
-goal is that fewer than 5 % of the fault-free exposures advise an action. Seeds below 100 were used for development.
+goal is that fewer than 5 % of the fault-free exposures advise an action. Seeds up to 100 were used for development.
 """
 
 import argparse
@@ -51,7 +51,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nights", type=int, default=3, help="nights, with different phases of the moon (3)")
     parser.add_argument("--exposures", type=int, default=72, help="exposures in each night (72)")
-    parser.add_argument("--first", type=int, default=100, help="first seed (100)")
+    parser.add_argument("--first", type=int, default=200, help="first seed (200)")
     parser.add_argument("--measured", type=Path, help="file that keeps what was measured")
     parser.add_argument("--mistakes", action="store_true", help="list the fault-free exposures with an action")
     parser.add_argument("--no-faults", action="store_true", help="simulate only fault-free exposures")

@@ -60,6 +60,11 @@ SEEING_WIDTH2 = 1.14
 """Squared ratio of the FWHM from moments to the profile FWHM, for seeing alone."""
 SCATTER_FLOORS = np.array([0.02, 0.015, 0.015, 0.01, 0.002, 0.002, 0.004, 0.004])
 """Atmospheric scatter between detectors in 30 s, in the order of `_Problem.predict`; relative for the squared width."""
+FIELD_STRUCTURE = np.array([0.06, 0.045, 0.045, 0.01, 0.006, 0.006, 0.006, 0.006])
+"""Scatter over the field that a real telescope has beyond this model, from its static aberrations and the air.
+
+It is smooth, so more detectors do not average it out. It does not make a fit suspect, but does widen its errors.
+"""
 STAR_SCATTER = np.array([0.04, 0.03, 0.03, 0.05, 0.01, 0.01, 0.02, 0.02])
 """Scatter of single stars."""
 MODEL_ERROR = 0.03
@@ -205,6 +210,13 @@ class _Problem:
         """Return residuals in standard deviations, of shape (n_sets, n_data + N_PARAMETERS)."""
         data = (self.predict(parameters) - self.cells.values)[:, self.is_measured] / self.cells.errors[self.is_measured]
         return np.concatenate((data, (parameters - self.prior_mean) / self.prior_sigma), axis=1)
+
+    def measure_misfit(self, parameters: Array) -> float:
+        """Return the chi-squared of a fit if the `FIELD_STRUCTURE` of a real telescope counts as noise."""
+        errors = self.cells.errors
+        weights = (errors / np.hypot(errors, FIELD_STRUCTURE))[self.is_measured]
+        residuals = self.residuals(parameters[None])[0] * np.concatenate((weights, np.ones(N_PARAMETERS)))
+        return float(residuals @ residuals)
 
     def solve(self, start: Array, fixed_at_zero: tuple[int, ...] = ()) -> _Minimum:
         """Return the minimum near a starting point, by the Levenberg-Marquardt method.
@@ -352,7 +364,8 @@ def _summarise_best_fit(
     parameters, covariance = best.parameters, np.linalg.inv(best.normal)
     n_data = int(np.count_nonzero(problem.is_measured))
     # Increase the errors if the model does not fit well.
-    covariance *= max(1.0, best.chi2 / max(n_data - N_PARAMETERS, 1))
+    reduced_chi2 = max(1.0, best.chi2 / max(n_data - N_PARAMETERS, 1))
+    covariance *= reduced_chi2
     error = np.sqrt(np.diag(covariance))
     contributions = _compute_contributions(parameters, error, problem)
     for index, indices in enumerate(CONTRIBUTIONS, start=1):
@@ -374,7 +387,7 @@ def _summarise_best_fit(
         opposite_side_chi2 = (
             minimum.chi2 for minimum in minima if minimum.parameters[FOCUS] * parameters[FOCUS] <= 0.0
         )
-        is_side_known = min(opposite_side_chi2, default=math.inf) - best.chi2 > MIN_SIDE_CHI2
+        is_side_known = min(opposite_side_chi2, default=math.inf) - best.chi2 > MIN_SIDE_CHI2 * reduced_chi2
     weight = 1.0 / problem.cells.errors**2
     mean_error = 1.0 / np.sqrt(np.nansum(np.where(problem.is_measured, weight, 0.0), axis=0).clip(1e-9))
     roundness = np.sqrt(np.maximum(1.0 - (problem.cells.values[:, 1:3] ** 2).sum(axis=1), 0.05))
@@ -397,7 +410,7 @@ def _summarise_best_fit(
         elongation_angle_deg=math.degrees(math.atan2(float(mean_star[2]), float(mean_star[1])) / 2) % 180.0,
         kurtosis=float(mean_star[3]),
         kurtosis_error=float(mean_error[3]),
-        chi2=best.chi2,
+        chi2=problem.measure_misfit(parameters),
         n_dof=n_data - N_PARAMETERS,
     )
 

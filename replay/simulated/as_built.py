@@ -61,6 +61,8 @@ OPEN_LOOP_FACTOR = 4.0
 """Factor by which the residuals grow without active optics."""
 JITTER_ARCSEC, JITTER_SCATTER = 0.10, 0.6
 """Median rms of a vibration along one direction, and the standard deviation of its logarithm."""
+MAX_JITTER_ARCSEC = 0.35
+"""Largest vibration that is no fault. It gives an ellipticity of about 0.25, up to which Rubin keeps its visits."""
 AIR_ELLIPTICITY, AIR_SIZE_SCATTER = 0.035, 0.045
 """Scatter over the field of each ellipticity component of the seeing, and of the logarithm of its FWHM."""
 EDGE_ELLIPTICITY = 0.06
@@ -147,7 +149,8 @@ class AsBuiltTelescope:
         innovation = math.sqrt(1.0 - correlation**2) * rng.standard_normal(len(self._deviates))
         self._time, self._deviates = time, correlation * self._deviates + innovation
         *terms, focus_x, focus_y, first, second = map(float, self._deviates * (OPEN_LOOP_FACTOR if is_loop_open else 1))
-        jitter, direction = JITTER_ARCSEC * rng.lognormal(0.0, JITTER_SCATTER), rng.uniform(0.0, math.pi)
+        jitter = min(JITTER_ARCSEC * rng.lognormal(0.0, JITTER_SCATTER), MAX_JITTER_ARCSEC)
+        direction = rng.uniform(0.0, math.pi)
         return AsBuilt(
             zero_point_mag=self.at_rest(band).zero_point_mag,
             rotator_deg=rng.uniform(-MAX_ROTATOR_DEG, MAX_ROTATOR_DEG),

@@ -1,4 +1,4 @@
-"""Draw faint galaxies and extended targets.
+"""Draw faint galaxies, the aureoles of bright stars, and extended targets.
 
 Targets are defined in the focal plane, so they continue from one detector to the next.
 """
@@ -21,6 +21,11 @@ GALAXY_RADIUS_ARCSEC = 0.7
 EXPONENTIAL_HALF_LIGHT = 1.678
 """Half-light radius of an exponential disc in units of its scale length."""
 MAX_GALAXY_HALF_SIZE_PX = 48
+BRIGHT_STAR_MAGNITUDES = (10.5, 15.5)
+AUREOLE_FRACTION, AUREOLE_CORE_ARCSEC = 0.05, 4.0
+"""Fraction of a star's light that is scattered into wings which fall as the cube of the radius, and their core radius."""
+MIN_AUREOLE_E = 0.5
+"""Level at which an aureole is cut off [electron/px]."""
 GRID_SIZE = 512
 """Maximum number of points along a detector's side at which diffuse light is computed; it is interpolated between them."""
 CLUSTER_CORE_FRACTION = 0.3
@@ -76,6 +81,21 @@ def add_galaxies(
         left, bottom = column - len(stamp) // 2, row - len(stamp) // 2
         x0, x1, y0, y1 = max(left, 0), min(left + len(stamp), width), max(bottom, 0), min(bottom + len(stamp), height)
         image[y0:y1, x0:x1] += stamp[y0 - bottom : y1 - bottom, x0 - left : x1 - left]
+
+
+def add_aureoles(image: NDArray[np.float32], x: Array, y: Array, flux_e: Array, *, pixel_scale_arcsec: float) -> None:
+    """Add the wide wings of stars at x, y [px] with the given total fluxes to an image in place."""
+    core_px = AUREOLE_CORE_ARCSEC / pixel_scale_arcsec
+    for column, row, flux in zip(x, y, flux_e, strict=True):
+        amplitude = AUREOLE_FRACTION * flux * core_px / (2 * math.pi)
+        reach = (amplitude / MIN_AUREOLE_E) ** (1 / 3)
+        rows, columns = (
+            slice(max(int(centre - reach), 0), min(int(centre + reach) + 1, size))
+            for centre, size in zip((row, column), image.shape, strict=True)
+        )
+        grid_y, grid_x = np.ogrid[rows, columns]
+        distance2 = core_px**2 + (grid_x - column) ** 2 + (grid_y - row) ** 2
+        image[rows, columns] += np.maximum(amplitude / (distance2 * np.sqrt(distance2)) - MIN_AUREOLE_E, 0.0)
 
 
 def _nebula(x: Array, y: Array, rng: np.random.Generator) -> Array:

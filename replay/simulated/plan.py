@@ -16,6 +16,7 @@ from pydantic import Field, ValidationError
 from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
+from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_parsing import find_detectors
@@ -28,7 +29,7 @@ from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.as_built import AsBuilt, AsBuiltTelescope
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
-from replay.simulated.scene import Scene
+from replay.simulated.scene import Scene, TargetKind, make_steady_scene
 from replay.simulated.star_image import Turbulence
 
 MAX_SEQ_NUM = 99_999
@@ -80,6 +81,9 @@ class ScienceBlock(FiniteFrozenModel):
     field: str = "DEEP_F12"
     ra_deg: float = 60.0
     dec_deg: float = -30.0
+    target: TargetKind | None = Field(
+        default=None, description="An extended target at the centre, among bright stars; not under an ordinary sky."
+    )
     missing: dict[int, tuple[int | str, ...]] = Field(
         default_factory=dict,
         description="Detectors that are not read out, by the exposure's index in the block, from 0.",
@@ -287,6 +291,8 @@ class NightPlan(FiniteFrozenModel):
                         interval_s += sky.pause_s
                     else:
                         values["seeing_arcsec"] *= 1 + 0.06 * math.sin(1.7 * seq_num)
+                        if isinstance(block, ScienceBlock) and block.target:
+                            values["scene"] = _make_scene(block.target, values, camera)
                 if telescope is not None:
                     band = filter_to_band(values["physical_filter"])
                     values["as_built"] = (
@@ -328,6 +334,14 @@ class NightPlan(FiniteFrozenModel):
                     )
                 if set(detectors) <= set(_resolve_detectors(f"{field}.missing.{index}", missing_detectors, camera)):
                     raise ConfigurationError(f"{field}.missing.{index}", "leaves no detector to read out")
+
+
+def _make_scene(target: TargetKind, values: dict[str, Any], camera: Camera) -> Scene:
+    x_min, x_max, *_ = extent_mm(camera)
+    airmass = 1.0 / math.sin(math.radians(values["elevation_deg"]))
+    return make_steady_scene(
+        target, airmass=airmass, seeing_arcsec=values["seeing_arcsec"], field_size_mm=x_max - x_min
+    )
 
 
 def _check_filter(field: str, name: str | None, camera: Camera) -> None:

@@ -1,6 +1,6 @@
 """Write the true stars of simulated fields as a reference catalogue."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from datetime import date
 from pathlib import Path
 
@@ -9,15 +9,15 @@ import numpy as np
 from payloads.astrometry.catalogue import write_catalogue
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.translate import filter_to_band
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.render import catalogue
-from replay.simulated.sky_model import BANDS
 
 
-def write_reference_catalogue(directory: Path, exposures: Iterable[PlannedExposure], camera: Camera) -> int:
+def write_reference_catalogue(directory: Path, exposures: Sequence[PlannedExposure], camera: Camera) -> int:
     """Write the stars of the exposures' fields into a new or empty directory, and return their number.
 
-    A star has the same magnitude in every band. Of several fields at one position, only the first is written.
+    A star has the same magnitude in every band that is observed. Of several fields at one position, only the first is written.
     """
     fields: dict[tuple[float, float], PlannedExposure] = {}
     for exposure in exposures:
@@ -31,6 +31,7 @@ def write_reference_catalogue(directory: Path, exposures: Iterable[PlannedExposu
             points = pointing.to_plane(*pixels_to_field_angle(camera, detector, x, y))
             stars.append(np.array([*unproject(points, centre_ra_deg=ra_deg, centre_dec_deg=dec_deg), magnitude]))
     ra, dec, magnitude = np.concatenate(stars, axis=1)
-    magnitudes = dict.fromkeys(BANDS, magnitude)
+    filters = (exposure.physical_filter for exposure in exposures if exposure.sees_sky)
+    magnitudes = {filter_to_band(name) or name or "white": magnitude for name in filters}
     write_catalogue(directory, ra, dec, magnitudes, name="simulated", system="AB", made_on=date(2026, 1, 1))
     return len(ra)

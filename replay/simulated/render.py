@@ -213,7 +213,7 @@ def _add_extended_sources(
     effective_time_s: float,
     draw_stars: DrawStars,
 ) -> None:
-    """Add the galaxies and the diffuse target of an ordinary sky; ``effective_time_s`` includes all losses of light."""
+    """Add the galaxies, bright stars and diffuse target of a scene; ``effective_time_s`` includes all losses of light."""
     scene = exposure.scene
     if scene is None:
         return
@@ -233,6 +233,14 @@ def _add_extended_sources(
         pixel_scale_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm,
         rng=rng,
     )
+    if n := scene.bright_stars_per_detector:
+        x, y = rng.uniform(0, detector.width, n), rng.uniform(0, detector.height, n)
+        magnitude = extended_sources.draw_magnitudes(rng, n, extended_sources.BRIGHT_STAR_MAGNITUDES, slope=0.25)
+        flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
+        draw_stars(image, x, y, flux)
+        extended_sources.add_aureoles(
+            image, x, y, flux, pixel_scale_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm
+        )
 
 
 def _add_sources(
@@ -391,7 +399,7 @@ class Renderer:
             stars = _add_sources(exposure, self.camera, detector, source_light)
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
         signal = self._buffers.get("signal", shape)
-        vig_a, vig_b = vignetting_coefficients(self.camera)
+        vig_a, vig_b = vignetting_coefficients(self.camera, is_as_built=exposure.as_built is not None)
         w_mm, h_mm = detector.focal_plane_size_mm
         kernels.expose(
             source_light,

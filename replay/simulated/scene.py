@@ -37,9 +37,26 @@ class Scene(FiniteFrozenModel):
     pointing_error_arcsec: tuple[float, float] = Field(description="Shift of the stars along the focal plane's axes.")
     galaxies_per_detector: int = Field(ge=0)
     target: Target | None = None
+    bright_stars_per_detector: int = Field(default=0, ge=0, exclude_if=lambda n: not n)
 
     @property
     def flux_factor(self) -> float:
         """Flux of a source relative to its nominal flux in r at the zenith."""
         offset_mag = self.band_offset_mag - self.extinction_mag_per_airmass * (self.airmass - 1.0)
         return float(self.throughput * 10 ** (0.4 * offset_mag))
+
+
+def make_steady_scene(kind: TargetKind, *, airmass: float, seeing_arcsec: float, field_size_mm: float) -> Scene:
+    """Return a steady sky with a target near the optical axis, some galaxies and some bright stars."""
+    return Scene(
+        airmass=airmass,
+        zenith_seeing_arcsec=seeing_arcsec,
+        moon_sky_ratio=1.0,
+        band_offset_mag=0.0,
+        extinction_mag_per_airmass=0.0,
+        throughput=1.0,
+        pointing_error_arcsec=(0.0, 0.0),
+        galaxies_per_detector=30,
+        bright_stars_per_detector=14,
+        target=Target(kind=kind, x_mm=0.0, y_mm=0.0, radius_mm=0.08 * field_size_mm, peak_e_s=60.0),
+    )

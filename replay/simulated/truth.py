@@ -17,6 +17,8 @@ CROSSTALK_NEIGHBOUR = 3.0e-4
 NONLINEARITY = 1.0e-8
 """Counts lost per electron squared: 0.1 % at 1e5 electrons."""
 
+LSSTCAM_RADIUS_MM = 371.0
+
 PIXEL_RESPONSE_SCATTER = 0.005
 FIXED_PATTERN_E = 1.0
 """Per-pixel structure of the bias [electron rms]."""
@@ -115,11 +117,12 @@ def detector_truth(detector: Detector, seed: int) -> DetectorTruth:
     )
 
 
-def vignetting_coefficients(camera: Camera) -> tuple[float, float]:
+def vignetting_coefficients(camera: Camera, *, is_as_built: bool = False) -> tuple[float, float]:
     """Return ``a, b`` of the illumination ``1 - a r^2 - b r^4`` with r in mm from the optical axis.
 
     Falls by 2 % at half and 8 % at the full radius of the field, then steeply: the shape of a wide-field
-    telescope's vignetting, not its exact curve.
+    telescope's vignetting, not its exact curve. In Rubin's telescope as built, the field is always that of LSSTCam.
     """
     radius = max(float(np.hypot(detector.x_mm, detector.y_mm)) for detector in camera.detectors) + 30.0
+    radius = LSSTCAM_RADIUS_MM if is_as_built else radius
     return 0.05 / radius**2, 0.03 / radius**4

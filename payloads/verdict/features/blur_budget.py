@@ -16,12 +16,14 @@ MIN_AREA_FRACTION = 0.06
 MIN_DETECTION_SIGMA = 3.0
 MIN_FOCUS_TO_ABERRATIONS = 0.5
 """Minimum ratio of the squared blurs from defocus and from aberrations. Below it, only donuts give a focus offset."""
+MIN_DEFOCUS_UM = 25.0
+"""Minimum focus offset that counts as a defocus. Active optics leave about a third of it, and correct it by themselves."""
 MIN_FOCUS_ERROR_UM = 5.0
 """Minimum error of a focus offset from the shapes of stars: the systematic error of the model for images in focus."""
 SMEARED_FOCUS_ERROR = 0.25
 """Relative error of a focus offset if motion widens the stars as much as the atmosphere does."""
-MAX_FOCUS_ERROR_UM = 15.0
-"""Maximum error of a focus offset that is good enough for a correction."""
+MAX_FOCUS_ERROR_UM, MAX_RELATIVE_FOCUS_ERROR = 15.0, 0.15
+"""A focus offset is good enough for a correction if its error is below either of these."""
 MAX_REDUCED_CHI2 = 5.0
 """Maximum reduced chi-squared of an acceptable fit. Trails or a glow in a part of the field can imitate defocus."""
 TRAIL_ELLIPTICITY = 0.55
@@ -50,7 +52,9 @@ def interpret_fit(
         contributions.total_arcsec, contributions.atmosphere, motion, auxiliary, is_motion_subtracted=True
     )
     is_focus_ambiguous = auxiliary.focus_um is None and _is_focus_ambiguous(contributions)
-    is_offset = is_lopsided or abs(contributions.focus_um) > MIN_DETECTION_SIGMA * contributions.focus_error_um
+    is_offset = is_lopsided or abs(contributions.focus_um) > max(
+        MIN_DETECTION_SIGMA * contributions.focus_error_um, MIN_DEFOCUS_UM
+    )
     is_defocused = is_offset and not is_focus_ambiguous
     is_good_fit = contributions.n_dof <= 0 or contributions.chi2 <= MAX_REDUCED_CHI2 * contributions.n_dof
     detected = {
@@ -77,13 +81,16 @@ def interpret_fit(
 def _find_focus_offset(contributions: FwhmContributions, *, has_donuts: bool) -> FocusOffset:
     error = contributions.focus_error_um
     if not has_donuts:
-        smear = min(contributions.motion.fwhm_arcsec / max(contributions.atmosphere.fwhm_arcsec, 1e-3), 2.0) ** 2
+        # Astigmatism elongates defocused stars too, so only the certain part of the motion counts.
+        motion_arcsec = max(contributions.motion.fwhm_arcsec - contributions.motion.error_arcsec, 0.0)
+        smear = min(motion_arcsec / max(contributions.atmosphere.fwhm_arcsec, 1e-3), 2.0) ** 2
         error = math.hypot(error, MIN_FOCUS_ERROR_UM, SMEARED_FOCUS_ERROR * smear * contributions.focus_um)
     is_good_fit = contributions.chi2 <= MAX_REDUCED_CHI2 * max(contributions.n_dof, 1)
+    max_error = max(MAX_FOCUS_ERROR_UM, MAX_RELATIVE_FOCUS_ERROR * abs(contributions.focus_um))
     return FocusOffset(
         um=Estimate(value=round(contributions.focus_um, 2), error=round(error, 2)),
         is_side_known=contributions.is_side_known,
-        is_reliable=has_donuts or (is_good_fit and error <= MAX_FOCUS_ERROR_UM),
+        is_reliable=has_donuts or (is_good_fit and error <= max_error),
         is_from_donuts=has_donuts,
     )
 
@@ -120,6 +127,8 @@ def _add_motion(
     extra_motion_squared = (motion.fwhm_arcsec**2 if motion else 0.0) - (
         motion_in_stars**2 if is_motion_subtracted else 0.0
     )
+    if extra_motion_squared > total**2:  # The cores of stars cannot hold that motion, so it has left tails beside them.
+        extra_motion_squared = 0.0
     remainder_fwhm = math.sqrt(max(remainder.fwhm_arcsec**2 - extra_motion_squared, 0.01 * total**2))
     return BlurBudget(
         total=round(total, 4),

@@ -16,6 +16,8 @@ from payloads.verdict.signatures.finding import Finding, make_evidence
 
 N_LAST_EXPOSURES = 3
 """Number of recent exposures whose median FWHM predicts the next one. One faulty exposure does not change the median."""
+ORDINARY_CHANGE_FACTOR, MAX_ORDINARY_CHANGE = 2.5, 0.3
+"""Largest ordinary growth of one fitted contribution: relative to the usual sum of all of them, and to the PSF's area."""
 MIN_JUMP_SCATTER = 0.125
 """Minimum scatter of the log FWHM about that prediction: that of a seeing which changes by 10 % per exposure."""
 
@@ -41,9 +43,23 @@ def find_excess_blur(
     error = 2 * (finding.loss or 0.0) * blur.error / max(blur.value, 1e-6)
     # The fit has already tested its contributions against their errors.
     deviation = comparison.deviation(quantity, error=0.0 if comparison.budget.is_fitted else error)
-    if deviation is None or not (deviation.is_significant and deviation.excess > 0):
+    if deviation is None or not (deviation.is_significant and deviation.excess > estimate_ordinary_change(comparison)):
         return replace(finding, is_significant=False)
     return replace(finding, loss=deviation.excess / (1.0 - deviation.baseline.value))
+
+
+def estimate_ordinary_change(comparison: BaselineComparison) -> float:
+    """Return by how much of the PSF's area a fitted contribution can grow without any fault.
+
+    What active optics and mount leave differs in every exposure, and a fit divides it differently among its terms. Each
+    term can therefore take more than their usual sum, although it is mostly too small to be detected.
+    """
+    if not (comparison.budget and comparison.budget.is_fitted):
+        return 0.0
+    quantities = (BaselineQuantity.MOTION, BaselineQuantity.TILT, BaselineQuantity.ABERRATIONS)
+    deviations = filter(None, map(comparison.deviation, quantities))
+    usual_sum = sum(max(deviation.baseline.value, 0.0) for deviation in deviations)
+    return min(ORDINARY_CHANGE_FACTOR * usual_sum, MAX_ORDINARY_CHANGE)
 
 
 def measure_fwhm_growth(comparison: BaselineComparison) -> Deviation | None:

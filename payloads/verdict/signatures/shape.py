@@ -10,6 +10,7 @@ from payloads.verdict.features.models import Psf, RegionKind
 from payloads.verdict.formatting import format_arcsec
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.signatures.blur_measures import (
+    estimate_ordinary_change,
     find_excess_blur,
     is_seeing_confirmed,
     make_blur_finding,
@@ -82,7 +83,10 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     whole_field = _find_wide_stars_in_whole_field(comparison)
     if whole_field is not None and _is_lasting_with_active_optics(comparison):
         whole_field = replace(whole_field, variant="lasting")
-    findings = (whole_field, find_region(comparison, RegionKind.BLURRED, "region"))
+    region = find_region(comparison, RegionKind.BLURRED, "region")
+    if region is not None and (region.loss or 0.0) < estimate_ordinary_change(comparison):
+        region = replace(region, is_significant=False)
+    findings = (whole_field, region)
     return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
 
 
