@@ -398,7 +398,9 @@ class Demo:
         summaries = results.summaries(self.simulator.camera.name, day_obs=self.plan.day_obs, limit=10_000)
         camera, day_obs = self.simulator.camera, self.plan.day_obs
         hindsight = judge_whole_night(results, camera.name, day_obs, requirements=self.settings.requirements)
-        report = render_report(night_report(camera, results, day_obs, hindsight=hindsight))
+        report = render_report(
+            night_report(camera, results, day_obs, hindsight=hindsight, requirements=self.settings.requirements)
+        )
         (self.folder / "report.html").write_text(report, encoding="utf-8")
         results.close()
         by_exposure = {

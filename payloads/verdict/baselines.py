@@ -446,10 +446,17 @@ def _combine_nights(
 
 def learn_tonight_baseline(quantity: BaselineQuantity, features: Features, history: ExposureHistory) -> Baseline | None:
     """Return the baseline from this night alone. For the night's first exposures, recent nights are used too."""
-    tonight = history.summarise_tonight(quantity.name, frozenset({features.setup.configuration}))
-    if tonight is None or tonight.n < MIN_BASELINE_EXPOSURES:
+    if (tonight := summarise_tonight_alone(quantity, features, history)) is None:
         return learn_long_term_baseline(quantity, features, history)
     return _blend_with_prior(quantity.value, tonight, tonight.n, quantity.value.prior_scatter)
+
+
+def summarise_tonight_alone(
+    quantity: BaselineQuantity, features: Features, history: ExposureHistory
+) -> Baseline | None:
+    """Return the median and the scatter of a quantity in this night; None if it has too few exposures for a baseline."""
+    tonight = history.summarise_tonight(quantity.name, frozenset({features.setup.configuration}))
+    return tonight if tonight is not None and tonight.n >= MIN_BASELINE_EXPOSURES else None
 
 
 def learn_series_baseline(values: Sequence[float]) -> Baseline:

@@ -274,7 +274,7 @@ class CauseKind(StrEnum):
          "known": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing")},
         explains=(FWHM, TIME), is_actionable=True, group=WIDTH, role=Role.GENERAL)
     BLUR = "blur", CauseSpec(
-        "Wide stars", "Stars are wider than usual, and the measurements do not distinguish seeing from focus.",
+        "Wide stars", "Stars are wider than usual or than the limit, and the measurements do not distinguish seeing from focus.",
         {"field": Message("Wide stars: the FWHM is {growth} above {reference}, from seeing or focus", ACTION_IF_WIDE),
          "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
          "lasting": Message("Wide stars, as in the last exposures: probably poor seeing"),
@@ -335,7 +335,7 @@ class CauseKind(StrEnum):
          "region": Message("Patchy cloud: it dims {percent} of the field{place}")},
         explains=(TRANSPARENCY, USABLE, TIME), group=LIGHT, role=Role.GENERAL)
     CLOUDS = "clouds", CauseSpec(
-        "Cloud", "Stars are fainter than under a clear sky at this airmass, by the same amount across the field.",
+        "Cloud", "Stars are fainter than under a clear sky at this airmass.",
         {"thin": Message("Thin cloud: {mag} extinction"),
          "thick": Message("Cloud: {mag} extinction", "Continue; move to a clearer field if possible.")},
         explains=(TRANSPARENCY, TIME), group=LIGHT, role=Role.GENERAL)

@@ -18,6 +18,7 @@ from payloads.verdict.baselines import (
 )
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.effective_time import measure_effective_time, measure_time_factors
+from payloads.verdict.features.models import Electronics
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import has_rings, has_trails
@@ -202,10 +203,15 @@ def _check_effective_time(comparison: BaselineComparison) -> Check | None:
     return check.model_copy(update={"factors": factors})
 
 
+def _has_detector_details(electronics: Electronics) -> bool:
+    """Return whether any detector has a result, is awaited or is missing. An imported visit may have only medians."""
+    return bool(electronics.n_results or electronics.n_pending or electronics.missing)
+
+
 def _measure_usable_area(comparison: BaselineComparison) -> float | None:
-    """Return the fraction of the expected field that is usable; None if no detector was expected."""
+    """Return the fraction of the expected field that is usable; None if nothing is known of any detector."""
     electronics = comparison.features.electronics
-    if not electronics.n_expected:
+    if not electronics.n_expected or not _has_detector_details(electronics):
         return None
     unusable = sum(region.unusable for region in comparison.regions.values())
     unusable = min(max(unusable, comparison.background_shadow.dark_fraction), 1.0)
@@ -244,6 +250,8 @@ def _explain_missing_psf(comparison: BaselineComparison) -> str:
     sources = comparison.features.sources
     if comparison.features.is_spectrum:
         return "this is a spectrum or an arc, not a star field"
+    if sources is None and not _has_detector_details(comparison.features.electronics):
+        return "there are no measurements of stars"
     if sources is None:
         return (
             "no pipeline has measured stars" if comparison.features.electronics.n_results else "no CCD has a result yet"

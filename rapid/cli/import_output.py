@@ -8,11 +8,26 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 
 if TYPE_CHECKING:
+    from payloads.verdict.requirements import Requirement
+    from rapid.stores.alerts.past import TrialAlert
     from rapid.system.importing.report import Agreement, ImportReport, NightOutcome
 
 GRADE_WORDS = {"good": "Good", "usable": "Usable", "bad": "Bad", "cannot_tell": "Cannot tell"}
 MAX_LISTED = 20
 """Maximum number of alerts, and of rejected visits, that are listed. The JSON has all."""
+
+
+def describe_limit(entry: "Requirement", limit: float) -> str:
+    """Return a line that says where Usable and Bad begin under a site's limit."""
+    from payloads.verdict.limits import MAX_USABLE_MISS_FACTOR
+
+    quantity = entry.require
+    side, factor = ("above", MAX_USABLE_MISS_FACTOR) if quantity.is_upper else ("below", 1 / MAX_USABLE_MISS_FACTOR)
+    usable, bad = (f"{level:.3g} {quantity.unit}".strip() for level in (limit, entry.bad_limit or limit * factor))
+    scope = ", ".join((*entry.cameras, *entry.bands, *entry.image_types, *entry.programs, *entry.targets))
+    subject = f"{quantity.label} ({scope})" if scope else quantity.label
+    hint = "" if entry.bad_limit else ", as it has no bad_limit"
+    return one_line(f"Your limit: {subject} is Usable {side} {usable}, and Bad {side} {bad}{hint}.")
 
 
 def describe_night(night: "NightOutcome") -> str:
@@ -33,27 +48,33 @@ def print_report(report: "ImportReport") -> None:
     visits = pluralize(sum(night.n_visits for night in report.nights), "visit")
     total = f"{visits} of {pluralize(len(report.nights), 'night')}"
     print(f"Imported {total}." if report.is_stored else f"Judged {total}. Nothing was stored.")
+    if report.is_stored:
+        print("These are the grades at the time. The night report judges with hindsight, which can change some.")
     alerts = [(rule, alert) for night in report.nights for rule, calls in night.alerts.items() for alert in calls]
     by_rule = _list_counts(Counter(rule for rule, _ in alerts))
     print(f"\n{pluralize(len(alerts), 'alert')} would have fired{f': {by_rule}' if alerts else '.'}")
-    _print_some([f"{a.at:%Y-%m-%d %H:%M:%S} UTC  {a.text}" for _, a in sorted(alerts, key=lambda pair: pair[1].at)])
+    _print_some([_describe_alert(alert) for _, alert in sorted(alerts, key=lambda pair: pair[1].at)])
     if report.agreement is not None:
         _print_agreement(report.agreement)
 
 
+def _describe_alert(alert: "TrialAlert") -> str:
+    end = "the last visit" if alert.resolved_at is None else f"{alert.resolved_at:%H:%M:%S}"
+    return f"{alert.at:%Y-%m-%d %H:%M:%S} UTC until {end}: {alert.text}"
+
+
 def _print_agreement(agreement: "Agreement") -> None:
     print(f"\n{'':9}{'Visits':>7}" + "".join(f"{word:>16}" for word in GRADE_WORDS.values()))
-    for title, counts in (("Rejected", agreement.rejected), ("Kept", agreement.kept)):
+    later = {"Later": agreement.after_list} if any(agreement.after_list.values()) else {}
+    for title, counts in {"Rejected": agreement.rejected, "Kept": agreement.kept, **later}.items():
         total = sum(counts.values())
         cells = (f"{counts[grade]} ({100 * counts[grade] / max(total, 1):.0f} %)" for grade in GRADE_WORDS)
         print(f"{title:9}{total:>7}" + "".join(f"{cell:>16}" for cell in cells))
+    if later:
+        print("Later visits are of nights after the list's last entry. They count as neither rejected nor kept.")
     print(f"Kept visits with an action: {agreement.n_kept_with_action}")
     if agreement.kept_bad_by_requirement:
         print(f"Limits for which kept visits are Bad: {_list_counts(agreement.kept_bad_by_requirement)}")
-    if agreement.n_kept_after_list:
-        print(
-            f"Kept visits of nights after the list's last entry, which it may not cover: {agreement.n_kept_after_list}"
-        )
     if agreement.n_not_imported:
         print(f"Entries of the list that were not imported: {agreement.n_not_imported}")
     if missed := [visit for visit in agreement.visits if visit.grade != "bad"]:

@@ -11,7 +11,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.import_output import describe_night, print_report
+from rapid.cli.import_output import describe_limit, describe_night, print_report
 from rapid.cli.night_choice import find_requirements
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
@@ -59,11 +59,13 @@ def import_tables(
     Example: rapid import visit1.csv visit1_quicklook.csv --camera LSSTCam --rejected bad.ecsv
     """
     from payloads.verdict.requirements import load_requirements
+    from rapid.stores.results.location import is_missing_database
     from rapid.stores.results.store import open_results
     from rapid.system.alerts import read_alerts
     from rapid.system.importing.files import list_table_files
     from rapid.system.importing.rejected import read_rejected
     from rapid.system.importing.run import ALL_NIGHTS, ImportPlan, import_visits
+    from rapid.system.running_system import remember_imported_cameras
 
     night_range = None if nights is None else _read_nights(nights)
     if remove and (night_range is None or tables or consdb or learn):
@@ -100,9 +102,16 @@ def import_tables(
             service=_open_service(consdb, stores, with_ccds=ccds) if consdb else None,
         )
         output = sys.stderr if as_json else sys.stdout
+        for entry in plan.requirements.requirements:
+            if entry.is_declared and entry.limit is not None:
+                print(describe_limit(entry, entry.limit), file=output)
+        is_new_store = is_missing_database(stores.settings.results)
         report = import_visits(
             plan, open_store, on_night=lambda night: print(describe_night(night), file=output, flush=True)
         )
+        if report.nights and not dry_run:
+            cameras = {night.camera for night in report.nights}
+            remember_imported_cameras(stores.settings.data, cameras, is_new_store=is_new_store)
     if as_json:
         print_json(report)
     elif report.nights:

@@ -117,7 +117,9 @@ def judge(
             n_workers=workers or os.cpu_count() or 1,
             solves=solve,
         )
-        nights = _report_nights(judged, with_pictures=report) if report or isinstance(output, TableOutput) else []
+        nights = (
+            _report_nights(judged, settings, with_pictures=report) if report or isinstance(output, TableOutput) else []
+        )
     output.finish([night.report for night in nights])
     if report and nights:
         from rapid.cli.judge_report import write_report
@@ -129,12 +131,18 @@ def judge(
         raise typer.Exit(1)
 
 
-def _report_nights(judged: "Sequence[JudgedCamera]", *, with_pictures: bool) -> "list[IllustratedReport]":
+def _report_nights(
+    judged: "Sequence[JudgedCamera]", settings: "RoleSettings", *, with_pictures: bool
+) -> "list[IllustratedReport]":
     if not judged:
         return []
     from rapid.cli.judge_report import report_nights
 
-    return [night for of_camera in judged for night in report_nights(*of_camera, with_pictures=with_pictures)]
+    return [
+        night
+        for of_camera in judged
+        for night in report_nights(*of_camera, with_pictures=with_pictures, requirements=settings.requirements)
+    ]
 
 
 def _judge_cameras(

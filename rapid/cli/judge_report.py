@@ -26,7 +26,7 @@ from rapid.system.standalone.judge import JudgedExposure
 
 
 def report_nights(
-    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, with_pictures: bool
+    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, with_pictures: bool, requirements: Path | None
 ) -> Iterator[IllustratedReport]:
     """Yield the report of each night, with the verdicts that the command has printed.
 
@@ -41,7 +41,7 @@ def report_nights(
             named = _name_files([exposure for exposure in judged if exposure.summary.day_obs == day_obs], camera)
             stored = load_compact_exposure_summaries(results, camera.name, day_obs, run="prompt")
             summaries = [named.get((summary.exposure, summary.pipeline), summary) for summary in stored]
-            report = night_report(camera, results, day_obs, stored_summaries=summaries)
+            report = night_report(camera, results, day_obs, stored_summaries=summaries, requirements=requirements)
             if with_pictures:
                 _draw_mosaics(report, list(named.values()), results, products)
             yield IllustratedReport(report, make_thumbnails(report, products))

@@ -46,12 +46,13 @@ def report(
 
     with Stores(camera, data=data) as stores:
         day_obs = choose_night(stores, day_obs)
-        hindsight = HindsightCache(stores.results, stores.camera.name, requirements=find_requirements(stores)).get(
-            day_obs
-        )
+        requirements = find_requirements(stores)
+        hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
         if hindsight.problem:
             print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
-        report_data = night_report(stores.camera, stores.results, day_obs, hindsight=hindsight)
+        report_data = night_report(
+            stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements
+        )
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
         thumbnails = make_thumbnails(report_data, open_products(stores.settings.products))

@@ -321,7 +321,9 @@ def create_app(
     app.include_router(calibration_routes(reader, results, settings.run))
     hindsight = HindsightCache(results, camera.name, run=settings.run, requirements=settings.requirements)
     app.include_router(
-        report_routes(reader, results, products, run=settings.run, hindsight=hindsight),
+        report_routes(
+            reader, results, products, run=settings.run, hindsight=hindsight, requirements=settings.requirements
+        ),
         dependencies=[Depends(make_url_validator(archive))],
     )
     app.include_router(handover_routes(settings, archive, reader, results, control_store))

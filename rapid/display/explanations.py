@@ -33,9 +33,14 @@ def explain(verdict: Verdict, troubleshooting_urls: Mapping[str, str]) -> list[E
     missed_requirements = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
     kinds = dict.fromkeys([*(cause.kind.value for cause in verdict.causes), *missed_requirements])
     advice_by_cause = {cause.kind.value: cause.advice for cause in verdict.causes_to_correct}
+    minor_kinds = {cause.kind.value for cause in verdict.causes} - advice_by_cause.keys()
     return [
         explanations()[kind].model_copy(
-            update={"link": troubleshooting_urls.get(kind, ""), "todo": advice_by_cause.get(kind, "")}
+            update={
+                "link": troubleshooting_urls.get(kind, ""),
+                "todo": advice_by_cause.get(kind, ""),
+                "is_minor": kind in minor_kinds,
+            }
         )
         for kind in kinds
     ]

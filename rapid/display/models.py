@@ -242,6 +242,7 @@ class Explanation(NoExtraFieldsModel):
     meaning: str
     todo: str = Field(default="", description="The advised action; empty if there is none.")
     link: str = Field(default="", description="URL of the site's troubleshooting page.")
+    is_minor: bool = Field(default=False, description="Whether it is a cause that the verdict does not report.")
 
 
 class VerdictView(NoExtraFieldsModel):

@@ -17,6 +17,4 @@ def report_default_camera() -> None:
     for camera, is_told in _is_told_by_camera.items():
         if not is_told:
             _is_told_by_camera[camera] = True
-            sys.stderr.write(
-                f"rapid: no camera is named, so {camera} is used. Give --camera or --data, or set RAPID_CAMERA.\n"
-            )
+            sys.stderr.write(f"rapid: no camera is named, so {camera} is used. Give --camera, or set RAPID_CAMERA.\n")

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from rapid.base.text.plain_text import strip_credentials
+from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.fwhm_limit import read_fwhm_limit, share_fwhm_limit
 from rapid.errors import StoreError
 
@@ -23,6 +24,9 @@ FWHM_LIMIT_FILE = "max_fwhm_arcsec"
 
 LAST_START_FILE = "last_start.json"
 """The file with the camera and the Redis server with which `rapid up` was last started. It outlasts the process too."""
+
+IMPORTED_CAMERAS_FILE = "imported_cameras"
+"""The file with the names of the cameras in a results store that `rapid import` has created, one in each line."""
 
 DISK_TIMEOUT_S = 7.0
 """Timeout after which the data folder counts as unresponsive [s]. The roles use the same value."""
@@ -62,6 +66,14 @@ def remember_fwhm_limit(data: Path, limit_arcsec: float | None) -> None:
             (data / FWHM_LIMIT_FILE).write_text(f"{limit_arcsec!r}\n", encoding="utf-8")
 
 
+def remember_imported_cameras(data: Path, cameras: set[str], *, is_new_store: bool) -> None:
+    """Record the cameras of an import, unless it went into the store of a system, whose camera it must not change."""
+    path = data / IMPORTED_CAMERAS_FILE
+    with contextlib.suppress(OSError, ValueError):  # the store of a system has no such file
+        earlier = [] if is_new_store else path.read_text(encoding="utf-8").splitlines()
+        path.write_text("".join(f"{name}\n" for name in sorted(cameras.union(earlier))), encoding="utf-8")
+
+
 def recall_requirements(data: Path) -> Path | None:
     """Return the site's requirements with which the roles of a data folder were last started; None if there were none.
 
@@ -78,7 +90,8 @@ def recall_requirements(data: Path) -> Path | None:
 def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
     """Return the camera for which `rapid up` was last started on a data folder; None if that is unknown.
 
-    In the folder of an earlier release, it is the camera whose definition was saved last, as each start saves one.
+    In the folder of an earlier release, it is the camera whose definition was saved last, as each start saves one. In a
+    folder that an import has created, it is the imported camera, if there is only one and its definition is packaged.
 
     Parameters
     ----------
@@ -93,6 +106,9 @@ def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
     with contextlib.suppress(OSError, ValueError):
         if redis_url is None:
             return max((data / CAMERAS_FOLDER).glob("*.yaml"), key=lambda path: path.stat().st_mtime_ns).stem
+    with contextlib.suppress(OSError, ValueError):
+        (camera,) = (data / IMPORTED_CAMERAS_FILE).read_text(encoding="utf-8").splitlines()
+        return camera if is_packaged(camera) else None
     return None
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import lru_cache
 from operator import attrgetter
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, Baseline, BaselineQuantity
+from payloads.verdict.baselines import MAD_TO_SIGMA, Baseline, BaselineQuantity, summarise_tonight_alone
 from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.models import BlurBudget, Estimate
@@ -114,9 +114,11 @@ def make_growth_finding(comparison: BaselineComparison, growth: Deviation, *evid
     # Observers see the whole FWHM, which other contributions may have raised too.
     ratio = max(total / math.sqrt(total**2 - added_variance), _measure_fwhm_ratio(comparison, growth))
     reference = "that of the last exposures" if growth.is_from_series else "its usual value"
+    tonight = summarise_tonight_alone(BaselineQuantity.LOG_REMAINDER, comparison.features, comparison.history)
+    period = " in this night" if tonight is not None and not growth.is_from_series else ""
     return Finding(
         values={"growth": format_percent(ratio - 1.0), "reference": reference},
-        evidence=(make_evidence(f"FWHM relative to {reference}", ratio, ratio * growth.error), *evidence),
+        evidence=(make_evidence(f"FWHM relative to {reference}{period}", ratio, ratio * growth.error), *evidence),
         loss=max(added_variance, 0.0) / total**2,
         is_significant=growth.is_significant and growth.excess > 0,
         size=Estimate(value=math.sqrt(max(added_variance, 0.0))),

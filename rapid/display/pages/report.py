@@ -1,19 +1,22 @@
 """The report of a night, as JSON and as a page that users can save."""
 
+from pathlib import Path
+
 from fastapi import APIRouter, Request, Response
 from starlette.responses import HTMLResponse
 
 from payloads.night.digest import NightDigest, digest_night
 from payloads.night.story import Chapter
+from rapid.base.text.plurals import pluralize
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
 from rapid.stores.nightlog.hindsight import HindsightCache
-from rapid.stores.nightlog.night import grade_night
+from rapid.stores.nightlog.night import grade_night, select_main_pipeline_summaries
 from rapid.stores.nightlog.page import render_report
-from rapid.stores.nightlog.report import night_report
+from rapid.stores.nightlog.report import list_regraded, night_report
 from rapid.stores.nightlog.report_models import NightReport
 from rapid.stores.nightlog.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore
@@ -23,18 +26,27 @@ MAX_REJUDGED_WHILE_OBSERVING = 200
 """Number of summaries above which only the report judges the newest night with hindsight.
 
 Open pages ask for the night's story after every exposure, and judging a long night again would delay their verdicts.
-They then show the grades of the last report, and the stored ones of later exposures.
+They then show the grades of the last report, and the stored ones of later exposures. An imported night does not grow,
+so it is always judged.
 """
 
 
 def report_routes(
-    reader: EventReader, results: ResultsStore, products: ProductsStore, *, run: str, hindsight: HindsightCache
+    reader: EventReader,
+    results: ResultsStore,
+    products: ProductsStore,
+    *,
+    run: str,
+    hindsight: HindsightCache,
+    requirements: Path | None,
 ) -> APIRouter:
     """Return the routes of night reports."""
     router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
 
     def make_report(day_obs: int) -> NightReport:
-        return night_report(reader.camera, results, day_obs, run=run, hindsight=hindsight.get(day_obs))
+        return night_report(
+            reader.camera, results, day_obs, run=run, hindsight=hindsight.get(day_obs), requirements=requirements
+        )
 
     @router.get("/api/nights/{day_obs}/report", summary="The report of a night")
     async def report(day_obs: DayObs) -> NightReport:
@@ -44,11 +56,19 @@ def report_routes(
 
     async def read_digest(day_obs: int) -> NightDigest:
         summaries, camera = await read_night_summaries(reader, day_obs), reader.camera
-        is_costly = day_obs == reader.night.day_obs and len(summaries) > MAX_REJUDGED_WHILE_OBSERVING
+        n_observed = sum(summary.imported_from is None for summary in summaries)
+        is_costly = day_obs == reader.night.day_obs and n_observed > MAX_REJUDGED_WHILE_OBSERVING
 
         def read() -> NightDigest:
             verdicts = hindsight.get_cached(day_obs) if is_costly else hindsight.get(day_obs)
-            return digest_night(grade_night(results, camera.name, day_obs, verdicts.revise(summaries)), camera)
+            night = grade_night(results, camera.name, day_obs, verdicts.revise(summaries))
+            shown = digest_night(night, camera)
+            if regraded := list_regraded(night, select_main_pipeline_summaries(summaries)):
+                changed = f"Hindsight has changed {pluralize(len(regraded), 'grade')} in these counts"
+                shown.sentences.append(f"{changed}; the table has the grades at the time.")
+            if is_costly:
+                shown.sentences.append("The report judges the whole night with hindsight, so its counts can differ.")
+            return shown
 
         return await reader.query_results(read)
 
@@ -59,7 +79,10 @@ def report_routes(
 
     @router.get("/api/nights/{day_obs}/digest", summary="How a night went")
     async def digest(day_obs: DayObs) -> NightDigest:
-        """Return the start of the report: three sentences, good time, lost time and fault periods. It lists no exposures."""
+        """Return the start of the report: three sentences, good time, lost time and fault periods. It lists no exposures.
+
+        Further sentences say if hindsight makes the counts differ from the stored grades, or from the report.
+        """
         night = await read_digest(day_obs)
         return night.model_copy(update={"story": await prune_story(products, night.story), "exposures": []})
 

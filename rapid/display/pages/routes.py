@@ -32,7 +32,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.alerts.models import Alert
 from rapid.stores.nightlog.models import Flag
-from rapid.stores.results.models import QuarantineRecord, Scalar
+from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
 
 MISSING_VALUE_TEXT = "—"
 
@@ -391,7 +391,10 @@ def alert_page_routes(
 
     @router.get("/alerts")
     async def alerts() -> Response:
-        return render("alerts", is_present=True)  # Show the alerts that are firing now, not those of one night.
+        now = archive.now()
+        is_imported = now.exposure is not None and now.exposure.row.pipeline == IMPORTED_PIPELINE
+        # Show the alerts that are firing now, not those of one night.
+        return render("alerts", initial_state=now, is_present=True, is_imported=is_imported)
 
     @router.get("/night/{day_obs}/alerts")
     async def alerts_of_night(day: DayParameter) -> Response:

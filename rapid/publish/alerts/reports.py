@@ -97,7 +97,7 @@ class EndedNights:
 
         name = self.camera.name
         hindsight = HindsightCache(self._results, name, requirements=self._requirements).get(day_obs)
-        report = night_report(self.camera, self._results, day_obs, hindsight=hindsight)
+        report = night_report(self.camera, self._results, day_obs, hindsight=hindsight, requirements=self._requirements)
         return ReportMessage(
             id=_digest(f"report {name} {day_obs} {receiver.key}"),
             camera=name,

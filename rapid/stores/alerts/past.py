@@ -35,6 +35,10 @@ class TrialAlert(NoExtraFieldsModel):
     at: datetime
     text: str
     exposure_id: int | None
+    resolved_at: datetime | None = Field(
+        default=None,
+        description="When a new alert was resolved, after any relapses; null if it outlasts the trial, and for a rise.",
+    )
 
 
 class RuleTrial(NoExtraFieldsModel):
@@ -97,14 +101,20 @@ def try_rules(
 
     severity_ranks: dict[str, int] = {}
     firing_keys: set[str] = set()
+    last_alerts: dict[str, TrialAlert] = {}
     for moment, apply_update in (
         (at, apply_update) for at in sorted(updates_by_time) for apply_update in updates_by_time[at]
     ):
         apply_update()
         new_firing_keys = set()
         for problem in monitor.decide(moment):
-            _record_alert(trials[problem.rule], problem, moment, severity_ranks, was_firing=problem.key in firing_keys)
+            trial, is_new = trials[problem.rule], problem.key not in firing_keys and not problem.is_relapse
+            _record_alert(trial, problem, moment, severity_ranks, is_new=is_new)
+            if is_new:
+                last_alerts[problem.key] = trial.calls[-1]
             new_firing_keys.add(problem.key)
+        for key in (firing_keys ^ new_firing_keys) & last_alerts.keys():
+            last_alerts[key].resolved_at = None if key in new_firing_keys else moment
         firing_keys = new_firing_keys
         for rule in rules:
             if trials[rule.name].not_tried and engine.newest(rule) is not None:
@@ -116,10 +126,9 @@ def try_rules(
 
 
 def _record_alert(
-    trial: RuleTrial, problem: AlertCondition, at: datetime, severity_ranks: dict[str, int], *, was_firing: bool
+    trial: RuleTrial, problem: AlertCondition, at: datetime, severity_ranks: dict[str, int], *, is_new: bool
 ) -> None:
     """Record the start of an alert or a rise of its severity. ``severity_ranks`` has the maxima by key."""
-    is_new = not was_firing and not problem.is_relapse
     if is_new or problem.severity.rank > severity_ranks[problem.key]:
         severity_ranks[problem.key] = problem.severity.rank
         # The field `calls` lists the new alerts, and `rises` the increases of severity.

@@ -47,6 +47,7 @@ class Handover(ReportModel):
     """The state in which a night leaves the telescope and the camera."""
 
     n_detectors: int = Field(default=0, description="Number of CCDs of the camera.")
+    n_imported: int = Field(default=0, description="Number of the exposures that were imported without pixels.")
     open_alerts: list[Alert] = Field(default_factory=list)
     exclusions: list[Exclusion] = Field(
         default_factory=list, description="The exclusions that applied during the night."
@@ -127,6 +128,7 @@ def make_handover(
     names = {summary.exposure: _name(summary) for summary in exposures if summary.exposure in noted}
     return Handover(
         n_detectors=len(camera.detectors),
+        n_imported=sum(summary.imported_from is not None for summary in exposures),
         open_alerts=[alert for alert in alerts if alert.is_open],
         exclusions=list(exclusions),
         patterns=_list_pattern_periods(exposures),

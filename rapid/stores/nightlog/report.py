@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 from payloads.night.calibrations import summarize_calib_exposures, summarize_masters
@@ -10,6 +11,7 @@ from payloads.night.efficiency import compute_efficiency
 from payloads.night.exposures import measured_transparency
 from payloads.night.quality import count_exposures, make_time_series, summarize_quality
 from payloads.night.wording import format_day
+from payloads.verdict.requirements import LimitedQuantity, load_requirements
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_file_name
@@ -17,6 +19,7 @@ from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.errors import ConfigurationError
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.corrections import observer_verdicts
@@ -41,6 +44,7 @@ def night_report(
     now: datetime | None = None,
     hindsight: Hindsight | None = None,
     stored_summaries: Sequence[ExposureSummary] | None = None,
+    requirements: Path | None = None,
 ) -> NightReport:
     """Return the current report of a night; it is empty for a night without exposures.
 
@@ -50,6 +54,8 @@ def night_report(
         The verdicts to report in place of the stored ones; None for the stored ones.
     stored_summaries
         The night's summaries; by default they are read from ``results``.
+    requirements
+        The site's file of requirements, which may have its own goal for the FWHM.
 
     Raises
     ------
@@ -97,7 +103,8 @@ def night_report(
         verdicts=night.verdicts,
         names={summary.exposure: name_exposure(summary.exposure, summary.info) for summary in night.exposures},
         corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
-        regraded=_list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
+        fwhm_goal_arcsec=_read_fwhm_goal(camera, requirements),
+        regraded=list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
         hindsight_problem=hindsight.problem,
         alerts=alerts,
         handover=make_handover(
@@ -127,7 +134,15 @@ def night_report(
     )
 
 
-def _list_regraded(night: Night, stored_summaries: list[ExposureSummary]) -> list[Regraded]:
+def _read_fwhm_goal(camera: Camera, requirements: Path | None) -> float | None:
+    try:
+        goals = load_requirements(requirements).select_goals(camera.name)
+    except ConfigurationError:  # `Hindsight.problem` reports it
+        return None
+    return next((entry.goal for entry in goals if entry.require is LimitedQuantity.IMAGE_QUALITY), None)
+
+
+def list_regraded(night: Night, stored_summaries: list[ExposureSummary]) -> list[Regraded]:
     """Return the exposures whose grade differs from the stored one, unless an observer has graded them."""
     return [
         Regraded(

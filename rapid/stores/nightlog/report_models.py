@@ -63,6 +63,7 @@ class NightReport(NightDigest):
     software_version: str
     imported_from: str | None = Field(default=None, description="The source of measurements imported without pixels.")
     n_imported: int = Field(default=0, description="Number of the exposures that were imported.")
+    fwhm_goal_arcsec: float | None = Field(default=None, description="The telescope's goal, at the zenith.")
     n_exposures: int
     n_complete: int
     n_partial: int
@@ -102,6 +103,13 @@ class NightReport(NightDigest):
             return ""
         count = "These measurements" if self.n_imported == self.n_exposures else f"{self.n_imported} of the exposures"
         return f"{count} were imported without pixels, from {self.imported_from}."
+
+    @property
+    def goal_note(self) -> str:
+        """A sentence with the goal for the FWHM; empty without a goal or a measured FWHM."""
+        if self.fwhm_goal_arcsec is None or not any(exposure.fwhm for exposure in self.exposures):
+            return ""
+        return f"The goal for the FWHM at the zenith is {self.fwhm_goal_arcsec:.2f}″. It does not affect the grades."
 
     @property
     def main_periods(self) -> list[Chapter]:

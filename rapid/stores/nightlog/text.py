@@ -27,6 +27,7 @@ def describe_report(report: NightReport) -> str:
     sections = [
         heading,
         wrap_sentences(report.sentences),
+        report.goal_note,
         wrap_sentences([f"Needs attention: {warning}" for warning in report.list_warnings()]),
         "\n".join(_describe_targets(report)),
         "\n".join(_describe_losses(report)),

@@ -1,5 +1,6 @@
 """Count the grades of imported visits, and compare them with a list of rejected visits."""
 
+import math
 from collections import Counter
 from collections.abc import Mapping
 
@@ -50,7 +51,10 @@ class Agreement(NoExtraFieldsModel):
     kept: dict[str, int] = Field(default_factory=_count_nothing)
     n_kept_with_action: int = 0
     kept_bad_by_requirement: dict[str, int] = Field(default_factory=dict, description="The limits that they miss.")
-    n_kept_after_list: int = Field(default=0, description="Kept visits of nights after the last one in the list.")
+    after_list: dict[str, int] = Field(
+        default_factory=_count_nothing,
+        description="Visits of nights after the last one in the list. None counts as kept.",
+    )
     n_not_imported: int = Field(default=0, description="Entries of the list that are not among the imported visits.")
     visits: list[RejectedVisit] = Field(default_factory=list)
 
@@ -70,7 +74,7 @@ class ReportBuilder:
 
     def __init__(self, rejected: Mapping[int, str] | None, *, is_stored: bool) -> None:
         self._rejected = rejected or {}
-        self._last_listed_night = max(self._rejected, default=0) // 100_000
+        self._last_listed_night = max(self._rejected) // 100_000 if self._rejected else math.inf
         self._agreement = Agreement(n_not_imported=len(self._rejected))
         self._report = ImportReport(is_stored=is_stored, agreement=None if rejected is None else self._agreement)
         self._doubts: Counter[str] = Counter()
@@ -99,6 +103,7 @@ class ReportBuilder:
 
     def _compare(self, summary: ExposureSummary, verdict: Verdict, *, has_alert: bool) -> None:
         agreement, grade = self._agreement, verdict.judgement
+        is_science = summary.is_sky and summary.image_type == ImageType.SCIENCE
         if (comment := self._rejected.get(summary.exposure)) is not None:
             agreement.rejected[grade.value] += 1
             agreement.n_not_imported -= 1
@@ -111,10 +116,11 @@ class ReportBuilder:
                     has_alert=has_alert,
                 )
             )
-        elif summary.is_sky and summary.image_type == ImageType.SCIENCE:
+        elif is_science and summary.day_obs > self._last_listed_night:
+            agreement.after_list[grade.value] += 1
+        elif is_science:
             agreement.kept[grade.value] += 1
             agreement.n_kept_with_action += bool(verdict.advice)
-            agreement.n_kept_after_list += summary.day_obs > self._last_listed_night
             counts = agreement.kept_bad_by_requirement
             for name in (check.requirement for check in verdict.checks if check.judgement is Judgement.BAD):
                 counts[name] = counts.get(name, 0) + 1

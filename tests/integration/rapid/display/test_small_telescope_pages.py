@@ -82,6 +82,9 @@ def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(
     expect(page.locator(".viewer")).to_be_hidden()
     page.locator("#verdict-details").click()
     expect(page.locator("#evidence").get_by_text("design specification S1")).to_be_visible()
+    page.goto(f"{url}/alerts")
+    expect(page.locator("#counts")).to_contain_text("Imported")
+    assert "This night has imported visits (4)" in httpx.get(f"{url}/handover/{DAY_OBS}", timeout=TIMEOUT_S).text
 
 
 def test_the_date_of_the_file_names_leads_to_their_night(stage, serve):

@@ -71,6 +71,7 @@ def test_only_an_insignificant_cause_is_headed_within_the_normal_scatter(open_pa
     headings = page.locator("dialog h2.subhead")
     expect(headings.filter(has_text="focus 1.1″")).to_have_text("focus 1.1″")
     expect(headings.filter(has_text="tracking 0.2″")).to_have_text("tracking 0.2″ (usual for this camera and filter)")
+    expect(headings.filter(has_text="tracking 0.2″")).to_be_hidden()
 
 
 @pytest.mark.browser
@@ -86,7 +87,7 @@ def test_the_explanation_of_a_bad_exposure_leaves_its_picture_in_view(open_page,
     expect(page.locator("#evidence")).to_contain_text("1.7000 ± 0.0013")
     expect(page.locator("#evidence .todo")).to_have_count(1)  # the atmosphere is not to blame
     expect(page.locator("#mosaic")).to_be_in_viewport()
-    page.locator("#evidence summary").click()
+    page.locator("#evidence summary", has_text="All checks").click()
     expect(page.locator("#evidence")).to_contain_text("with the reason of the limit")
 
 

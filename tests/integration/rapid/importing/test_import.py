@@ -16,6 +16,7 @@ from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.importing import service, visits
 from rapid.system.importing.rejected import read_rejected
+from rapid.system.running_system import recall_camera
 from tests.integration.rapid.publish.alerts.services import serve_web
 
 CAMERA, NIGHT, FIRST = "LSSTComCam", 20241120, 2024112000001
@@ -179,7 +180,28 @@ def test_the_agreement_and_the_alerts_follow_the_limits(run, tables, tmp_path):
     )
     output = run(*tables, "--rejected", rejected, "--requirements", limits, "--dry-run").output
     assert "7 visits (6 Bad, 1 Cannot tell)" in output
+    assert f"({CAMERA}) is Usable above 0.4 ″, and Bad above 0.44 ″" in output
+    assert "UTC until the last visit: Exposure 000001" in output
     assert not (tmp_path / "data").exists()
+
+
+def test_nights_after_the_end_of_the_list_do_not_count_as_kept(run, tables, tmp_path):
+    (tmp_path / "bad.txt").write_text("2024111900001\n")
+    agreement = json.loads(run(*tables, "--rejected", tmp_path / "bad.txt", "--dry-run", "--json").stdout)["agreement"]
+    assert (sum(agreement["kept"].values()), sum(agreement["after_list"].values())) == (0, len(SIGMAS_PX))
+
+
+def test_a_folder_that_an_import_has_created_names_its_camera(run, tables, tmp_path):
+    run(*tables)
+    assert recall_camera(tmp_path / "data", redis_url=None) == CAMERA
+
+
+def test_an_import_leaves_the_camera_of_an_existing_store_alone(run, tables, results, tmp_path):
+    run(*tables)
+    assert recall_camera(tmp_path / "data", redis_url=None) is None
+    unmeasured = read_night(results)[-1].verdict
+    assert unmeasured.reason.startswith("There are no measurements of stars.")
+    assert [check.value for check in unmeasured.checks if check.requirement == "usable"] == [None]
 
 
 @pytest.mark.parametrize(

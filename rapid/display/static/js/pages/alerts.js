@@ -25,6 +25,12 @@ const makeNote = (text) => el("p", { class: "dim" }, text);
 const makeCount = (value, label, state = null) =>
   el("div", { "data-state": state }, el("b", {}, String(value)), el("span", { class: "dim" }, label));
 
+/** @param {NightState} night */
+const makeNightCount = (night) =>
+  data.is_imported
+    ? makeCount("Imported", "imported visits raise no alerts")
+    : makeCount(STATE_NAMES[night.state], describeNightState(night) || "state of the night");
+
 /**
  * @param {Alert[]} alerts
  * @param {NightState} night
@@ -34,7 +40,7 @@ function showAlerts(alerts, night) {
   const resolved = alerts.filter((alert) => alert.over_at);
   const nCalling = firing.filter(isCalling).length;
   find("#counts").replaceChildren(
-    data.is_present ? makeCount(STATE_NAMES[night.state], describeNightState(night) || "state of the night") : "",
+    data.is_present ? makeNightCount(night) : "",
     makeCount(firing.length, "firing"),
     makeCount(nCalling, "not yet acknowledged", nCalling ? "bad" : null),
     makeCount(resolved.length, "resolved"),

@@ -84,7 +84,7 @@ const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr"
 
 function causeOf(cause, meaning) {
   return el("section", {},
-    el("h2", { class: "subhead" }, cause.is_significant ? cause.text : `${cause.text} (usual for this camera and filter)`),
+    el("h2", { class: "subhead" }, meaning?.is_minor ? `${cause.text} (usual for this camera and filter)` : cause.text),
     meaning && el("p", {}, meaning.meaning),
     meaning?.todo && el("p", { class: "todo" }, cause.advice || meaning.todo), // only for a missed requirement
     table(cause.evidence.map((one) => [one.what, measured(one)])),
@@ -106,8 +106,11 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
     ...section("Goals, which do not affect the grade", aims, table(aims)),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaning.get(cause.kind)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaning.get(cause.kind)));
+  const [reported, minor] = [causes(false), causes(true)];
   return [
-    ...verdict.causes.map((cause) => causeOf(cause, meaning.get(cause.kind))),
+    ...reported,
+    ...(reported.length && minor.length ? [el("details", { class: "minor" }, el("summary", {}, "Small or usual effects"), minor)] : minor),
     ...section("Missing", headline.missing, headline.missing.map((line) => el("p", {}, line))),
     ...(isFolded && limits.length ? [el("details", { open: !verdict.causes.length }, el("summary", {}, "All checks and their limits"), limits)] : limits),
   ];

@@ -62,6 +62,13 @@ def test_a_recurrence_reopens_the_alert_and_holds_it_for_half_an_hour(site):
     assert not site.list_alerts()[0].is_open
 
 
+def test_a_dry_run_says_when_an_alert_was_resolved_after_its_relapses(site):
+    site.observe("T...T" + "." * 11)
+    (alert,) = site.list_alerts()
+    (tried,) = try_rules(site.rules, site.results, CAMERA, 20251120, telemetry=None)["bad_exposure"].calls
+    assert abs((tried.resolved_at - tried.at) - (alert.over_at - alert.begun_at)) <= site.cadence
+
+
 def test_neither_a_focus_sweep_nor_cloud_resolves_a_focus_alert(site):
     site.observe("FF")
     site.observe("..F....", image_type="focus")
