@@ -82,7 +82,7 @@ def judge(
 
     from rapid.cli.judge_cameras import sort_by_camera
     from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
-    from rapid.system.limit_files import check_requirements
+    from rapid.system.limit_files import check_fwhm_limit, check_requirements
     from rapid.system.logs import configure_logs
     from rapid.system.settings import make_settings
 
@@ -100,6 +100,8 @@ def judge(
         with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
             cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
         check_requirements(settings)  # only now, because they may name the filters of an inferred camera
+        for camera_files in cameras:
+            check_fwhm_limit(settings, camera_files.camera)
         output: GradeOutput
         if as_csv or as_json:
             output = (CsvOutput if as_csv else JsonOutput)(sky_only=sky_only, grades=chosen_grades)

@@ -78,6 +78,7 @@ def up(
     from rapid.system.camera import load_and_register_camera
     from rapid.system.camera_definitions import save_definition
     from rapid.system.ingest import BUTLER_PREFIX, check_ingest
+    from rapid.system.limit_files import check_fwhm_limit
     from rapid.system.local_token import get_local_token
     from rapid.system.pools import find_dedicated_pools
     from rapid.system.preparation import report_worker_startup
@@ -122,6 +123,7 @@ def up(
     workers = settings.workers or min(os.cpu_count() or 2, len(load_and_register_camera(camera_name).detectors))
     check_pipelines(default_pipeline_registry(), trusted=packaged_pipeline_registry())
     check_site_metrics()
+    check_fwhm_limit(settings, load_and_register_camera(camera_name))
     read_alerts(settings)
     if settings.seeing_monitor:
         from rapid.gather.seeing_monitor import SeeingMonitor

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from rapid.definitions.camera.models import Camera
+from rapid.errors import ConfigurationError
 from rapid.system.settings import RoleSettings
 
 
@@ -28,3 +30,13 @@ def check_requirements(settings: RoleSettings) -> Path | None:
 
     load_requirements(settings.requirements)
     return settings.requirements.absolute() if settings.requirements else None
+
+
+def check_fwhm_limit(settings: RoleSettings, camera: Camera) -> None:
+    """Raise `ConfigurationError` if the FWHM is limited in arcseconds, but the camera can measure it only in pixels."""
+    if settings.max_fwhm_arcsec is not None and not camera.has_pixel_scale:
+        raise ConfigurationError(
+            "max_fwhm_arcsec",
+            f"cannot be applied, because the pixel scale of {camera.name} is unknown. Set `pixel_arcsec` in the "
+            "camera's definition, or remove this setting",
+        )

@@ -113,6 +113,8 @@ def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = Non
     if type_suffix in _TYPE_ERROR_SUFFIXES and type_prefix in _TYPE_DESCRIPTIONS:
         is_notation = type_prefix in {"int", "float"} and re.search(r"\d", quoted_value) and type_suffix == "parsing"
         advice = "; write it without a unit or thousands separators, and with a point as in 2.5" if is_notation else ""
+        if error_type == "float_parsing" and not quoted_value:
+            return "must be a number without a unit, and with a decimal point as in 2.5"
         return (
             f"{quoted_value} is not {_TYPE_DESCRIPTIONS[type_prefix]}{advice.partition(',')[0] if type_prefix == 'int' else advice}"
             if quoted_value

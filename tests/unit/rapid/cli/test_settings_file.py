@@ -10,8 +10,10 @@ from typer.testing import CliRunner
 from payloads.verdict.requirements import RequirementContext, load_requirements
 from rapid.cli import app
 from rapid.cli.config_option import use_settings_file
+from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.system.alerts import read_alerts
+from rapid.system.limit_files import check_fwhm_limit
 from rapid.system.local_token import TOKEN_FILE, get_local_token
 from rapid.system.running_system import recall_requirements, remember_fwhm_limit
 from rapid.system.settings import has_destinations, make_settings
@@ -106,6 +108,13 @@ def test_one_line_limits_the_fwhm_and_a_file_of_requirements_refines_it(file, tm
     assert "image_quality" not in load_requirements().select_with_limits(
         RequirementContext(camera="Small", image_type="focus")
     )
+
+
+def test_a_limit_in_arcseconds_is_refused_without_a_pixel_scale():
+    settings, camera = make_settings().model_copy(update={"max_fwhm_arcsec": 3.0}), load_camera("LATISS")
+    check_fwhm_limit(settings, camera)
+    with pytest.raises(ConfigurationError, match="Set `pixel_arcsec`"):
+        check_fwhm_limit(settings, camera.model_copy(update={"has_pixel_scale": False}))
 
 
 def test_a_later_report_uses_the_limit_of_the_last_start(tmp_path):
