@@ -19,7 +19,7 @@ def camera(
     ] = "",
     as_json: Annotated[bool, typer.Option("--json", help="Print the whole definition as JSON.")] = False,
     plot: Annotated[Path | None, typer.Option(help="Write a picture of the focal plane (PNG).")] = None,
-    raws: Annotated[list[Path] | None, typer.Argument(help="With 'new': raws of the new camera.")] = None,
+    raws: Annotated[list[Path] | None, typer.Argument(help="With 'new': raws of the new camera, or folders.")] = None,
     new_name: Annotated[str, typer.Option("--name", help="With 'new': the camera's name; INSTRUME by default.")] = "",
 ) -> None:
     """Show a camera: its detectors and amplifiers.
@@ -52,14 +52,22 @@ def camera(
 
 def _define_new_camera(name: str, raws: list[Path], new_name: str) -> None:
     """Write the definition of a new camera, and list the values that had to be guessed."""
-    from rapid.cli.camera_new import choose_raws, explain_read_failure, needs_camera_option, write_new_camera
+    from rapid.cli.camera_new import (
+        choose_raws,
+        explain_read_failure,
+        needs_camera_option,
+        sample_raws,
+        write_new_camera,
+    )
 
     if name != "new":
         raise typer.BadParameter(f"give raws only after 'new', not after {name!r}")
-    missing_file = next((raw for raw in raws if not raw.is_file()), None)
-    if missing_file is not None:
-        raise typer.BadParameter(f"there is no file {missing_file}")
-    raws = choose_raws(raws)
+    missing_path = next((raw for raw in raws if not raw.is_file() and not raw.is_dir()), None)
+    if missing_path is not None:
+        raise typer.BadParameter(f"there is no file or folder {missing_path}")
+    folders = [raw for raw in raws if raw.is_dir()]
+    found = [sample_path for sample_path, _ in sample_raws(folders)] if folders else []
+    raws = choose_raws([raw for raw in raws if raw.is_file()] + found)
     path, guessed_lines = write_new_camera(raws, name=new_name)
     print(f"wrote {path}")
     if guessed_lines:
@@ -68,6 +76,10 @@ def _define_new_camera(name: str, raws: list[Path], new_name: str) -> None:
     if read_error := explain_read_failure(path, raws):
         print(f"The raws cannot be read until you have corrected {path.name}: {read_error}")
         return
+    if "focus:" not in path.read_text(encoding="utf-8"):
+        print(
+            'If the file names have the focus position, add to `headers`: focus: {file_name: "_F{position}_", unit: step}'
+        )
     camera_option = f" --camera {path.stem}" if needs_camera_option(raws[0]) else ""
     folder, raw = shlex.quote(str(path.resolve().parent)), shlex.quote(str(raws[0]))
     print(f"Then: RAPID_CAMERA_PATH={folder} rapid process{camera_option} {raw}")

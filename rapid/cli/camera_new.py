@@ -118,11 +118,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     NotFoundError
         Raised if there is no readable raw.
     """
-    paths = list(paths)
-    samples = _sample_headers(find_raws(paths, skipped=[folder]))
-    if not samples:
-        advice = "A raw is a complete FITS or XISF file with an image"
-        raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
+    samples = sample_raws(list(paths), skipped=[folder])
     first_path, structure = samples[0]
     instrument = HeaderValues(merged_header(structure)).text("INSTRUME") or ""
     with contextlib.suppress(WrongCameraError):
@@ -149,6 +145,15 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     return InferredCamera(
         camera, path, guesses, question, is_new=is_new, is_readable=not read_error, scale_note=scale_note
     )
+
+
+def sample_raws(paths: Sequence[Path], *, skipped: Iterable[Path] = ()) -> list[SampleRaw]:
+    """Return samples of the main camera's raws among files and folders. Raise `NotFoundError` if none is readable."""
+    samples = _sample_headers(find_raws(paths, skipped=skipped))
+    if not samples:
+        advice = "A raw is a complete FITS or XISF file with an image"
+        raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
+    return samples
 
 
 def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:

@@ -17,6 +17,10 @@ from rapid.stores.results.store import ResultsStore
 MAX_NIGHTS_SEARCHED = 30
 """Number of recent nights in which a name without a night is looked up. Each costs the reading of its summaries."""
 
+MIN_NAME_END_LENGTH = 16
+"""Length from which a text without an ellipsis may be the end of a file name. The display shortens only long names."""
+
+_ELLIPSIS = re.compile(r"^(?:…|\.\.\.)")
 _TIME = r"\d{1,2}:\d\d(?::\d\d)?"
 _NUMBER = r"\d{1,6}"
 _DATE = r"\d{4}-?\d\d-?\d\d"
@@ -29,7 +33,8 @@ def find_named_exposures(results: ResultsStore, camera: str, text: str) -> list[
 
     A name is a file name with or without its ending, a start time in UTC, or a sequence number. A night may precede it,
     as in ``20261120/12``. Otherwise the newest night with this name is meant. A camera's counter starts again every
-    night, so its numbers are looked up only in the newest night.
+    night, so its numbers are looked up only in the newest night. If no file has the name, it may be the end of a long
+    one, as the display shows it.
 
     Raises
     ------
@@ -43,14 +48,17 @@ def find_named_exposures(results: ResultsStore, camera: str, text: str) -> list[
     candidates = [(day_obs, text) for day_obs in _choose_nights(nights, text)]
     if with_night := _WITH_NIGHT.fullmatch(text):
         candidates = [(day_obs, with_night[2]) for day_obs in _find_nights_of_dates(nights, with_night[1])]
+    shortened: list[ExposureSummary] = []
     for day_obs, name in candidates:
         exposures = list({one.exposure: one for one in iter_summaries(results, camera, day_obs=day_obs)}.values())[::-1]
         if exposure_ids := _find_in_night(exposures, name):
             return exposure_ids
+        shortened = shortened or _match_end(exposures, name)
         is_number = re.fullmatch(r"[\d\s.–-]+", name) is not None
         if is_number and exposures and has_real_seq_num(exposures[0].info):
             break
-    return []
+    _refuse_several(shortened, text)
+    return [one.exposure for one in shortened]
 
 
 def _choose_nights(nights: Sequence[int], text: str) -> list[int]:
@@ -76,15 +84,27 @@ def _day_before(day_obs: int) -> int:
 def _find_in_night(exposures: Sequence[ExposureSummary], name: str) -> list[int]:
     """Return the exposures of a name or a range, given those of a night in the order of their ids."""
     matches = _match(exposures, name)
-    if len(matches) > 1:
-        listed = ", ".join(f"{one.exposure} ({name_exposure(one.exposure, one.info)})" for one in matches[:5])
-        raise RefusedError(f"{name[:80]} fits {len(matches)} exposures. Give one of their ids: {listed}")
+    _refuse_several(matches, name)
     if not matches and (ends := _RANGE.fullmatch(name)):
         first, last = (_match(exposures, end) for end in filter(None, ends.groups()))
         matches = [
             one for one in exposures if first and last and first[0].exposure <= one.exposure <= last[-1].exposure
         ]
     return [one.exposure for one in matches]
+
+
+def _refuse_several(matches: Sequence[ExposureSummary], name: str) -> None:
+    if len(matches) > 1:
+        listed = ", ".join(f"{one.exposure} ({name_exposure(one.exposure, one.info)})" for one in matches[:5])
+        raise RefusedError(f"{name[:80]} fits {len(matches)} exposures. Give one of their ids: {listed}")
+
+
+def _match_end(exposures: Sequence[ExposureSummary], name: str) -> list[ExposureSummary]:
+    """Return the exposures whose file name becomes ``name`` when its start is cut off."""
+    end = _ELLIPSIS.sub("", name)
+    if not end or (end == name and len(name) < MIN_NAME_END_LENGTH):
+        return []
+    return [one for one in exposures if (one.metadata.file_name or "").casefold().endswith(end.casefold())]
 
 
 def _match(exposures: Sequence[ExposureSummary], name: str) -> list[ExposureSummary]:

@@ -61,6 +61,10 @@ def test_each_name_that_is_shown_leads_back_to_its_exposure(results):
         ("M31_g_20261121_040605..d7", [FIRST, SECOND, THIRD]),
         ("MC_O_20261120_000012_*.fits", [DAY * 100_000 + 12]),
         ("061830", []),
+        ("…1830.fits", [SECOND]),
+        ("...1830.fits", [SECOND]),
+        ("_20261121_061830.fits", [SECOND]),
+        ("7.FIT", []),
     ],
 )
 def test_other_spellings_and_ranges_are_understood(results, text, exposure_ids):
