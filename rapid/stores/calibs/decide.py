@@ -89,6 +89,7 @@ class _Rank(NamedTuple):
     is_later: bool = False
     distance: timedelta = timedelta()
     negative_version: int = 0
+    time_mismatch: float = 0.0
 
 
 _ADVANTAGES = {
@@ -98,6 +99,8 @@ _ADVANTAGES = {
     "temperature_tier": Reason("temperature", "is closer in temperature"),
     "rotator_tier": Reason("rotator", "is closer in rotator angle"),
     "negative_version": Reason("version", "is a newer version"),
+    "time_mismatch": Reason("exposure_time", "has a more suitable exposure time"),
+    "": Reason("age", "fits equally well"),
 }
 """What the chosen calib does better, by the first field of `_Rank` that differs. The other fields concern the age."""
 
@@ -255,4 +258,4 @@ def _rank(record: CalibRecord, need: CalibNeed, wanted: CalibConditions, *, is_n
     if conditions.includes_bias and not need.has_bias:
         n_steps = math.ceil(abs(math.log(scale)) / TIME_TOLERANCE)
         return rank._replace(removes_only_offset=scale > 2.0, time_tier=n_steps)
-    return rank._replace(time_tier=math.ceil(scale))
+    return rank._replace(time_tier=math.ceil(scale), time_mismatch=abs(math.log(scale)))
