@@ -111,12 +111,14 @@ def _describe_change(
     degraded = [value for exposure, value in measured if night.get_grade(exposure) in DEGRADED_GRADES]
     if night.get_grade(measured[-1][0]) in DEGRADED_GRADES and abs(values[-1] - last) >= threshold:
         last = values[-1]  # A median would hide a fault that has just begun.
-    if abs(last - first) >= threshold:
+    # The median decides whether there is a change. The sentence quotes the newest value, as the tiles beside it do.
+    newest = values[-1]
+    if abs(last - first) >= threshold and abs(newest - last) <= abs(newest - first):
         verb = "rose" if last > first else "fell"
-        return f"{quantity.title} {verb} from {quantity.format(first)} to {quantity.format(last)}."
+        return f"{quantity.title} {verb} from {quantity.format(first)} to {quantity.format(newest)}."
     extreme = max(degraded, key=lambda value: abs(value - last), default=last)
-    if abs(extreme - last) >= threshold:
-        return f"{quantity.title} is back at {quantity.format(last)} after {quantity.format(extreme)}."
+    if min(abs(extreme - last), abs(extreme - newest)) >= threshold:
+        return f"{quantity.title} is back at {quantity.format(newest)} after {quantity.format(extreme)}."
     return None
 
 

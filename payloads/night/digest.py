@@ -58,7 +58,9 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
         story=make_chapters(night),
         exposures=exposures,
     )
-    if exposures:
+    if exposures and all(exposure.is_for_focus for exposure in exposures):
+        digest.sentences = _describe_focus_run(digest, night)
+    elif exposures:
         digest.sentences = [_describe_yield(digest), _describe_losses(digest), _describe_conditions(digest)]
     elif night.exposures:
         digest.sentences = [
@@ -69,8 +71,19 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
     return digest
 
 
+def _describe_focus_run(digest: NightDigest, night: Night[NightExposure]) -> list[str]:
+    """Describe a night whose exposures all measured the focus. Their grades say nothing about the night."""
+    sentences = [f"A focus run: {pluralize(len(digest.exposures), 'exposure')} measured the focus."]
+    causes = (cause for exposure in night.sky if exposure.verdict is not None for cause in exposure.verdict.causes)
+    if results := [cause.text.partition(": ")[2] for cause in causes if cause.is_focus_sweep]:
+        sentences.append(f"Result of the last sweep: {results[-1]}.")
+    if fwhms := [exposure.fwhm for exposure in digest.exposures if exposure.fwhm]:
+        sentences.append(f"The smallest FWHM was {format_fwhm(min(fwhms), digest.fwhm_unit)}.")
+    return sentences
+
+
 def _describe_yield(digest: NightDigest) -> str:
-    exposures = [exposure for exposure in digest.exposures if not exposure.is_for_focus] or digest.exposures
+    exposures = [exposure for exposure in digest.exposures if not exposure.is_for_focus]
     n_for_focus = len(digest.exposures) - len(exposures)
     counts = Counter(exposure.grade or Judgement.CANNOT_TELL for exposure in exposures)
     n_good, total = counts[Judgement.GOOD], pluralize(len(exposures), "exposure")

@@ -15,7 +15,7 @@ from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from payloads.night.totals import summarise_reason
 from payloads.night.wording import format_fwhm, format_percent
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import ChosenFileList, Grade, describe_choice, describe_grades
@@ -39,6 +39,8 @@ ERROR_GRADE, SKIPPED_GRADE = "error", "skipped"
 
 MAX_LINE_LENGTH, MIN_REASON_LENGTH = 160, 48
 """Reasons in the table are cut to the width of the terminal, within these limits. CSV and JSON have them whole."""
+
+QUANTITIES_IN_TABLE = (LimitedQuantity.IMAGE_QUALITY, LimitedQuantity.ELLIPTICITY, LimitedQuantity.TRANSPARENCY)
 
 Row = dict[str, Any]
 
@@ -108,6 +110,13 @@ def describe_problem(problem: FileProblem) -> Row:
 
 def _grade_title(grade: str) -> str:
     return grade.replace("_", " ").capitalize()
+
+
+def _is_explained_by_columns(verdict: Verdict) -> bool:
+    """Return false if a grade comes only from limits on quantities that the table does not show."""
+    missed = [check for check in verdict.checks if check.judgement in {Judgement.USABLE, Judgement.BAD}]
+    is_only_from_limits = bool(missed) and not any(cause.grade for cause in verdict.causes)
+    return not is_only_from_limits or any(check.requirement in QUANTITIES_IN_TABLE for check in missed)
 
 
 class GradeOutput(ABC):
@@ -234,9 +243,9 @@ class TableOutput(GradeOutput):
                 "-" if row["ellipticity"] is None else f"{row['ellipticity']:.2f}",
                 "-" if row["transparency"] is None else format_percent(row["transparency"]),
             )
-            self._print_line(
-                name, grade, numbers, summarise_reason(verdict, with_numbers=False) or row["cause"], cut=True
-            )
+            needs_limit = not _is_explained_by_columns(verdict)
+            reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
+            self._print_line(name, grade, numbers, reason, cut=not needs_limit)
 
 
 class CsvOutput(GradeOutput):

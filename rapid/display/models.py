@@ -378,6 +378,10 @@ class CameraView(NoExtraFieldsModel):
     )
     goals: dict[str, GoalView] = Field(default_factory=dict, description="The telescope's goals, by requirement.")
     cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")
+    focuser_step_mm: float | None = Field(
+        default=None,
+        description="Divide `focus_z_mm` by it to get the focuser's steps; null if it does not count steps.",
+    )
     image_viewer: str = Field(
         default="", description="URL template for an exposure in the site's image viewer; see the settings."
     )

@@ -454,6 +454,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
                 height_mm=height_mm,
             )
         )
+    focuser = camera.headers.focus
     view = CameraView(
         name=camera.name,
         parity=camera.parity,
@@ -466,6 +467,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         tiles=make_dashboard_tiles(settings.tolerances),
         goals=_read_goals(camera, settings),
         cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
+        focuser_step_mm=focuser.unit_mm if focuser and focuser.unit == "step" else None,
         image_viewer=settings.image_viewer,
     )
     return view if camera.has_pixel_scale else _relabel_in_pixels(view)

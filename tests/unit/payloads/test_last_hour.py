@@ -41,10 +41,10 @@ def test_scatter_and_focus_sweeps_are_no_change():
 
 def test_a_drift_a_new_fault_and_a_past_fault_are_told_apart():
     drift = [2.0, 2.05, 2.1, 2.15, 2.2, 2.25, 2.3, 2.35, 2.4]
-    assert describe_last_hour(make_night(drift)).changes == ["FWHM rose from 2.05″ to 2.35″."]
+    assert describe_last_hour(make_night(drift)).changes == ["FWHM rose from 2.05″ to 2.40″."]
     assert describe_last_hour(make_night([2.0] * 8 + [4.0])).changes == ["FWHM rose from 2.00″ to 4.00″."]
-    past = describe_last_hour(make_night([2.0] * 4 + [4.0] + [2.0] * 4), has_pixel_scale=False)
-    assert past.changes == ["FWHM is back at 2.00 px after 4.00 px."]
+    past = describe_last_hour(make_night([2.0] * 4 + [4.0] + [2.0] * 3 + [2.1]), has_pixel_scale=False)
+    assert past.changes == ["FWHM is back at 2.10 px after 4.00 px."]
 
 
 def test_only_the_hour_up_to_the_newest_exposure_counts():

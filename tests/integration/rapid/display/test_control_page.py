@@ -137,7 +137,7 @@ def test_the_token_is_asked_for_when_it_is_needed_and_kept_for_the_tab(open_cont
     expect(page.locator("#form-note")).to_contain_text("Applied")
     assert control.read().state.pattern == "minimal"
     page.reload()
-    expect(page.locator("#who")).to_contain_text("signed in as token")
+    expect(page.locator("#who > span")).to_have_text("signed in")
     page.get_by_role("button", name="Sign out").click()
     expect(page.locator("#who")).to_contain_text("read only")
 

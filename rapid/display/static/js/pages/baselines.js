@@ -46,7 +46,7 @@ function showTable(selector, headings, rows, ifEmpty) {
   const body = rows.map((cells) => el("tr", {}, cells.map(makeCell)));
   find(selector).replaceChildren(
     rows.length ? el("thead", {}, el("tr", {}, head)) : "",
-    el("tbody", {}, rows.length ? body : el("tr", {}, el("td", { class: "dim empty" }, ifEmpty))),
+    el("tbody", {}, rows.length ? body : el("tr", {}, el("td", { class: "dim no-rows" }, ifEmpty))),
   );
 }
 

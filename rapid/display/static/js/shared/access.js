@@ -85,7 +85,8 @@ export async function showWho() {
   const enter = el("button", { type: "button", id: "enter-token", onclick: async () => { if (await askForToken()) await showWho(); } }, "Sign in");
   if (facts.may_change) {
     const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); showWho(); } }, "Sign out");
-    box.replaceChildren(el("span", {}, "signed in as ", el("b", {}, facts.principal)), known ? forget : "");
+    const name = facts.principal === "token" ? [] : [" as ", el("b", {}, facts.principal)]; // a token need not have an owner
+    box.replaceChildren(el("span", {}, "signed in", ...name), known ? forget : "");
   } else if (facts.ways.includes("token")) {
     box.replaceChildren(el("span", { class: "dim" }, "read only"), enter);
   } else {

@@ -57,6 +57,7 @@
  * @property {Record<string, string>} cause_titles
  * @property {Record<string, {value: number, source: string}>} goals
  * @property {string[]} columns
+ * @property {?number} focuser_step_mm
  * @property {string} image_viewer
  */
 

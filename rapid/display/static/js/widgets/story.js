@@ -1,15 +1,21 @@
 // The night as a story: a card for every time in which something was wrong, with small pictures.
 
 import { below, el, getJSON } from "../shared/dom.js";
-import { span, utcMs } from "../shared/format.js";
+import { utcMs } from "../shared/format.js";
 
 const minute = (iso) => (iso ? new Date(utcMs(iso)).toISOString().slice(11, 16) : "");
+
+/** Return a duration, rounded as in the night's sentences. */
+function formatDuration(hours) {
+  if (hours < 2 / 60) return `${Math.round(3600 * hours)} s`;
+  return hours < 1.5 ? `${Math.round(60 * hours)} min` : `${hours.toFixed(1)} h`;
+}
 
 function chapter(one, onPick) {
   const n = one.exposures.length;
   const time = one.begin ? `${[...new Set([minute(one.begin), minute(one.end)])].join("–")} ` : "";
   const text = one.text.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
-  const lost = one.hours ? `, ${span(one.hours * 3_600_000)} of exposure lost` : "";
+  const lost = one.hours ? `, ${formatDuration(one.hours)} of exposure lost` : "";
   return el("article", { class: "chapter" },
     el("button", { class: "plain", title: "Show these exposures in the table", onclick: () => onPick(one.first, one.last) },
       el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : one.n_usable ? "usable" : "good_but" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),
@@ -22,6 +28,6 @@ export async function showStory(box, dayObs, onPick) {
   const { story: chapters, sentences, targets } = await getJSON(`/api/nights/${dayObs}/digest`);
   const digest = el("p", { class: "digest" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
   box.hidden = !targets.length;
-  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.map((one) => chapter(one, onPick))));
+  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.filter((one) => !one.is_secondary).map((one) => chapter(one, onPick))));
   return chapters;
 }

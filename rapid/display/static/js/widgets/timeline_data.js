@@ -189,8 +189,9 @@ const findEnd = ({ row, time }, isByOrder) =>
  * Return focus moves, filter changes, new calibs and the observers' notes.
  * @param {TimedRow[]} rows
  * @param {LogEntry[]} entries
+ * @param {?number} stepMm The size of the focuser's step; null if it does not count steps.
  */
-export function findEvents(rows, entries) {
+export function findEvents(rows, entries, stepMm) {
   /** @type {NightEvent[]} */
   const events = [];
   const sky = rows.filter(({ row }) => row.is_sky && !isSweep(row));
@@ -204,7 +205,8 @@ export function findEvents(rows, entries) {
       events.push({ time: between, kind: "filter", label: filter, text: `Filter changed to ${filter}` });
     }
     if (Math.abs(move) >= MIN_FOCUS_MOVE_UM) {
-      const amount = `${move > 0 ? "+" : ""}${number(move, 0)} µm`;
+      const size = stepMm ? `${number(move / (1000 * stepMm), 0)} steps` : `${number(move, 0)} µm`;
+      const amount = `${move > 0 ? "+" : ""}${size}`;
       events.push({ time: between, kind: "focus", label: `focus moved ${amount}`, text: `Focus moved by ${amount}` });
     }
   });

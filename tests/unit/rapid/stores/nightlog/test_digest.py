@@ -62,6 +62,14 @@ def test_a_survey_is_added_up_by_program_and_band_and_focus_exposures_apart():
     assert not digest_night(Night.of(night), ONE_CCD).is_survey
 
 
+def test_a_night_of_focus_exposures_is_not_rated():
+    night = [expose(n, FOCUS).model_copy(update={"image_type": "focus"}) for n in range(3)]
+    assert digest_night(Night.of(night), ONE_CCD).sentences == [
+        "A focus run: 3 exposures measured the focus.",
+        "The smallest FWHM was 1.00″.",
+    ]
+
+
 def test_a_period_begins_with_its_first_degraded_exposure():
     thin = Cause(kind=CLOUDS, text="Thin", cost=0.2, evidence=(Evidence(what="A number", value=1.0),))
     first = expose(0).model_copy(update={"verdict": Verdict(judgement=Judgement.GOOD, causes=(thin,))})
