@@ -61,8 +61,8 @@ OPEN_LOOP_FACTOR = 4.0
 """Factor by which the residuals grow without active optics."""
 JITTER_ARCSEC, JITTER_SCATTER = 0.10, 0.6
 """Median rms of a vibration along one direction, and the standard deviation of its logarithm."""
-MAX_JITTER_ARCSEC = 0.35
-"""Largest vibration that is no fault. It gives an ellipticity of about 0.25, up to which Rubin keeps its visits."""
+MAX_JITTER_TO_SEEING = 0.3
+"""Largest vibration that is no fault. It gives an ellipticity of about 0.2; that of 98 % of the real visits is below 0.23."""
 AIR_ELLIPTICITY, AIR_SIZE_SCATTER = 0.035, 0.045
 """Scatter over the field of each ellipticity component of the seeing, and of the logarithm of its FWHM."""
 EDGE_ELLIPTICITY = 0.06
@@ -141,7 +141,7 @@ class AsBuiltTelescope:
         throughput = self._throughputs.get(band or "", 1.0)
         return AsBuilt(zero_point_mag=PREDICTED_ZERO_POINT + 2.5 * math.log10(throughput))
 
-    def observe(self, band: str | None, time: datetime, *, is_loop_open: bool) -> AsBuilt:
+    def observe(self, band: str | None, time: datetime, *, seeing_arcsec: float, is_loop_open: bool) -> AsBuilt:
         """Return the state during the next science exposure."""
         rng = self._rng
         elapsed_s = math.inf if self._time is None else (time - self._time).total_seconds()
@@ -149,7 +149,7 @@ class AsBuiltTelescope:
         innovation = math.sqrt(1.0 - correlation**2) * rng.standard_normal(len(self._deviates))
         self._time, self._deviates = time, correlation * self._deviates + innovation
         *terms, focus_x, focus_y, first, second = map(float, self._deviates * (OPEN_LOOP_FACTOR if is_loop_open else 1))
-        jitter = min(JITTER_ARCSEC * rng.lognormal(0.0, JITTER_SCATTER), MAX_JITTER_ARCSEC)
+        jitter = min(JITTER_ARCSEC * rng.lognormal(0.0, JITTER_SCATTER), MAX_JITTER_TO_SEEING * seeing_arcsec)
         direction = rng.uniform(0.0, math.pi)
         return AsBuilt(
             zero_point_mag=self.at_rest(band).zero_point_mag,

@@ -296,7 +296,9 @@ class NightPlan(FiniteFrozenModel):
                 if telescope is not None:
                     band = filter_to_band(values["physical_filter"])
                     values["as_built"] = (
-                        telescope.observe(band, begin, is_loop_open=block.causes.open_loop)
+                        telescope.observe(
+                            band, begin, seeing_arcsec=values["seeing_arcsec"], is_loop_open=block.causes.open_loop
+                        )
                         if isinstance(block, ScienceBlock)
                         else telescope.at_rest(band)
                     )

@@ -18,6 +18,8 @@ N_LAST_EXPOSURES = 3
 """Number of recent exposures whose median FWHM predicts the next one. One faulty exposure does not change the median."""
 ORDINARY_CHANGE_FACTOR, MAX_ORDINARY_CHANGE = 2.5, 0.3
 """Largest ordinary growth of one fitted contribution: relative to the usual sum of all of them, and to the PSF's area."""
+MIN_EXPOSURES_FOR_RESIDUALS = 10
+"""Number of exposures that show what active optics ordinarily leave. It changes only within minutes."""
 MIN_JUMP_SCATTER = 0.125
 """Minimum scatter of the log FWHM about that prediction: that of a seeing which changes by 10 % per exposure."""
 
@@ -57,7 +59,9 @@ def estimate_ordinary_change(comparison: BaselineComparison) -> float:
     if not (comparison.budget and comparison.budget.is_fitted):
         return 0.0
     quantities = (BaselineQuantity.MOTION, BaselineQuantity.TILT, BaselineQuantity.ABERRATIONS)
-    deviations = filter(None, map(comparison.deviation, quantities))
+    deviations = list(filter(None, map(comparison.deviation, quantities)))
+    if any(deviation.baseline.n < MIN_EXPOSURES_FOR_RESIDUALS for deviation in deviations):
+        return MAX_ORDINARY_CHANGE
     usual_sum = sum(max(deviation.baseline.value, 0.0) for deviation in deviations)
     return min(ORDINARY_CHANGE_FACTOR * usual_sum, MAX_ORDINARY_CHANGE)
 

@@ -20,6 +20,7 @@ from payloads.verdict.formatting import format_arcsec, format_percent
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.models import Evidence
 from payloads.verdict.signatures.blur_measures import (
+    estimate_ordinary_change,
     is_seeing_confirmed,
     make_blur_finding,
     make_growth_finding,
@@ -84,7 +85,8 @@ def _find_fitted_defocus(comparison: BaselineComparison) -> Finding | None:
         variant = "sweep"
     finding = make_blur_finding(budget, budget.focus, evidence)
     values = {"move": f"{-offset.um.value:+.0f}".replace("-", "−"), "offset": f"{abs(offset.um.value):.0f}"}
-    return replace(finding, variant=variant, values=finding.values | values)
+    is_significant = offset.is_from_donuts or (finding.loss or 0.0) > estimate_ordinary_change(comparison)
+    return replace(finding, variant=variant, values=finding.values | values, is_significant=is_significant)
 
 
 def _find_rings(comparison: BaselineComparison) -> Finding | None:
