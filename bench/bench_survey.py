@@ -7,7 +7,7 @@
 The nights are those of the packaged plan ``survey``, taken with 25 small CCDs across LSSTCam's field and the telescope as
 built. Each starts without any history, and has the packaged limits, zero points and sky levels. In its second half, every
 third exposure has one of the faults of Rubin's list. It is judged twice: from the images alone, and with telemetry. The
-goal is that fewer than 5 % of the fault-free exposures advise an action. Seeds up to 100 were used for development.
+goal is that fewer than 5 % of the fault-free exposures advise an action. Seeds below 200 were used for development.
 """
 
 import argparse
