@@ -67,5 +67,6 @@ def measure_displaced_fraction(features: Features) -> float:
     sources, psf = features.sources, features.psf
     fwhm = psf.fwhm_arcsec.value if psf and psf.is_certain else 0.0
     is_far = sources is not None and (sources.displaced_distance_arcsec or 0.0) > MIN_DISPLACED_FWHM * fwhm
-    is_missed = is_far or (psf is not None and psf.is_lopsided)
+    # Rings are not searched for tails, so a value comes from the few CCDs of a mosaic that have missed the rings.
+    is_missed = (is_far or (psf is not None and psf.is_lopsided)) and not has_rings(features)
     return max(sources.displaced_fraction if sources and is_missed else 0.0, 0.5 * has_doubles(features))

@@ -66,7 +66,7 @@ def test_a_thousand_exposures_scroll_with_few_rows_in_the_document(open_page, st
           const box = document.querySelector('#scroll');
           let most = 0;
           for (let n = 0; n < 60; n += 1) {
-            box.scrollTop += 450;
+            box.scrollTop += box.scrollHeight / 60;
             await new Promise(requestAnimationFrame);
             await new Promise(requestAnimationFrame);
             most = Math.max(most, document.querySelectorAll('#table tbody tr').length);

@@ -94,6 +94,16 @@ def test_a_mount_that_leaves_its_track_is_neither_wind_nor_cloud(light, grade):
     assert (verdict.judgement, reported(verdict)) == (grade, ["tracking"])
 
 
+def test_one_ccd_that_takes_a_small_donut_for_a_tail_does_not_blame_the_mount():
+    sources = {
+        "ring_fraction": 1.0,
+        "ring_diameter_arcsec": 5.0,
+        "displaced_fraction": 0.22,
+        "displaced_distance_arcsec": 12.0,
+    }
+    assert reported(judge_after_ordinary_visits(fwhm=4.0, sources=sources)) == ["focus"]
+
+
 def test_without_telemetry_a_jump_may_be_the_hexapods():
     assert "hexapod" in judge_after_ordinary_visits(sources=DOUBLES).advice
 
