@@ -208,9 +208,7 @@ class CauseKind(StrEnum):
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
         {"jump": Message("Doubled stars: the telescope jumped by {distance}",
-                         "Repeat the exposure. If it happens again, check the mount.", BAD),
-         "hexapod": Message("Doubled stars: a hexapod or the mount jumped by {distance}",
-                            "Repeat the exposure. If it happens again, check the hexapods and the mount.", BAD)},
+                         "Repeat the exposure. If it happens again, check {parts}.", BAD)},
         is_actionable=True, group=MOVEMENT)
     WIND_SHAKE = "wind_shake", CauseSpec(
         "Wind shake", "The encoders or the guide stars show that the telescope shook.",

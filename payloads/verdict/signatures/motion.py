@@ -149,8 +149,7 @@ def find_double_stars(comparison: BaselineComparison) -> Finding | None:
     if sources is None or sources.double_distance_arcsec is None or not has_doubles(comparison.features):
         return None
     evidence = make_evidence("Sources with the same companion", 100 * sources.double_fraction, unit="%", digits=0)
+    parts = "the hexapods and the mount" if comparison.setup.has_hexapod else "the mount"
     return Finding(
-        variant="hexapod" if comparison.setup.has_hexapod else "jump",
-        values={"distance": format_arcsec(sources.double_distance_arcsec)},
-        evidence=(evidence,),
+        values={"distance": format_arcsec(sources.double_distance_arcsec), "parts": parts}, evidence=(evidence,)
     )

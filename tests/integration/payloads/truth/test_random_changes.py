@@ -69,7 +69,6 @@ def test_a_loss_of_just_over_a_tenth_is_reported_with_few_stars_too(observe, see
 LOOK_ALIKES = {
     "faint trails": (20184, "tracking.trails"),
     "round blur": (20228, "blur.field"),
-    "a sudden blur is not only seeing": (40022, "blur.field"),
     "blur that hides faint stars": (40136, "blur.region"),
     "thick cloud with noisy halos": (40148, "clouds.thick"),
     "a glow whose edges hide all stars": (40291, "stray_light.new"),
@@ -89,6 +88,11 @@ def test_optics_are_not_blamed_for_motion_in_a_part_of_the_field(observe, seed):
     verdict = observe(draw_changed_exposure(seed)).verdict
     assert name_first_cause(verdict) == ("tracking.trails" if seed == 50546 else "blur.region")  # most stars are trails
     assert not {cause.kind for cause in verdict.causes} & {"focus", "tilt", "aberrations"}
+
+
+def test_a_sudden_blur_is_not_only_seeing(observe):
+    blur = Change("blur", lambda u, v: np.ones_like(u + v), 2.5)
+    assert name_first_cause(observe(replace(make_untouched(1), changes=(blur,))).verdict) == "blur.field"
 
 
 def test_close_double_images_without_a_measurable_shape_are_not_blamed_on_cloud(observe):

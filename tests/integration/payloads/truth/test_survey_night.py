@@ -21,5 +21,5 @@ def test_ordinary_exposures_advise_nothing_and_a_defocus_is_named(tmp_path):
         for planned in plan_survey([*[{}] * N_FAULT_FREE, FAULTS["defocus"]], seed=0)
     )
     assert [(verdict.judgement, verdict.advice) for verdict in ordinary] == [(Judgement.GOOD, "")] * N_FAULT_FREE
-    assert defocused.main_cause is CauseKind.FOCUS
+    assert defocused.main_cause == CauseKind.FOCUS
     assert defocused.advice
