@@ -83,11 +83,14 @@ def find_wide_stars(comparison: BaselineComparison) -> Finding | None:
     whole_field = _find_wide_stars_in_whole_field(comparison)
     if whole_field is not None and _is_lasting_with_active_optics(comparison):
         whole_field = replace(whole_field, variant="lasting")
-    region = find_region(comparison, RegionKind.BLURRED, "region")
-    if region is not None and (region.loss or 0.0) < estimate_ordinary_change(comparison):
-        region = replace(region, is_significant=False)
-    findings = (whole_field, region)
-    return max(filter(None, findings), key=lambda finding: (finding.is_significant, finding.loss or 0.0), default=None)
+    if (region := find_region(comparison, RegionKind.BLURRED, "region")) is None:
+        return whole_field
+    # Only the region can explain a loss of usable area, so that loss counts for it too.
+    loss, unusable = region.loss or 0.0, comparison.regions[RegionKind.BLURRED].unusable
+    is_significant = loss >= estimate_ordinary_change(comparison) or unusable >= comparison.thresholds.min_loss
+    if whole_field and (whole_field.is_significant, whole_field.loss or 0.0) >= (is_significant, loss + unusable):
+        return whole_field
+    return replace(region, is_significant=is_significant)
 
 
 def _is_lasting_with_active_optics(comparison: BaselineComparison) -> bool:

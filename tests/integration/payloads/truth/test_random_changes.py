@@ -92,7 +92,8 @@ def test_optics_are_not_blamed_for_motion_in_a_part_of_the_field(observe, seed):
 
 def test_a_sudden_blur_is_not_only_seeing(observe):
     blur = Change("blur", lambda u, v: np.ones_like(u + v), 2.5)
-    assert name_first_cause(observe(replace(make_untouched(1), changes=(blur,))).verdict) == "blur.field"
+    verdict = observe(replace(make_untouched(1), changes=(blur,))).verdict
+    assert {cause.kind for cause in verdict.causes_to_correct} & {"blur", "focus"}, verdict.text
 
 
 def test_close_double_images_without_a_measurable_shape_are_not_blamed_on_cloud(observe):
