@@ -18,7 +18,7 @@ N_LAST_EXPOSURES = 3
 """Number of recent exposures whose median FWHM predicts the next one. One faulty exposure does not change the median."""
 ORDINARY_CHANGE_FACTOR, MAX_ORDINARY_CHANGE = 2.5, 0.3
 """Largest ordinary growth of one fitted contribution: relative to the usual sum of all of them, and to the PSF's area."""
-MIN_EXPOSURES_FOR_RESIDUALS = 10
+MIN_EXPOSURES_FOR_RESIDUALS = 6
 """Number of exposures that show what active optics ordinarily leave. It changes only within minutes."""
 MIN_JUMP_SCATTER = 0.125
 """Minimum scatter of the log FWHM about that prediction: that of a seeing which changes by 10 % per exposure."""

@@ -67,7 +67,7 @@ def _find_excursion(comparison: BaselineComparison) -> Finding | None:
     remaining = 10.0 ** (-0.4 * extinction.value) if extinction else 1.0
     remaining *= 1.0 - measure_displaced_fraction(comparison.features)
     return Finding(
-        variant="excursion" if remaining < 1.0 - FAILED_DISPLACED_FRACTION else "brief",
+        variant="excursion" if remaining < 1.0 - MIN_DISPLACED_FRACTION else "brief",
         evidence=(make_evidence("Motion in the telemetry, as a FWHM", budget.motion.value, unit="″"),),
     )
 
