@@ -1,21 +1,6 @@
-"""Write the generated parts of the manual into a folder."""
+"""Bring the generated pages of the reference up to date."""
 
-import argparse
-from importlib import import_module
-from pathlib import Path
+from docs.generate import REFERENCE, SECTIONS, render_page
 
-from docs.generate import SECTIONS
-
-
-def main() -> None:
-    """Write one Markdown file for each section."""
-    parser = argparse.ArgumentParser(prog="python -m docs.generate", description=__doc__)
-    parser.add_argument("folder", type=Path)
-    folder = parser.parse_args().folder
-    folder.mkdir(parents=True, exist_ok=True)
-    for name in SECTIONS:
-        (folder / f"{name}.md").write_text(import_module(f"docs.generate.{name}").render(), encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()
+for section, name in SECTIONS.items():
+    (REFERENCE / name).write_text(render_page(section), encoding="utf-8")

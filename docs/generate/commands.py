@@ -1,31 +1,81 @@
-"""List the commands of ``rapid`` with their arguments and options. Hidden former spellings are left out."""
+"""List the commands of ``rapid`` with their arguments and options. Hidden former spellings are left out.
+
+The text is made from the declarations of the parameters, because each version of Typer formats its help differently.
+"""
 
 import inspect
 from collections.abc import Iterator
-from typing import Any
+from datetime import datetime
+from pathlib import Path
+from typing import Any, get_args
 
 import typer
 
+from docs.generate.annotations import list_choices, list_types
 from docs.generate.markdown import format_block, format_code, format_paragraphs, format_table, format_text, join_blocks
 from rapid.cli import app
+from rapid.cli.placeholders import WORD_BY_PARAMETER
+
+WORD_BY_TYPE: dict[type, str] = {int: "N", float: "NUMBER", Path: "PATH", datetime: "TIME"}
+"""The placeholder of an option's value."""
 
 
 def render() -> str:
     """Return a section for each command, in alphabetical order."""
-    return join_blocks(_describe_subcommands(typer.main.get_command(app), "rapid", level=2))
+    return join_blocks(_describe(typer.main.get_command(app), ["rapid"]))
 
 
-def _describe_subcommands(group: Any, prefix: str, *, level: int) -> Iterator[str]:
+def _describe(command: Any, words: list[str]) -> Iterator[str]:
     # Typer may bring its own copy of click, so a group is recognised by its attributes and not by its class.
-    for name, command in sorted(getattr(group, "commands", {}).items()):
-        if command.hidden:
-            continue
-        context = typer.Context(command, info_name=name)
-        records = filter(None, (parameter.get_help_record(context) for parameter in command.params))
-        yield f"{'#' * level} {prefix} {name}"
-        yield format_block(" ".join([prefix, name, *command.collect_usage_pieces(context)]))
-        yield from format_paragraphs(inspect.cleandoc(command.help or "").partition("\f")[0])
-        yield format_table(
-            ("Argument or option", "Description"), ((format_code(term), format_text(text)) for term, text in records)
-        )
-        yield from _describe_subcommands(command, f"{prefix} {name}", level=level + 1)
+    subcommands = {name: one for name, one in sorted(getattr(command, "commands", {}).items()) if not one.hidden}
+    parameters = [parameter for parameter in command.params if not parameter.hidden]
+    arguments = [parameter for parameter in parameters if parameter.param_type_name == "argument"]
+    options = [parameter for parameter in parameters if parameter not in arguments]
+    usage = [*words, *["[OPTIONS]"] * bool(options), *["COMMAND"] * bool(subcommands)]
+    usage += [_name_argument(one) if one.required else f"[{_name_argument(one)}]" for one in arguments]
+    declared = inspect.signature(command.callback, eval_str=True).parameters if parameters else {}
+    rows = [(format_code(_name_argument(one)), _explain(one, declared[one.name])) for one in arguments]
+    rows += [(format_code(_name_option(one, declared[one.name])), _explain(one, declared[one.name])) for one in options]
+    yield f"{'#' * max(len(words), 2)} {' '.join(words)}"
+    yield format_block(" ".join(usage))
+    for paragraph in inspect.cleandoc(command.help or "").partition("\f")[0].split("\n\n"):
+        if paragraph.startswith("Example: ") and "\n" not in paragraph:
+            yield f"Example: {format_code(paragraph.removeprefix('Example: '))}"
+        else:
+            yield from format_paragraphs(paragraph)
+    yield format_table(("Argument or option", "Description"), rows)
+    for name, subcommand in subcommands.items():
+        yield from _describe(subcommand, [*words, name])
+
+
+def _name_argument(argument: Any) -> str:
+    name = str(argument.metavar or argument.name.upper()).strip("[].")
+    return name if argument.nargs == 1 else f"{name}..."
+
+
+def _name_option(option: Any, declaration: inspect.Parameter) -> str:
+    names = " / ".join(", ".join(sorted(opts, key=len)) for opts in (option.opts, option.secondary_opts) if opts)
+    if option.is_flag or option.count:
+        return names
+    choices = "|".join(list_choices(declaration.annotation))
+    word = next(filter(None, map(WORD_BY_TYPE.get, list_types(declaration.annotation))), "TEXT")
+    return f"{names} {option.metavar or choices or WORD_BY_PARAMETER.get(option.name, word)}"
+
+
+def _explain(parameter: Any, declaration: inspect.Parameter) -> str:
+    sentences = [format_text(parameter.help)]
+    candidates = (*get_args(declaration.annotation), declaration.default)
+    low, high = next(((one.min, one.max) for one in candidates if hasattr(one, "min")), (None, None))
+    if low is not None and high is not None:
+        sentences.append(f"From {low:.10g} to {high:.10g}.")
+    elif low is not None or high is not None:
+        sentences.append(f"At least {low:.10g}." if high is None else f"At most {high:.10g}.")
+    default = parameter.show_default if isinstance(parameter.show_default, str) else parameter.default
+    if parameter.required:
+        sentences.append("Required.")
+    elif isinstance(default, bool):
+        if parameter.secondary_opts:
+            sentences.append(f"Default: `{(parameter.opts if default else parameter.secondary_opts)[0]}`.")
+    elif parameter.show_default and default not in (None, "", (), []) and not callable(default):
+        sentences.append(f"Default: {format_code(getattr(default, 'value', default))}.")
+    return " ".join(filter(None, sentences))

@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterable, Sequence
 
 _CODE_SPAN = re.compile(r"``(.+?)``|`([^`]+)`")
-_SPECIAL = re.compile(r"([\\`*_\[\]<>#{}$&~])")
+_SPECIAL = re.compile(r"([\\`*<$~]|(?<!\w)_|_(?!\w)|\](?=[(\[:])|&(?=#?\w+;)|^[#>])")
+"""What could be read as markup. Anything else is left alone, so that the pages are readable as text too."""
 
 
 def format_code(text: object) -> str:

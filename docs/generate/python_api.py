@@ -1,6 +1,7 @@
 """Describe the public Python modules, which the table in ``docs/python.md`` lists, by the names in their ``__all__``.
 
-Docstrings are split into numpydoc's sections and shown as text. They need not be valid reStructuredText.
+Docstrings are split into numpydoc's sections and shown as text. They need not be valid reStructuredText. Types
+are taken from the source, because each version of Python prints them differently.
 """
 
 import ast
@@ -14,8 +15,7 @@ import textwrap
 from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path
-from types import ModuleType
-from typing import Any
+from typing import Any, get_origin
 
 from pydantic import BaseModel
 
@@ -26,8 +26,11 @@ PACKAGES = ("rapid", "payloads", "replay")
 LIST_SECTIONS = {"Parameters", "Other Parameters", "Attributes", "Returns", "Yields", "Raises"}
 """The sections of a docstring that consist of names with indented descriptions."""
 
+MAX_LINE_LENGTH = 100
+
+FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef
+
 _SECTION = re.compile(r"^(\w[\w ]*)\n-{3,}\n", re.MULTILINE)
-_MODULE_PREFIX = re.compile(r"\b(?:[a-z_]\w*\.)+(?=\w)")
 
 
 def render() -> str:
@@ -49,99 +52,132 @@ def list_public_modules() -> dict[str, str]:
 def _describe_module(name: str) -> Iterator[str]:
     module = import_module(name)
     yield f"## {format_text(name)}"
-    yield f"```{{py:module}} {name}\n```"
     yield from _format_docstring(module.__doc__)
-    constants = _read_attribute_docstrings(module)
+    constants = _read_attribute_docstrings(name)
+    rows = []
+    sections: list[str] = []
     for member_name in module.__all__:
         member = getattr(module, member_name)
-        if inspect.isclass(member):
-            yield _describe_class(member_name, member)
-        elif inspect.isfunction(inspect.unwrap(member)):
-            yield _make_directive(
-                "function", member_name + _format_signature(member), _format_docstring(member.__doc__)
-            )
-        else:
-            yield _make_directive("data", member_name, _format_docstring(constants.get(member_name)))
+        match _find_definition(member):
+            case ast.ClassDef():
+                sections += _describe_class(member_name, member)
+            case ast.FunctionDef() | ast.AsyncFunctionDef() as node:
+                sections += [
+                    f"### `{member_name}`",
+                    format_block(_format_signature(member_name, member, node), "python"),
+                ]
+                sections += _format_docstring(ast.get_docstring(node))
+            case _:
+                rows.append((format_code(member_name), format_text(constants.get(member_name))))
+    yield format_table(("Constant or type", "Description"), rows)
+    yield from sections
 
 
-def _read_attribute_docstrings(module: ModuleType) -> dict[str, str]:
+@functools.cache
+def _parse_module(name: str) -> ast.Module:
+    return ast.parse(inspect.getsource(import_module(name)))
+
+
+def _find_definition(member: Any) -> ast.ClassDef | FunctionNode | None:
+    """Return the statement that defines a class or a function of the project."""
+    is_definition = get_origin(member) is None and (
+        inspect.isclass(member) or inspect.isfunction(inspect.unwrap(member))
+    )
+    if not is_definition or member.__module__.split(".")[0] not in PACKAGES:
+        return None
+    definitions = {
+        node.name: node
+        for node in _parse_module(member.__module__).body
+        if isinstance(node, ast.ClassDef | FunctionNode)
+    }
+    return definitions.get(member.__name__)
+
+
+def _read_attribute_docstrings(module: str) -> dict[str, str]:
     """Return the strings that follow assignments, by the assigned name."""
-    body = ast.parse(inspect.getsource(module)).body
     docstrings = {}
-    for statement, following in itertools.pairwise(body):
+    for statement, following in itertools.pairwise(_parse_module(module).body):
         match statement, following:
             case (ast.Assign([ast.Name(name)]) | ast.AnnAssign(ast.Name(name)), ast.Expr(ast.Constant(str(text)))):
                 docstrings[name] = text
     return docstrings
 
 
-def _describe_class(name: str, cls: type) -> str:
-    blocks = [*_format_docstring(cls.__doc__), _format_fields(cls)]
-    members: dict[str, Any] = {}
-    for base in reversed(cls.__mro__):
-        # Methods of an internal base class are described nowhere else.
-        if base is cls or (base.__module__.split(".")[0] in PACKAGES and base.__module__ not in list_public_modules()):
-            members |= vars(base)
-    for member_name, member in members.items():
-        if member_name.startswith(("_", "model_")):
+def _describe_class(name: str, cls: type) -> Iterator[str]:
+    nodes = {base: node for base in reversed(cls.__mro__) if (node := _find_definition(base))}
+    annotations: dict[str, ast.expr] = {}
+    methods: dict[str, FunctionNode] = {}
+    docstrings: dict[str, str] = {}
+    for base, node in nodes.items():
+        for statement in node.body:
+            match statement:
+                case ast.AnnAssign(ast.Name(field), annotation):
+                    annotations[field] = annotation
+                case ast.FunctionDef(method) | ast.AsyncFunctionDef(method):
+                    docstrings[method] = ast.get_docstring(statement) or docstrings.get(method, "")
+                    # Methods of an internal base class are described nowhere else.
+                    if base is cls or base.__module__ not in list_public_modules():
+                        methods[method] = statement
+    yield f"### `{name}`"
+    if "__init__" in methods and not getattr(cls, "_is_protocol", False):
+        yield format_block("class " + _format_signature(name, cls.__init__, methods["__init__"]), "python")
+    yield from _format_docstring(ast.get_docstring(nodes[cls]))
+    yield _format_fields(cls, annotations)
+    for method, node in methods.items():
+        if method.startswith(("_", "model_")):
             continue
-        if isinstance(member, property | functools.cached_property):
-            blocks.append(_make_directive("property", member_name, _format_docstring(member.__doc__)))
-        elif inspect.isfunction(member) or isinstance(member, classmethod | staticmethod):
-            method = getattr(cls, member_name)
-            signature = _format_signature(method)
-            blocks.append(_make_directive("method", member_name + signature, _format_docstring(inspect.getdoc(method))))
-    has_constructor = inspect.isfunction(vars(cls).get("__init__")) and not getattr(cls, "_is_protocol", False)
-    has_fields = issubclass(cls, BaseModel | enum.Enum) or dataclasses.is_dataclass(cls)
-    signature = _format_signature(cls.__init__).partition(" -> ")[0] if has_constructor and not has_fields else ""
-    return _make_directive("exception" if issubclass(cls, Exception) else "class", name + signature, blocks, depth=2)
+        member = inspect.getattr_static(cls, method)
+        yield f"#### `{name}.{method}`"
+        if not isinstance(member, property | functools.cached_property):
+            yield format_block(_format_signature(method, getattr(cls, method), node), "python")
+        yield from _format_docstring(docstrings[method])
 
 
-def _format_fields(cls: type) -> str:
+def _format_fields(cls: type, annotations: dict[str, ast.expr]) -> str:
     if issubclass(cls, enum.Enum):
         return format_table(("Member", "Value"), ((format_code(item.name), format_code(item.value)) for item in cls))
+    types = {name: format_code(_format_type(annotation)) for name, annotation in annotations.items()}
     if issubclass(cls, BaseModel):
         rows = (
-            (format_code(name), format_code(_format_type(field.annotation)), format_text(field.description))
-            for name, field in cls.model_fields.items()
+            (format_code(name), types[name], format_text(one.description)) for name, one in cls.model_fields.items()
         )
         return format_table(("Field", "Type", "Description"), rows)
     if dataclasses.is_dataclass(cls):
-        fields = (field for field in dataclasses.fields(cls) if not field.name.startswith("_"))
-        return format_table(
-            ("Field", "Type"), ((format_code(field.name), format_code(_format_type(field.type))) for field in fields)
-        )
+        names = (field.name for field in dataclasses.fields(cls) if not field.name.startswith("_"))
+        return format_table(("Field", "Type"), ((format_code(name), types[name]) for name in names))
     return ""
 
 
-def _format_type(annotation: Any) -> str:
-    text = annotation if isinstance(annotation, str) else inspect.formatannotation(annotation)
-    if "Annotated[" in text:  # The validators in it would fill the page.
-        return "…"
-    return _MODULE_PREFIX.sub("", text)
+def _format_type(annotation: ast.expr) -> str:
+    match annotation:
+        case ast.Constant(str(text)):
+            return text
+        case ast.Subscript(ast.Name("Annotated"), ast.Tuple([first, *_])):  # The validators would fill the page.
+            return _format_type(first)
+    return ast.unparse(annotation)
 
 
-def _format_signature(function: Any) -> str:
-    signature = inspect.signature(function)
-    parameter_texts = []
-    for parameter in signature.parameters.values():
+def _format_signature(name: str, function: Any, node: FunctionNode) -> str:
+    annotations = {one.arg: one.annotation for one in ast.walk(node.args) if isinstance(one, ast.arg)}
+    texts: list[str] = []
+    for parameter in inspect.signature(function).parameters.values():
         if parameter.name == "self":
             continue
-        if parameter.kind is parameter.KEYWORD_ONLY and not any(
-            parameter_text.startswith("*") for parameter_text in parameter_texts
-        ):
-            parameter_texts.append("*")
-        parameter_text = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(
-            parameter.kind, ""
-        ) + parameter.name
-        if parameter.annotation is not parameter.empty:
-            parameter_text += ": " + _format_type(parameter.annotation).replace("…", "...")
+        if parameter.kind is parameter.KEYWORD_ONLY and not any(text.startswith("*") for text in texts):
+            texts.append("*")
+        text = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(parameter.kind, "") + parameter.name
+        if annotation := annotations.get(parameter.name):
+            text += f": {_format_type(annotation)}"
         if parameter.default is not parameter.empty:
             is_literal = type(parameter.default) in (bool, int, float, str, type(None)) or parameter.default == ()
-            parameter_text += f" = {parameter.default!r}" if is_literal else " = ..."
-        parameter_texts.append(parameter_text)
-    returned = "" if signature.return_annotation is signature.empty else _format_type(signature.return_annotation)
-    return f"({', '.join(parameter_texts)})" + (f" -> {returned}" if returned else "")
+            text += f" = {parameter.default!r}" if is_literal else " = ..."
+        texts.append(text)
+    start = f"async {name}" if isinstance(node, ast.AsyncFunctionDef) else name
+    end = f" -> {_format_type(node.returns)}" if node.returns and node.name != "__init__" else ""
+    line = f"{start}({', '.join(texts)}){end}"
+    return (
+        line if len(line) <= MAX_LINE_LENGTH else "\n".join([f"{start}(", *(f"    {one}," for one in texts), f"){end}"])
+    )
 
 
 def _format_docstring(docstring: str | None) -> Iterator[str]:
@@ -156,8 +192,3 @@ def _format_docstring(docstring: str | None) -> Iterator[str]:
             yield format_block(textwrap.dedent(text).strip())
         else:
             yield from format_paragraphs(text)
-
-
-def _make_directive(kind: str, signature: str, blocks: Any, *, depth: int = 1) -> str:
-    fence = ":" * (3 + depth)
-    return f"{fence}{{py:{kind}}} {signature}\n\n{join_blocks(blocks)}{fence}"

@@ -6,7 +6,7 @@ from typing import Any
 
 _TYPE = re.compile(r" <(?:list\[)?(?P<name>.*?)\]?>(?:\.\.\.)?")
 
-_WORD_BY_PARAMETER = {
+WORD_BY_PARAMETER = {
     "data": "FOLDER", "raws": "FOLDER", "redis": "URL", "consdb": "URL", "host": "ADDRESS", "port": "PORT",
     "metrics_port": "PORT", "timeout": "SECONDS", "timeout_s": "SECONDS", "requirements": "FILE", "rules": "FILE",
     "camera": "NAME", "reason": "TEXT", "rubintv": "URL", "butler": "REPOSITORY",
@@ -32,7 +32,7 @@ def _describe_option(option: Any, context: Any) -> tuple[str, str] | None:
             return f" {match['name']}"  # the choices
         own_word = max(option.opts, key=len).rpartition("-")[2].upper()
         type_name = match["name"].lower().removesuffix(" range")
-        return " " + (_WORD_BY_PARAMETER.get(option.name) or _WORD_BY_TYPE.get(type_name, own_word))
+        return " " + (WORD_BY_PARAMETER.get(option.name) or _WORD_BY_TYPE.get(type_name, own_word))
 
     record = type(option).get_help_record(option, context)
     return record and (_TYPE.sub(choose_word, record[0]), _spell_range(record[1]))

@@ -76,7 +76,7 @@ def play(
     threads: Annotated[int, typer.Option(min=1, help="Number of raws simulated in parallel.")] = 1,
     plain: Annotated[bool, typer.Option("--uncompressed", help="Write raws without tile compression.")] = False,
     faults: Annotated[
-        Path | None, typer.Option(help="YAML file with additional faults to inject; see docs/howto/replay.md.")
+        Path | None, typer.Option(help="YAML file with additional faults to inject; see docs/reference/files.md.")
     ] = None,
     control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = DEFAULT_SOCKET,
 ) -> None:

@@ -100,7 +100,7 @@ class Slow(_Fault):
     """A role runs for only a fraction of the time."""
 
     kind: Literal["slow"] = "slow"
-    target: str = Field(pattern=TARGET_PATTERN)
+    target: str = Field(pattern=TARGET_PATTERN, description="Name of a role's process, such as `worker-0`.")
     for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
     share: float = Field(default=0.2, gt=0, lt=1, description="Fraction of the time that the role runs.")
 
@@ -109,7 +109,7 @@ class Outage(_Fault):
     """The broker or a role is killed and stays down."""
 
     kind: Literal["outage"] = "outage"
-    target: str = Field(default=VALKEY, pattern=TARGET_PATTERN)
+    target: str = Field(default=VALKEY, pattern=TARGET_PATTERN, description="Name of a role's process, or valkey.")
     for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
 
 
@@ -139,7 +139,10 @@ class FullDisk(_Fault):
     """A role cannot write files: each attempt is an error."""
 
     kind: Literal["full_disk"] = "full_disk"
-    target: str = Field(pattern=r"^(head|worker|gather|display|publish)(-[a-z0-9-]+)?$")
+    target: str = Field(
+        pattern=r"^(head|worker|gather|display|publish)(-[a-z0-9-]+)?$",
+        description="Name of a role's process, such as `worker-0`.",
+    )
     for_s: float = Field(gt=0, le=MAX_DURATION_S, description="Duration in real time [s].")
 
 
@@ -147,7 +150,7 @@ class ClockSkew(_Fault):
     """The server's clock jumps ahead, which changes leases and timeouts, but not results."""
 
     kind: Literal["clock_skew"] = "clock_skew"
-    by_s: float = Field(gt=0, le=7 * MAX_DURATION_S)
+    by_s: float = Field(gt=0, le=7 * MAX_DURATION_S, description="Size of the jump [s].")
 
 
 class _RawFault(_Fault):
@@ -213,7 +216,7 @@ class Corrupt(_RawFault):
     """A raw's header is damaged, or the file is not FITS."""
 
     kind: Literal["corrupt"] = "corrupt"
-    what: Literal["header", "everything"] = "header"
+    what: Literal["header", "everything"] = Field(default="header", description="The part that is damaged.")
 
 
 class PayloadFault(_RawFault):
@@ -226,7 +229,9 @@ class PayloadFault(_RawFault):
         description="fail: raises an error; die: its process exits; hang: never returns; leak: leaks memory; slow: "
         "takes longer.",
     )
-    pipelines: tuple[str, ...] = Field(default=("quicklook",), min_length=1)
+    pipelines: tuple[str, ...] = Field(
+        default=("quicklook",), min_length=1, description="Pipelines whose jobs are affected."
+    )
     times: int = Field(default=0, ge=0, description="Number of affected attempts of each job; all if 0.")
     for_s: float = Field(default=1.0, gt=0, le=MAX_DURATION_S, description="Additional time of a slow payload [s].")
     leak_mb: int = Field(default=64, gt=0, le=4096, description="Memory that each job leaks [MB].")
@@ -262,7 +267,7 @@ class Await(FrozenModel):
     """An event that is not a fault: the replay pauses until an exposure has reached a state."""
 
     kind: Literal["await"] = "await"
-    exposure: int = Field(gt=0)
+    exposure: int = Field(gt=0, description="Exposure that is waited for.")
     until: Literal["posted", "result", "summary", "complete", "quarantined"] = Field(
         default="summary",
         description="Its first batch is enqueued (posted); it has a result, a summary, or a complete summary; a raw "

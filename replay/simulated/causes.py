@@ -23,14 +23,14 @@ DOME_GRADIENT_PER_DEG = 0.04
 class Tail(FiniteFrozenModel):
     """The mount runs away before the shutter closes, which leaves a sharp core with a trail."""
 
-    length_arcsec: Pair
+    length_arcsec: Pair = Field(description="Length of the trail along x and y [arcsec].")
     fraction: float = Field(gt=0, le=1, description="Fraction of the light in the trail.")
 
 
 class HexapodJump(FiniteFrozenModel):
     """The camera hexapod moves once during the exposure, which leaves a second image of each star."""
 
-    shift_arcsec: Pair
+    shift_arcsec: Pair = Field(description="Offset of the second image along x and y [arcsec].")
     focus_um: float = Field(default=0.0, ge=-500, le=500, description="Defocus of the second image.")
     fraction: float = Field(default=0.5, gt=0, lt=1, description="Fraction of the light in the second image.")
 

@@ -42,45 +42,47 @@ class BiasBlock(FiniteFrozenModel):
     """Bias exposures."""
 
     kind: Literal["bias"]
-    n: int = Field(gt=0)
+    n: int = Field(gt=0, description="Number of exposures.")
 
 
 class DarkBlock(FiniteFrozenModel):
     """Dark exposures."""
 
     kind: Literal["dark"]
-    n: int = Field(gt=0)
-    exposure_time_s: float = Field(gt=0)
+    n: int = Field(gt=0, description="Number of exposures.")
+    exposure_time_s: float = Field(gt=0, description="Exposure time [s].")
 
 
 class FlatBlock(FiniteFrozenModel):
     """Flat exposures of one filter."""
 
     kind: Literal["flat"]
-    n: int = Field(gt=0)
-    physical_filter: str
+    n: int = Field(gt=0, description="Number of exposures.")
+    physical_filter: str = Field(description="Filter, as the camera names it.")
     level_e: float = Field(default=20_000, gt=0, description="Light at the optical axis [electron/px].")
-    exposure_time_s: float = Field(default=5.0, gt=0)
+    exposure_time_s: float = Field(default=5.0, gt=0, description="Exposure time [s].")
 
 
 class ScienceBlock(FiniteFrozenModel):
     """Science exposures of one field and filter."""
 
     kind: Literal["science"]
-    n: int = Field(gt=0)
-    physical_filter: str
-    exposure_time_s: float = Field(default=30.0, gt=0)
-    seeing_arcsec: float = Field(default=0.8, gt=0)
+    n: int = Field(gt=0, description="Number of exposures.")
+    physical_filter: str = Field(description="Filter, as the camera names it.")
+    exposure_time_s: float = Field(default=30.0, gt=0, description="Exposure time [s].")
+    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
     sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
-    transparency: float = Field(default=1.0, gt=0, le=1)
+    transparency: float = Field(
+        default=1.0, gt=0, le=1, description="Fraction of the starlight that passes the clouds."
+    )
     zernikes_um: tuple[float, ...] = Field(
         default=(),
         max_length=3,
         description="Coma x, coma y, astigmatism [um], as the corner wavefront sensors see them.",
     )
-    field: str = "DEEP_F12"
-    ra_deg: float = 60.0
-    dec_deg: float = -30.0
+    field: str = Field(default="DEEP_F12", description="Name of the field.")
+    ra_deg: float = Field(default=60.0, description="Right ascension of the field [deg].")
+    dec_deg: float = Field(default=-30.0, description="Declination of the field [deg].")
     target: TargetKind | None = Field(
         default=None, description="An extended target at the centre, among bright stars; not under an ordinary sky."
     )
@@ -96,21 +98,21 @@ class SweepBlock(FiniteFrozenModel):
 
     kind: Literal["focus_sweep"]
     positions_mm: tuple[float, ...] = Field(min_length=3, description="Focus positions, absolute [mm].")
-    physical_filter: str
-    exposure_time_s: float = Field(default=15.0, gt=0)
-    seeing_arcsec: float = Field(default=0.8, gt=0)
-    sky_e_s: float = Field(default=30.0, ge=0)
+    physical_filter: str = Field(description="Filter, as the camera names it.")
+    exposure_time_s: float = Field(default=15.0, gt=0, description="Exposure time [s].")
+    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
+    sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
 
 
 class DonutBlock(FiniteFrozenModel):
     """An intra- and an extra-focal image."""
 
     kind: Literal["donut_pair"]
-    defocus_mm: float = Field(default=1.5, gt=0)
-    physical_filter: str
-    exposure_time_s: float = Field(default=15.0, gt=0)
-    seeing_arcsec: float = Field(default=0.8, gt=0)
-    sky_e_s: float = Field(default=30.0, ge=0)
+    defocus_mm: float = Field(default=1.5, gt=0, description="Defocus on either side [mm].")
+    physical_filter: str = Field(description="Filter, as the camera names it.")
+    exposure_time_s: float = Field(default=15.0, gt=0, description="Exposure time [s].")
+    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
+    sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
     zernikes_um: tuple[float, ...] = Field(
         default=(0.1, -0.05, 0.15), max_length=3, description="Coma x, coma y, astigmatism [um]."
     )
@@ -177,16 +179,16 @@ PACKAGED_PLANS = Path(__file__).parents[1] / "nights"
 class NightPlan(FiniteFrozenModel):
     """The plan of a simulated night."""
 
-    camera: str
-    day_obs: DayNumber = Field(ge=19900101, le=99991231)
-    seed: int = Field(default=1, ge=0, le=MAX_SEED)
-    controller: str = Field(default="O", pattern=r"^[A-Z]$")
-    cadence_s: float = Field(default=34.0, gt=0)
+    camera: str = Field(description="Name of the camera, or its file, which may lie beside the plan.")
+    day_obs: DayNumber = Field(ge=19900101, le=99991231, description="Observing day, as YYYYMMDD.")
+    seed: int = Field(default=1, ge=0, le=MAX_SEED, description="Seed of the random numbers.")
+    controller: str = Field(default="O", pattern=r"^[A-Z]$", description="Letter of the controller in file names.")
+    cadence_s: float = Field(default=34.0, gt=0, description="Minimum time between the starts of exposures [s].")
     detectors: tuple[int | str, ...] = Field(
         default=(), description="Detectors read out; all science detectors if empty."
     )
-    stars_per_detector: int = Field(default=400, ge=0)
-    best_focus_mm: float = 0.03
+    stars_per_detector: int = Field(default=400, ge=0, description="Number of stars on each detector.")
+    best_focus_mm: float = Field(default=0.03, description="Position of best focus at the start [mm].")
     focus_drift_um: float = Field(default=0.0, description="Drift of best focus over the night [um].")
     seeing_history_arcsec: tuple[PositiveFloat, ...] = Field(
         default=(), description="Seeing over the sky exposures of the night, evenly spaced; the blocks' own if empty."
@@ -209,7 +211,7 @@ class NightPlan(FiniteFrozenModel):
     )
     with_catalogue: bool = Field(default=False, description="Write the stars as a reference catalogue.")
     with_telemetry: bool = Field(default=False, description="Write the telemetry of the Simonyi Survey Telescope.")
-    first_seq_num: int = Field(default=1, ge=1, le=MAX_SEQ_NUM)
+    first_seq_num: int = Field(default=1, ge=1, le=MAX_SEQ_NUM, description="Sequence number of the first exposure.")
     header_cards: dict[HeaderKey, HeaderValue] = Field(
         default_factory=dict, description="FITS cards that are added to every raw, or that replace the simulated ones."
     )

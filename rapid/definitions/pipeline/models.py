@@ -41,16 +41,18 @@ class Step(FrozenModel):
     """One payload and its configuration."""
 
     payload: str = Field(pattern=NAME, description="Name in the entry-point group rapid.payloads.")
-    config: dict[str, Any] = Field(default_factory=dict)
+    config: dict[str, Any] = Field(
+        default_factory=dict, description="Settings of the payload, which `rapid pipeline NAME` lists."
+    )
 
 
 class Pipeline(FrozenModel):
     """A named list of payloads."""
 
-    name: str = Field(pattern=NAME)
-    version: str
-    description: str
-    steps: tuple[Step, ...] = Field(min_length=1)
+    name: str = Field(pattern=NAME, description="Name by which rules and requests choose it.")
+    version: str = Field(description="Version that is stored with its results.")
+    description: str = Field(description="What it does, in one sentence.")
+    steps: tuple[Step, ...] = Field(min_length=1, description="Payloads in the order in which they run.")
     pool: str = Field(default="science", pattern=NAME, description="Worker group that may take its jobs.")
     time_limit_s: float = Field(default=120.0, gt=0, description="Timeout for one detector [s].")
     builds: str | None = Field(default=None, description="Kind of calib this pipeline builds from several exposures.")
@@ -213,10 +215,10 @@ class Rule(FrozenModel):
     addition to the main one, as separate jobs.
     """
 
-    pipeline: str = Field(pattern=NAME)
+    pipeline: str = Field(pattern=NAME, description="Name of the pipeline that runs.")
     beside: bool = Field(default=False, description="Run in addition to the pipeline that the other rules choose.")
-    image_types: frozenset[ImageType] = Field(default=frozenset())
-    cameras: frozenset[CameraName] = Field(default=frozenset())
+    image_types: frozenset[ImageType] = Field(default=frozenset(), description="Types of the image.")
+    cameras: frozenset[CameraName] = Field(default=frozenset(), description="Names of cameras.")
     header: dict[str, Condition] = Field(
         default_factory=dict,
         description="Header keys and the value, the list of values, or the condition (like, min, max, present) they meet.",

@@ -22,7 +22,7 @@ class TimeScale(StrEnum):
 class AxisSeries(FrozenModel):
     """The time series of one mount axis. If the database lacks a time stamp field, the time of the row is used."""
 
-    measurement: str = Field(min_length=1, max_length=200)
+    measurement: str = Field(min_length=1, max_length=200, description="InfluxDB measurement that has the series.")
     actual: str = Field(
         default="actualPosition", min_length=1, max_length=200, description="Field with the position [deg]."
     )
@@ -44,7 +44,12 @@ class AxisSeries(FrozenModel):
 class HexapodSeries(FrozenModel):
     """The positions and position errors of a hexapod, and their effect on the image."""
 
-    measurement: str = Field(default="lsst.sal.MTHexapod.application", min_length=1, max_length=200)
+    measurement: str = Field(
+        default="lsst.sal.MTHexapod.application",
+        min_length=1,
+        max_length=200,
+        description="InfluxDB measurement that has the series.",
+    )
     where: SampleFilter = Field(default_factory=dict, description="Tags or fields that select this hexapod.")
     errors: tuple[str, str, str, str] = Field(
         default=("error0", "error1", "error3", "error4"), description="Fields with the errors in x, y [um], u, v [deg]."
@@ -65,8 +70,13 @@ class HexapodSeries(FrozenModel):
 class LoopSeries(FrozenModel):
     """The events that give the state of the active optics. The defaults are those of ``ClosedLoopState`` in ts_xml."""
 
-    measurement: str = Field(default="lsst.sal.MTAOS.logevent_closedLoopState", min_length=1, max_length=200)
-    field: str = Field(default="state", min_length=1, max_length=200)
+    measurement: str = Field(
+        default="lsst.sal.MTAOS.logevent_closedLoopState",
+        min_length=1,
+        max_length=200,
+        description="InfluxDB measurement that has the series.",
+    )
+    field: str = Field(default="state", min_length=1, max_length=200, description="Field with the state.")
     closed: tuple[int, ...] = Field(default=(2, 3, 4, 5), description="States in which the loop is running.")
     error: tuple[int, ...] = Field(default=(6,), description="States in which it has stopped because of an error.")
 
@@ -114,9 +124,9 @@ class TelemetryConfig(FrozenModel):
     """An InfluxDB with the telemetry of a mount. The defaults describe LSSTCam on the Simonyi Survey Telescope."""
 
     url: str = Field(pattern=r"^https?://", description="http://host:8086")
-    database: str = Field(default="efd", min_length=1)
-    user: str = ""
-    password: SecretStr | None = None
+    database: str = Field(default="efd", min_length=1, description="Name of the database.")
+    user: str = Field(default="", description="User name; no login if empty.")
+    password: SecretStr | None = Field(default=None, description="Password of that user.")
     azimuth: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.azimuth")
     elevation: AxisSeries = AxisSeries(measurement="lsst.sal.MTMount.elevation")
     rotator: AxisSeries | None = AxisSeries(measurement="lsst.sal.MTRotator.rotation")
@@ -129,7 +139,7 @@ class TelemetryConfig(FrozenModel):
     )
     active_optics: LoopSeries | None = LoopSeries()
     time_scale: TimeScale = Field(default=TimeScale.UTC, description="Time scale of the samples.")
-    field_radius_deg: float = Field(default=1.75, gt=0, le=90)
+    field_radius_deg: float = Field(default=1.75, gt=0, le=90, description="Radius of the field [deg].")
     bad_motion_arcsec: float = Field(default=0.10, gt=0, description="RMS image motion that analyses report as bad.")
     min_rate_hz: float = Field(default=2.0, gt=0, description="Minimum number of samples per second.")
     max_gap_s: float = Field(default=2.0, gt=0, description="Maximum gap between samples, also at start and end [s].")

@@ -1,6 +1,6 @@
 r"""Build the object keys of RubinTV's S3 bucket, exactly as its pollers and proxies parse them.
 
-Sources in lsst-ts/rubintv (revision in `docs/howto/publishing.md`): ``models/models.py`` (``Event``, ``NightReportData``),
+Sources in lsst-ts/rubintv: ``models/models.py`` (``Event``, ``NightReportData``),
 ``handlers/proxies.py`` (builds a key from a file's name), ``background/currentpoller.py`` (recognises metadata and
 night reports). Keys that these would misread are refused here before an upload:
 

@@ -14,11 +14,12 @@ from rapid.system.cluster.monitoring import ALERTS, PANELS, alert_rules, dashboa
 from rapid.system.elastic import default_policies
 from rapid.system.settings import RoleSettings
 from replay.simulated.cluster_plan import ROLES
-from tests.cluster.manifests import K8S, MANUAL, OVERLAYS, list_pods, needs_kubectl, render
+from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
 from tests.cluster.site import CAMERA, FILES, write_overlay
 
 pytestmark = needs_kubectl
 
+REFERENCE = K8S.parent / "docs/reference/deployment.md"
 VERSIONS = ("1.29", "1.33", "1.37")
 CUSTOM_KINDS = {"ScaledObject", "PodMonitor", "ServiceMonitor", "PrometheusRule"}
 """Kinds of KEDA and the Prometheus operator, for which we have no schema."""
@@ -233,7 +234,7 @@ def test_ingest_comes_only_with_its_component_and_reads_the_raws_of_the_heads():
 
 def read_table(first_cells: str) -> list[list[str]]:
     """Return the rows of a table of the manual, by the start of its header."""
-    lines = MANUAL.read_text().partition(f"\n{first_cells}")[2].partition("\n\n")[0].splitlines()[2:]
+    lines = REFERENCE.read_text().partition(f"\n{first_cells}")[2].partition("\n\n")[0].splitlines()[2:]
     assert lines, first_cells
     return [[cell.strip(" `") for cell in line.split("|")[1:-1]] for line in lines]
 

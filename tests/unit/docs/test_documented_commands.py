@@ -57,7 +57,7 @@ def find_unknown_names(line: str, root: Any) -> Iterator[str]:
             if name not in takes_value:
                 yield f"no option {name}"
             is_value = "=" not in word and takes_value.get(name, False)
-        elif hasattr(command, "commands"):
+        elif hasattr(command, "commands") and word != "COMMAND":
             if word not in command.commands:
                 yield f"no command {word}"
                 return

@@ -1,12 +1,12 @@
-"""The generated reference covers the code, and all files agree on the version."""
+"""The generated reference is current, and all files agree on the version."""
 
+import difflib
 import re
 import tomllib
-from importlib import import_module
 
 import pytest
 import yaml
-from docs.generate import SECTIONS
+from docs.generate import COMMAND, REFERENCE, SECTIONS, render_page
 from docs.generate.markdown import format_table, format_text
 
 import rapid
@@ -19,9 +19,10 @@ EXPECTED_TEXT_BY_SECTION = {
     "alert_rules": "## `full_disk`",
     "causes": "## `clouds`",
     "commands": "### rapid calib build",
+    "files": "| `time_limit_s` | `120.0` |",
     "metrics": "| `psf_fwhm_arcsec` |",
     "monitoring": "| `rapid_queue_jobs` | gauge |",
-    "python_api": "{py:function} load_camera(",
+    "python_api": "### `load_camera`",
     "redis_keys": "`gathers` (zset)",
     "routes": "### `POST /api/requests`",
     "settings": "| `RAPID_REDIS_URL` |",
@@ -29,16 +30,25 @@ EXPECTED_TEXT_BY_SECTION = {
 
 
 @pytest.mark.parametrize("name", SECTIONS)
-def test_a_list_is_generated_and_one_page_shows_it(name):
-    assert EXPECTED_TEXT_BY_SECTION[name] in import_module(f"docs.generate.{name}").render()
-    pages = [page for page in (ROOT / "docs").rglob("*.md") if f"<!-- generated: {name} -->" in page.read_text()]
-    assert len(pages) == 1
+def test_a_generated_page_is_current(name):
+    current, stored = render_page(name), (REFERENCE / SECTIONS[name]).read_text(encoding="utf-8")
+    assert EXPECTED_TEXT_BY_SECTION[name] in current
+    assert not re.search(rf"{re.escape(str(ROOT))}/| at 0x", current), "A default depends on the machine."
+    if current != stored:
+        changes = list(difflib.unified_diff(stored.splitlines(), current.splitlines(), lineterm="", n=0))[2:20]
+        pytest.fail(
+            "\n".join([f"docs/reference/{SECTIONS[name]} is out of date. Run `{COMMAND}`.", *changes]), pytrace=False
+        )
 
 
 def test_a_help_text_is_not_read_as_markup():
-    text = format_text("Use ``a|b`` or *.fits,\n    not <file> [s].")
-    assert text == r"Use `a|b` or \*.fits, not \<file\> \[s\]."
-    assert format_table(["Text"], [[text]]).splitlines()[-1] == r"| Use `a\|b` or \*.fits, not \<file\> \[s\]. |"
+    text = format_text("Use ``a|b`` or *.fits,\n    not <file> [s], _a_b_ or [c](d).")
+    assert text == r"Use `a|b` or \*.fits, not \<file> [s], \_a_b\_ or [c\](d)."
+    assert format_table(["Text"], [[text]]).splitlines()[-1].startswith(r"| Use `a\|b` or \*.fits")
+
+
+def test_every_key_of_a_file_is_described():
+    assert re.findall(r"^\| (`\w+`) \|.*\|  \|$", (REFERENCE / "files.md").read_text(), re.MULTILINE) == []
 
 
 def test_every_packaged_alert_rule_says_when_it_fires():

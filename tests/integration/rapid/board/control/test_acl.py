@@ -312,7 +312,7 @@ PERMISSIONS = {
 
 @pytest.mark.parametrize("role", ROLES)
 def test_a_user_has_the_permissions_in_the_manual_and_no_others(make_role_board, client, role):
-    manual = (ROOT / "docs/howto/access.md").read_text()
+    manual = (ROOT / "docs/reference/redis.md").read_text()
     (row,) = [line for line in manual.splitlines() if line.startswith("| `") and f"`{user_name(role)}`" in line]
     named = set(row.split("|")[2].strip().split(", "))
     assert named <= {*PERMISSIONS, "everything"}
