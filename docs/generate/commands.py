@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, get_args
 
 import typer
+from typer.models import ParameterInfo
 
 from docs.generate.annotations import list_choices, list_types
 from docs.generate.markdown import format_block, format_code, format_paragraphs, format_table, format_text, join_blocks
@@ -18,6 +19,9 @@ from rapid.cli.placeholders import WORD_BY_PARAMETER
 
 WORD_BY_TYPE: dict[type, str] = {int: "N", float: "NUMBER", Path: "PATH", datetime: "TIME"}
 """The placeholder of an option's value."""
+
+LARGEST_SHOWN_BOUND = 1e9
+"""Larger ones only keep a number within what can be stored."""
 
 
 def render() -> str:
@@ -63,9 +67,10 @@ def _name_option(option: Any, declaration: inspect.Parameter) -> str:
 
 
 def _explain(parameter: Any, declaration: inspect.Parameter) -> str:
-    sentences = [format_text(parameter.help)]
     candidates = (*get_args(declaration.annotation), declaration.default)
-    low, high = next(((one.min, one.max) for one in candidates if hasattr(one, "min")), (None, None))
+    info = next((one for one in candidates if isinstance(one, ParameterInfo)), typer.Option())
+    sentences = [format_text(info.help)]
+    low, high = info.min, None if (info.max or 0) > LARGEST_SHOWN_BOUND else info.max
     if low is not None and high is not None:
         sentences.append(f"From {low:.10g} to {high:.10g}.")
     elif low is not None or high is not None:
