@@ -61,7 +61,7 @@ def documented_names() -> set[str]:
         *(external_interfaces.ROOT / "docs").rglob("*.md"),
         *(external_interfaces.ROOT / "docs").rglob("*.py"),
     ]:
-        text = page.read_text().partition("<!-- The rest of this page is generated")[0]
+        text = page.read_text().partition("<!-- The rest of this page is generated")[0]  # docstrings promise nothing
         found |= set(re.findall(rf"\b(?:{'|'.join(python_names.PACKAGES)})(?:\.\w+)+", text))
         for module, names in re.findall(r"^\s*from ([\w.]+) import ([\w, ]+)", text, re.MULTILINE):
             if module.split(".")[0] in python_names.PACKAGES:

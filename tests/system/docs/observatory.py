@@ -12,6 +12,7 @@ from pathlib import Path
 
 import numpy as np
 from astropy.table import Table
+from docs.generate import MARKER
 
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.calibs.store import CalibStore
@@ -118,7 +119,7 @@ class Observatory(Installation):
             plan = self.folder / f"plan{first}.yaml"
             plan.write_text(PLAN.format(first=first, block=block))
             self.rapid("replay", "simulate", plan, "--out", self.folder)
-        text = "\n".join(page.read_text(encoding="utf-8") for page in PAGES)
+        text = "\n".join(page.read_text(encoding="utf-8").partition(MARKER)[0] for page in PAGES)
         self._certify(text)
         self._copy_raws(text)
         self.wait_for_night(280.0)
