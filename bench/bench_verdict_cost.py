@@ -11,6 +11,7 @@ import argparse
 import cProfile
 import json
 import os
+import random
 import re
 import statistics
 import subprocess
@@ -75,7 +76,7 @@ def make_exposure(seq_num: int, *, has_catalogue: bool) -> tuple:
 
 def copy_features(results, days_back: int, seq_nums: range) -> None:
     """Store copies of the first exposures' features under other ids, and of their baselines for an earlier night."""
-    start = FIRST_BEGIN - timedelta(days=days_back)
+    start, rng = FIRST_BEGIN - timedelta(days=days_back), random.Random(days_back)
     day_obs = int(f"{start - timedelta(hours=12):%Y%m%d}")
     with results.engine.begin() as connection:
         for table, condition in (("exposure_features", "exposure % 100000 BETWEEN 2 AND 21"), ("night_baselines", "1")):
@@ -90,6 +91,7 @@ def copy_features(results, days_back: int, seq_nums: range) -> None:
                     # A copy has no results, so it must not be chosen as the reference.
                     text = re.sub(r'"n_star_like": ?\d+', '"n_star_like":250', text)
                     row |= {"exposure": day_obs * 100_000 + seq_num, "n_stars": 250}
+                    row["dimming_mag"] += round(rng.gauss(0, 0.01), 3)  # Real exposures are not all equally clear.
                 rows.append(tuple((row | {"document": text}).values()))
             if rows:
                 connection.exec_driver_sql(f"INSERT INTO {table} VALUES ({', '.join('?' * len(rows[0]))})", rows)  # noqa: S608 - as above

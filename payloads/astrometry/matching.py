@@ -7,10 +7,11 @@ offset between them. Starting from the offset with the most votes, a shift, rota
 pairs. An accuracy of half a pixel is enough to identify the stars and to measure the pointing error.
 """
 
+import cmath
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -44,6 +45,8 @@ MIN_MATCHES = 5
 N_VOTING_STARS = 200
 N_VOTING_CATALOGUE_STARS = 500
 """Number of brightest stars that vote, from the CCD and from the catalogue."""
+N_FIRST_VOTERS, N_FIRST_CANDIDATES = 24, 48
+"""The same numbers for a first, quick vote. It decides if half of these stars agree."""
 
 
 @dataclass(frozen=True)
@@ -184,42 +187,55 @@ class PointMatch:
 
     def apply(self, points: CoordinateArray) -> CoordinateArray:
         """Return the transformed points."""
-        cos = self.scale * math.cos(math.radians(self.rotation_deg))
-        sin = self.scale * math.sin(math.radians(self.rotation_deg))
-        x, y = (points - self.origin).T
-        rotated = np.column_stack((cos * x - sin * y, sin * x + cos * y))
-        return np.asarray(self.origin + self.shift_arcsec + rotated)
+        origin, shift = complex(*self.origin), complex(*self.shift_arcsec)
+        factor = cmath.rect(self.scale, math.radians(self.rotation_deg))
+        return _from_complex(origin + shift + factor * (_to_complex(points) - origin))
+
+
+def _to_complex(points: CoordinateArray) -> NDArray[np.complex128]:
+    """Return points as x + 1j * y, so that a similarity is one multiplication and one addition."""
+    return np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0]
+
+
+def _from_complex(points: NDArray[np.complex128]) -> CoordinateArray:
+    return points.view(np.float64).reshape(-1, 2)
+
+
+class _Vote(NamedTuple):
+    """The offset with the most pairs, their number, and its probability by chance."""
+
+    offset: NDArray[np.float64]
+    n_votes: int
+    false_match_probability: float
 
 
 def _find_most_voted_offset(
     points: CoordinateArray, references: CoordinateArray, radius_arcsec: float, vote_radius_arcsec: float
-) -> tuple[NDArray[np.float64], float] | None:
-    """Return the offset with the most pairs, and its probability by chance; None without pairs."""
-    neighbour_lists = np.asarray(spatial.cKDTree(references).query_ball_point(points, radius_arcsec))
-    reference_indices = [index for neighbours in neighbour_lists for index in neighbours]
-    if not reference_indices:
+) -> _Vote | None:
+    """Return the offset on which the most pairs agree; None if so many could agree by chance."""
+    all_offsets = (_to_complex(references) - _to_complex(points)[:, None]).ravel()
+    offsets = all_offsets[all_offsets.real**2 + all_offsets.imag**2 <= radius_arcsec**2]
+    if not len(offsets):
         return None
-    offsets = references[reference_indices] - np.repeat(points, list(map(len, neighbour_lists)), axis=0)
-    tree = spatial.cKDTree(offsets)
-    votes = np.asarray(tree.query_ball_point(offsets, vote_radius_arcsec, return_length=True))
-    best = int(np.argmax(votes))
+    agreeing = spatial.cKDTree(_from_complex(offsets)).query_pairs(vote_radius_arcsec, output_type="ndarray")
+    n_others = np.bincount(agreeing.ravel(), minlength=len(offsets))
+    best = int(n_others.argmax())
     expected_votes = len(offsets) * min(1.0, (vote_radius_arcsec / radius_arcsec) ** 2)
-    false_match_probability = float(min(1.0, special.pdtrc(max(votes[best] - 1, 0), expected_votes) * len(offsets)))
-    centre = quantiles.medians(offsets[tree.query_ball_point(offsets[best], vote_radius_arcsec)].T)
-    return np.asarray(centre), false_match_probability
+    false_match_probability = float(special.pdtrc(n_others[best], expected_votes)) * len(offsets)
+    if false_match_probability > MAX_FALSE_MATCH_PROBABILITY:
+        return None
+    voters = _from_complex(offsets[np.abs(offsets - offsets[best]) <= vote_radius_arcsec])
+    return _Vote(quantiles.medians(voters.T), len(voters), false_match_probability)
 
 
 def _pair_nearest_neighbours(
-    transformed: CoordinateArray, references: CoordinateArray, radius_arcsec: float
+    points: CoordinateArray, references: "spatial.cKDTree", radius_arcsec: float
 ) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-    """Return the pairs of mutual nearest neighbours within a radius."""
-    distance, nearest = (
-        np.asarray(v) for v in spatial.cKDTree(references).query(transformed, distance_upper_bound=radius_arcsec)
-    )
-    reverse_nearest = np.asarray(spatial.cKDTree(transformed).query(references)[1])
-    point_indices = np.flatnonzero(np.isfinite(distance))
-    point_indices = point_indices[reverse_nearest[nearest[point_indices]] == point_indices]
-    return point_indices, np.asarray(nearest[point_indices], dtype=np.intp)
+    """Pair points with their nearest references within a radius. Of several points at one reference, the nearest counts."""
+    distance, nearest = map(np.asarray, references.query(points, distance_upper_bound=radius_arcsec))
+    nearest_first = np.argsort(distance, kind="stable")[: np.count_nonzero(np.isfinite(distance))]
+    point_indices = np.sort(nearest_first[np.unique(nearest[nearest_first], return_index=True)[1]])
+    return point_indices, nearest[point_indices]
 
 
 def match_points(
@@ -247,60 +263,50 @@ def match_points(
     """
     if len(points) < MIN_MATCHES or len(references) < MIN_MATCHES:
         return None
-    vote = _find_most_voted_offset(
-        points[:N_VOTING_STARS], references[:N_VOTING_CATALOGUE_STARS], radius_arcsec, vote_radius_arcsec
-    )
-    if vote is None or vote[1] > MAX_FALSE_MATCH_PROBABILITY:
+    radii = radius_arcsec, vote_radius_arcsec
+    vote = _find_most_voted_offset(points[:N_FIRST_VOTERS], references[:N_FIRST_CANDIDATES], *radii)
+    if vote is None or vote.n_votes < N_FIRST_VOTERS / 2:
+        vote = _find_most_voted_offset(points[:N_VOTING_STARS], references[:N_VOTING_CATALOGUE_STARS], *radii)
+    if vote is None:
         return None
-    no_indices = np.zeros(0, dtype=np.intp)
-    match = PointMatch(vote[0], 0.0, 1.0, math.nan, no_indices, no_indices, vote[1], points.mean(axis=0))
+    pairs, tree = (np.zeros(0, np.intp), np.zeros(0, np.intp)), spatial.cKDTree(references)
+    match = PointMatch(vote.offset, 0.0, 1.0, math.nan, *pairs, vote.false_match_probability, points.mean(axis=0))
     for radius in MATCH_RADIUS_ARCSEC:
-        point_indices, reference_indices = _pair_nearest_neighbours(match.apply(points), references, radius)
-        if len(point_indices) < MIN_MATCHES:
+        earlier_pairs, pairs = pairs, _pair_nearest_neighbours(match.apply(points), tree, radius)
+        if len(pairs[0]) < MIN_MATCHES:
             return None
-        match = _fit_similarity(
-            points, references, replace(match, point_indices=point_indices, reference_indices=reference_indices)
-        )
+        if not all(map(np.array_equal, pairs, earlier_pairs)):  # The same pairs would give the same fit.
+            match = _fit_similarity(points, references, pairs, match)
     return match
 
 
-def _fit_similarity(points: CoordinateArray, references: CoordinateArray, match: PointMatch) -> PointMatch:
-    """Fit the similarity to the pairs, outliers clipped once at three times their median distance."""
-    point_indices, reference_indices = match.point_indices, match.reference_indices
+def _fit_similarity(
+    points: CoordinateArray,
+    references: CoordinateArray,
+    pairs: tuple[NDArray[np.intp], NDArray[np.intp]],
+    match: PointMatch,
+) -> PointMatch:
+    """Return a match with the similarity that fits some pairs. Outliers beyond three median distances are clipped."""
+    (point_indices, reference_indices), origin = pairs, complex(*match.origin)
     for _ in range(2):
-        matched_points, reference = points[point_indices] - match.origin, references[reference_indices] - match.origin
-        points_centre, references_centre = matched_points.mean(axis=0), reference.mean(axis=0)
-        u, v = (matched_points - points_centre).T, (reference - references_centre).T
-        norm = float(np.sum(u[0] ** 2 + u[1] ** 2))
-        scaled_cos = float(np.sum(u[0] * v[0] + u[1] * v[1])) / norm if norm > 0 else 1.0
-        scaled_sin = float(np.sum(u[0] * v[1] - u[1] * v[0])) / norm if norm > 0 else 0.0
-        shift = references_centre - np.array(
-            [
-                scaled_cos * points_centre[0] - scaled_sin * points_centre[1],
-                scaled_sin * points_centre[0] + scaled_cos * points_centre[1],
-            ]
-        )
-        match = replace(
-            match,
-            shift_arcsec=shift,
-            rotation_deg=math.degrees(math.atan2(scaled_sin, scaled_cos)),
-            scale=math.hypot(scaled_cos, scaled_sin),
-        )
-        residuals = match.apply(points[point_indices]) - references[reference_indices]
-        distance = np.hypot(*residuals.T)
+        matched, target = _to_complex(points)[point_indices], _to_complex(references)[reference_indices]
+        centre, target_centre = matched.sum() / len(matched), target.sum() / len(target)
+        u, v = matched - centre, target - target_centre
+        factor = complex(np.vdot(u, v) / norm) if (norm := np.vdot(u, u).real) > 0 else 1.0 + 0.0j
+        shift, distance = target_centre - origin - factor * (centre - origin), np.abs(factor * u - v)
         is_inlier = distance <= max(3.0 * quantiles.median(distance), 1e-6)
-        if is_inlier.all() or np.count_nonzero(is_inlier) < MIN_MATCHES:
+        if not MIN_MATCHES <= np.count_nonzero(is_inlier) < len(distance):
             break
-        point_indices, reference_indices, residuals = (
-            point_indices[is_inlier],
-            reference_indices[is_inlier],
-            residuals[is_inlier],
-        )
+        point_indices, reference_indices = point_indices[is_inlier], reference_indices[is_inlier]
+        distance = distance[is_inlier]
     return replace(
         match,
+        shift_arcsec=np.array([shift.real, shift.imag]),
+        rotation_deg=math.degrees(cmath.phase(factor)),
+        scale=abs(factor),
         point_indices=point_indices,
         reference_indices=reference_indices,
-        rms_arcsec=float(np.sqrt(np.mean(residuals**2))),
+        rms_arcsec=math.sqrt(distance @ distance / (2 * len(distance))),
     )
 
 
@@ -483,7 +489,9 @@ def solve_from_pairs(
     )
     residuals = scale * pointing.to_plane(*paired_angles_deg.T) - references[paired_indices]
     rms_arcsec = float(np.sqrt(np.mean(residuals**2)))
-    pairs = _pair_nearest_neighbours(points, references, max(3.0 * rms_arcsec, MATCH_RADIUS_ARCSEC[-1]))
+    pairs = _pair_nearest_neighbours(
+        points, spatial.cKDTree(references), max(3.0 * rms_arcsec, MATCH_RADIUS_ARCSEC[-1])
+    )
     match = PointMatch(np.zeros(2), 0.0, scale, rms_arcsec, *pairs, MAX_FALSE_MATCH_PROBABILITY, np.zeros(2))
     n_unmeasured_stars = len(np.setdiff1d(paired_indices, pairs[1]))
     return AstrometricSolution(*unproject(points, **centre), catalogue, match, pointing, "", n_unmeasured_stars)

@@ -436,11 +436,15 @@ def _combine_nights(
     earlier = (night.quantities.get(name) for night in reversed(history.nights) if night.configuration in selected)
     newest_first = filter(None, chain([history.summarise_tonight(name, selected)], earlier))
     nights = list(islice(newest_first, N_RECENT_NIGHTS + 1))[::-1]
-    samples = [night for night in nights for _ in range(min(night.n, MAX_NIGHT_WEIGHT))]
-    if not samples:
+    values: list[float] = []
+    total_variance = 0.0
+    for night in nights:
+        weight = min(night.n, MAX_NIGHT_WEIGHT)
+        values += [night.value] * weight
+        total_variance += night.scatter**2 * weight
+    if not values:
         return None
-    values = [sample.value for sample in samples]
-    scatter = math.hypot(_measure_scatter(values), math.sqrt(statistics.fmean(item.scatter**2 for item in samples)))
+    scatter = math.hypot(_measure_scatter(values), math.sqrt(total_variance / len(values)))
     return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
 
 

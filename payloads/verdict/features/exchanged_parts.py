@@ -2,12 +2,19 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import islice
+from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure
+from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Camera
+
+if TYPE_CHECKING:
+    from scipy import spatial
+else:  # The first exposure of a field needs none.
+    spatial = lazy_module("scipy.spatial")
 
 N_STARS, MIN_STARS_PER_PART, TOLERANCE_PX = 24, 3, 2.5
 """Number of brightest stars that give the main shift, how many stars each part must have, and their position error."""
@@ -22,21 +29,19 @@ def has_exchanged_parts(rows: Sequence[DetectorLike], references: Iterable[Refer
         return False
     detector, n_agreeing = camera.by_id[rows[0].detector], 0
     for reference in islice(references, 2):
-        earlier = [row for row in reference.rows if row.detector == detector.id]
-        if not _have_parts_changed_places(
-            _read_stars(rows), _read_stars(earlier), width=detector.width, height=detector.height
+        earlier = next((row for row in reference.rows if row.detector == detector.id), None)
+        if earlier is None or not _have_parts_changed_places(
+            _read_stars(rows[0]), _read_stars(earlier), width=detector.width, height=detector.height
         ):
             break
         n_agreeing += 1
     return n_agreeing == 2
 
 
-def _read_stars(rows: Sequence[DetectorLike]) -> NDArray[np.complex128]:
-    x, y, mag = (
-        np.array([value for row in rows for value in row.areas.get(name, ())], dtype=np.float64)
-        for name in ("star_x", "star_y", "star_core_mag")
-    )
-    return np.asarray((x + 1j * y)[np.argsort(mag)])
+def _read_stars(row: DetectorLike) -> NDArray[np.complex128]:
+    x, y, mag = (np.array(row.areas.get(name, ()), dtype=np.float64) for name in ("star_x", "star_y", "star_core_mag"))
+    stars = (x + 1j * y)[np.argsort(mag)]
+    return np.asarray(stars[np.isfinite(stars)])
 
 
 def _have_parts_changed_places(
@@ -49,22 +54,21 @@ def _have_parts_changed_places(
     shifts = (stars[:N_STARS, None] - reference[:N_STARS]).ravel()
     if len(shifts) < (2 * MIN_STARS_PER_PART) ** 2:
         return False
-    # Only neighbours in a list that is sorted by x can agree, which saves comparing all pairs.
-    order = np.argsort(shifts.real)
-    ordered, votes = shifts[order], np.zeros(len(shifts), dtype=np.intp)
-    for gap in range(1, len(shifts)):
-        differences = ordered[gap:] - ordered[:-gap]
-        if not (differences.real < TOLERANCE_PX).any():
-            break
-        agrees = np.abs(differences) < TOLERANCE_PX
-        votes[gap:] += agrees
-        votes[:-gap] += agrees
-    most_voted = shifts[order[votes == votes.max()].min()]
+    pairs = spatial.cKDTree(np.column_stack((shifts.real, shifts.imag))).query_pairs(
+        TOLERANCE_PX, output_type="ndarray"
+    )
+    votes = np.bincount(pairs.ravel(), minlength=len(shifts))
+    most_voted = shifts[votes.argmax()]
     main_shift = shifts[np.abs(shifts - most_voted) < TOLERANCE_PX].mean()
-    other_shifts = main_shift + np.array([width, -width, 1j * height, -1j * height])
-    # The smaller part may have only faint stars.
-    all_shifts = (stars[:, None] - reference).ravel()
-    n_pairs = (np.abs(all_shifts - other_shifts[:, None]) < TOLERANCE_PX).sum(axis=1).max()
-    chance = len(all_shifts) * np.pi * TOLERANCE_PX**2 / (2 * width * height)
+    # The smaller part may have only faint stars, so all are moved back. Few of them land on the detector.
+    moved = stars - (main_shift + np.array([[width], [-width], [1j * height], [-1j * height]]))
+    is_inside = (np.abs(moved.real - width / 2) < width / 2 + TOLERANCE_PX) & (
+        np.abs(moved.imag - height / 2) < height / 2 + TOLERANCE_PX
+    )
+    n_pairs = max(
+        np.count_nonzero(np.abs(positions[inside, None] - reference) < TOLERANCE_PX)
+        for positions, inside in zip(moved, is_inside, strict=True)
+    )
+    chance = len(stars) * len(reference) * np.pi * TOLERANCE_PX**2 / (2 * width * height)
     n_agreeing = votes.max() + 1  # a shift agrees with itself too
     return bool(n_agreeing >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)

@@ -160,7 +160,7 @@ class FeatureStore(SqlStore):
         row = make_features_row(series, features) | {"exposure": summary.exposure, "day_obs": summary.day_obs}
         position, listing = features.clock_epoch * IDS_PER_EPOCH + summary.exposure, FeatureListing(self.engine)
         nights = self._renewed
-        if listing.read(series, summary.day_obs).is_last(position, row["configuration"]):
+        if self._list_night(summary).is_last(position, row["configuration"]):
             nights.append(self.summarise(summary.camera, summary.day_obs, configuration, [*tonight, features]))
         with self._begin("cannot write exposure_features") as connection:
             upsert(connection, exposure_features, [row], (*SERIES_KEY_COLUMNS, "exposure"))
