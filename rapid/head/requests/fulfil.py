@@ -170,7 +170,7 @@ class ExposureRequestHandler(RequestHandler):
                 # If the camera has not announced which detectors it read out, the prompt batch may wait indefinitely
                 # for raws that do not exist. The request therefore has its own timeout.
                 batch.raws_deadline_ms = now_ms + RAWS_TIMEOUT_MS
-            if batch is None and await self._processor.expects_regular_batch(exposure, pipeline):
+            if batch is None and await self._processor.expects_regular_batch(exposure, pipeline, requested_detectors):
                 return False
             if batch is None:
                 batch = await self._processor.enqueue_dedicated(exposure, pipeline, requested_detectors, now_ms)

@@ -35,6 +35,8 @@ GATHER_TIMEOUT_MS = 60_000
 RAWS_TIMEOUT_MS = 120_000
 """Maximum wait for raws that the camera has announced [ms]. The night's regular batches have the same timeout."""
 
+SKIPPED_STATES = frozenset({DetectorState.SUPERSEDED, DetectorState.EXCLUDED})
+
 
 class ExposureProcessor:
     """Finds and enqueues the batches of one request.
@@ -53,14 +55,34 @@ class ExposureProcessor:
         self._detectors = detectors
         self._context = context
 
-    async def expects_regular_batch(self, exposure: LocatedExposure, pipeline: Pipeline) -> bool:
-        """Return whether the regular batch of an exposure is not in the job queue yet but may appear shortly."""
-        timeout_s = ENQUEUED_BATCH_TIMEOUT_S if exposure.is_enqueued else PENDING_BATCH_TIMEOUT_S
-        is_recent = exposure.is_arriving and self._context.finder.age_s(exposure.exposure_id) < timeout_s
-        if not is_recent or not self.spec.reuse or self._is_custom:
+    async def expects_regular_batch(
+        self, exposure: LocatedExposure, pipeline: Pipeline, requested_detectors: frozenset[int]
+    ) -> bool:
+        """Return whether the regular batch of an exposure may shortly appear in the job queue, or grow to match.
+
+        The batch of the corner sensors grows with each raw. The active optics asks for it during the readout, and a
+        separate batch would then fit every corner a second time.
+        """
+        age_s = self._context.finder.age_s(exposure.exposure_id)
+        if not exposure.is_arriving or age_s >= PENDING_BATCH_TIMEOUT_S or self._is_custom:
             return False
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
-        return await self._context.job_queue.state(key) is None
+        state, corners = await self._context.job_queue.state(key), self._find_due_corners(exposure)
+        if state is None:
+            has_nothing_to_process = requested_detectors <= corners - exposure.raws.keys()
+            return has_nothing_to_process or not exposure.is_enqueued or age_s < ENQUEUED_BATCH_TIMEOUT_S
+        is_whole = all(status.state not in SKIPPED_STATES for status in state.detectors.values())
+        return is_whole and state.detectors.keys() < requested_detectors <= corners
+
+    def _find_due_corners(self, exposure: LocatedExposure) -> frozenset[int]:
+        """Return the halves of corner sensors whose raws have arrived or may still do so."""
+        names = exposure.read_out_names
+        return frozenset(
+            detector.id
+            for detector in self._context.camera.detectors
+            if detector.purpose is DetectorPurpose.WAVEFRONT and detector.id not in exposure.quarantine_reasons
+            if names is None or detector.name in names
+        )
 
     def plan(self, exposure: LocatedExposure) -> list[tuple[Pipeline, frozenset[int]]]:
         """Return the pipelines of an exposure and the detectors of each."""
@@ -127,10 +149,9 @@ class ExposureProcessor:
             finished = frozenset(
                 detector for detector, status in statuses.items() if status.state is DetectorState.FINISHED
             )
-        skipped_states = {DetectorState.SUPERSEDED, DetectorState.EXCLUDED}
         if self._detectors is not None:
             # The summary's metrics are medians over its detectors, so it is reusable only for exactly these detectors.
-            if {detector for detector, status in statuses.items() if status.state not in skipped_states} != set(
+            if {detector for detector, status in statuses.items() if status.state not in SKIPPED_STATES} != set(
                 requested_detectors
             ):
                 return None
