@@ -11,6 +11,12 @@ from typing import Any
 PACKAGES_DATASET_TYPE = "packages"
 """Dataset type in which ``pipetask`` records the software versions of a run."""
 
+ZERNIKES_DATASET_TYPE = "zernikes"
+"""Dataset type of the wavefronts by which the observatory's active optics moves the telescope."""
+
+SET_POINT_DATASET_TYPE = "intrinsicZernikes"
+"""The calibration with the wavefront to which the observatory drives its telescope."""
+
 
 @dataclass(frozen=True)
 class Dataset:
@@ -48,6 +54,19 @@ def serialise_configuration(graph: Any) -> dict[str, tuple[str, str]]:
     return {
         label: (task.task_class_name, task.config.saveToString(skipImports=True)) for label, task in graph.tasks.items()
     }
+
+
+def check_set_point(graph: Any, butler: Any) -> None:
+    """Raise ValueError if a pipeline would write wavefronts without the set point that the Butler's collections have."""
+    is_measured = ZERNIKES_DATASET_TYPE in graph.dataset_types and graph.producer_of(ZERNIKES_DATASET_TYPE) is not None
+    if not is_measured or SET_POINT_DATASET_TYPE in graph.dataset_types:
+        return
+    with contextlib.suppress(_daf_butler().MissingDatasetTypeError):
+        if butler.query_datasets(SET_POINT_DATASET_TYPE, find_first=False, limit=1, explain=False):
+            raise ValueError(
+                f"it does not read {SET_POINT_DATASET_TYPE}, so its {ZERNIKES_DATASET_TYPE} would drive the telescope "
+                "to another set point. Use ts_wep of June 2026 or later, or the packaged pipeline wavefront"
+            )
 
 
 class OutputRun:

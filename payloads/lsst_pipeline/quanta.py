@@ -20,6 +20,7 @@ from typing import Any
 from payloads.lsst_pipeline.output_run import (
     Dataset,
     OutputRun,
+    check_set_point,
     make_run_name,
     serialise_configuration,
     with_stored_inputs,
@@ -180,6 +181,7 @@ class RepositoryPipeline:
             graph.resolve(butler.registry)
             self._tasks = dict(zip(graph.tasks, graph.instantiate_tasks(butler.get), strict=True))
             if self._run:
+                check_set_point(graph, butler)
                 self._run.prepare(graph)
                 if changed := self._run.record_packages():
                     advice = "set output_chain instead of output_run, or name a new run"

@@ -12,18 +12,21 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import structlog
+from astropy.table import QTable
 
 from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointReport
-from payloads.focus.observatory_frame import find_site_detector
+from payloads.focus.observatory_frame import find_site_detector, physical_rotator_deg
 from payloads.focus.pairs import FocusSide
+from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
-from rapid.outside.butler.zernike_tables import SET_POINT_DATASET_TYPE, ZernikeTables, zernike_table
+from rapid.outside.butler.set_point import SetPoint, UnknownSetPointError
+from rapid.outside.butler.zernike_tables import ZernikeTables, zernike_table
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.products.store import ProductsStore
@@ -33,11 +36,6 @@ log = structlog.get_logger()
 
 MAX_WAVEFRONT_AGE = timedelta(hours=1)
 """Maximum age of a wavefront that is sent. Tables of older exposures would hide those that the collection already has."""
-
-SET_POINT_NOTE = (
-    f"The tables are relative to the telescope's design, not to the repository's {SET_POINT_DATASET_TYPE}. "
-    "Use ts_wep to close the loop."
-)
 
 
 def list_corners(camera: Camera) -> dict[int, list[int]]:
@@ -70,22 +68,26 @@ class ActiveOptics(ResultsDestination):
         Root of the observatory's repository.
     chain
         The CHAINED collection that MTAOS has as its ``run_name``.
+    set_point
+        The collection with the set point of our fit; see `rapid.outside.butler.set_point.SetPoint`.
     """
 
     name = "active_optics"
     run = ""  # all runs: MTAOS may request an exposure that the prompt run skipped
 
-    def __init__(self, root: str, chain: str, products: ProductsStore) -> None:
+    def __init__(self, root: str, chain: str, products: ProductsStore, *, set_point: str = "") -> None:
         self.outbox = {"n_parallel": 1, "pause_max_s": 5.0, "max_age_s": MAX_WAVEFRONT_AGE.total_seconds()}
         self._root, self._chain, self._products = root, chain, products
         self._tables: ZernikeTables | None = None
+        self._set_point_collection = set_point
+        self._set_point: SetPoint | None = None
         self._notes: list[str] = []
         # The Butler is not thread-safe, and an outbox uses several threads.
         self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
 
     @property
     def notes(self) -> list[str]:
-        """A warning if our fit would drive the telescope to another set point than the observatory's."""
+        """Why tables of the last fit were withheld, if the observatory's set point was not known."""
         return self._notes
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface
@@ -99,6 +101,8 @@ class ActiveOptics(ResultsDestination):
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
         visit = summary.metrics.get(PARTNER_METRIC, summary.exposure) if is_intra_focal else summary.exposure
         document = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
+        if key:
+            document["rotator_deg"] = physical_rotator_deg(summary.info, load_camera(summary.camera))
         return json.dumps({**document, "report": key and json.loads(self._products.get(key))}).encode()
 
     def calib_payload(self, records: list[CalibRecord]) -> None:
@@ -128,7 +132,7 @@ class ActiveOptics(ResultsDestination):
         """Close the repository."""
         if self._tables is not None:
             self._butler_thread.submit(close_butler, self._tables.butler).result()
-            self._tables = None
+            self._tables = self._set_point = None
         self._butler_thread.shutdown()
 
     def _open(self) -> ZernikeTables:
@@ -139,14 +143,38 @@ class ActiveOptics(ResultsDestination):
     def _put(self, data: bytes) -> None:
         document = json.loads(data)
         camera, visit = load_camera(document["camera"]), document["visit"]
+        awaited = set(document["corners"])
         if document["report"]:
             report = JointReport.model_validate(document["report"])
-            tables = {find_site_detector(camera, site).id: zernike_table(report, site) for site in report.sites}
+            awaited |= {find_site_detector(camera, site).id for site in report.sites}
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)
-                store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)
-                self._notes = [SET_POINT_NOTE] if store.has_set_point() else []
-        self._complete(camera.name, visit, document["corners"])
+                tables = self._make_tables(report, camera, visit, document.get("rotator_deg"))
+                if tables:
+                    store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)
+        self._complete(camera.name, visit, awaited)
+
+    def _make_tables(
+        self, report: JointReport, camera: Camera, visit: int, rotator_deg: float | None
+    ) -> dict[int, QTable]:
+        """Return the tables by detector. A site whose set point is unknown gets none, because it would mislead MTAOS."""
+        self._set_point = self._set_point or SetPoint(self._open().butler, self._set_point_collection)
+        corners, tables, notes = list_corners(camera), {}, []
+        for site in report.sites:
+            detector = find_site_detector(camera, site).id
+            data_ids = [
+                {"instrument": camera.name, "visit": visit, "detector": half}
+                for half in corners.get(detector, [detector])
+            ]
+            try:
+                departure_um = self._set_point.find_departure_um(report, site, data_ids, rotator_deg)
+            except UnknownSetPointError as error:
+                notes.append(f"{site.name} has no values, because its {SET_POINT_DATASET_TYPE} is unusable: {error}.")
+                log.warning("the set point is unknown", exposure_id=visit, site=site.name, reason=str(error))
+            else:
+                tables[detector] = zernike_table(report, site, departure_um)
+        self._notes = notes[:4]
+        return tables
 
     def _complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
         with convert_transient_errors():

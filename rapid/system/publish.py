@@ -164,7 +164,9 @@ def _make_active_optics(settings: RoleSettings, camera: "Camera") -> "ActiveOpti
 
     daf_butler()  # raises `ConfigurationError` if the Butler is not installed
     chain = settings.publish_aos_chain or f"{camera.name}/runs/quickLook"
-    return ActiveOptics(settings.publish_aos, chain, open_products(settings.products))
+    return ActiveOptics(
+        settings.publish_aos, chain, open_products(settings.products), set_point=settings.publish_aos_set_point
+    )
 
 
 def _watch_wavefront_requests(

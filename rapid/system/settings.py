@@ -272,6 +272,11 @@ class RoleSettings(Settings, DisplayOptions):
     publish_aos_chain: str = Field(
         default="", description="Chained collection that MTAOS polls (its `run_name`); CAMERA/runs/quickLook if empty."
     )
+    publish_aos_set_point: str = Field(
+        default="",
+        description="Collection with the calibration `intrinsicZernikes`, which is subtracted from our fit if the "
+        "repository defines it; CAMERA/defaults if empty. With `design`, the telescope's design is the set point.",
+    )
     publish_consdb: str = Field(
         default="", description="URL of ConsDB's REST server, such as http://host/consdb; none if empty."
     )

@@ -18,17 +18,13 @@ from numpy.typing import NDArray
 
 from payloads.focus.joint_documents import NOLL_INDICES, JointReport, SiteWavefront
 from payloads.focus.observatory_frame import intrinsic_zernikes_um
-from payloads.lsst_pipeline.output_run import Dataset, OutputRun, make_run_name
+from payloads.lsst_pipeline.output_run import ZERNIKES_DATASET_TYPE, Dataset, OutputRun, make_run_name
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.storage import FORMATTERS
 
 DIMENSIONS = ("instrument", "visit", "detector")
-ZERNIKES_DATASET_TYPE = "zernikes"
 STAMPS_DATASET_TYPE = "donutStamps"
 """The dataset type of donut cut-outs. MTAOS fails without it, so an empty one is written; MTAOS then skips the radii."""
-
-SET_POINT_DATASET_TYPE = "intrinsicZernikes"
-"""The calibration with the wavefront to which the observatory drives its telescope. Only ``ts_wep`` subtracts it."""
 
 EMPTY_STAMPS_HEADER = {
     "STAMPCLS": "lsst.meas.algorithms.stamps.Stamps",
@@ -47,9 +43,16 @@ STORAGE_CLASSES = {
 """The dataset types that MTAOS asks for, as ``ts_wep`` defines them."""
 
 
-def zernike_table(report: JointReport, site: SiteWavefront) -> QTable:
-    """Return the table of one field position (``site``): the single row ``average``, in nanometres and the camera's axes."""
-    table = _make_table(report.optics, report.noll, np.array(site.zernikes_um), intrinsic_zernikes_um(report, site))
+def zernike_table(report: JointReport, site: SiteWavefront, departure_um: NDArray[np.float64]) -> QTable:
+    """Return the table of one field position (``site``): the single row ``average``, in nanometres and the camera's axes.
+
+    Parameters
+    ----------
+    departure_um
+        The set point minus the telescope's design.
+    """
+    set_point_um = intrinsic_zernikes_um(report, site) + departure_um
+    table = _make_table(report.optics, report.noll, np.array(site.zernikes_um) - departure_um, set_point_um)
     table.meta["estimatorInfo"] = {"fwhm": [site.blur_arcsec], "chi_square": [site.chi2_per_dof]}
     table.meta["n_pairs"] = site.n_pairs
     return table
@@ -104,14 +107,6 @@ class ZernikeTables:
         self._placeholders = OutputRun(self.butler.clone(run=placeholder_run))
         if self.butler.collections.get_info(chain).children[-1] != placeholder_run:
             self.butler.collections.extend_chain(chain, placeholder_run)
-
-    def has_set_point(self) -> bool:
-        """Whether the repository defines the calibration `SET_POINT_DATASET_TYPE`."""
-        try:
-            self.butler.get_dataset_type(SET_POINT_DATASET_TYPE)
-        except daf_butler().MissingDatasetTypeError:
-            return False
-        return True
 
     def has_visit(self, instrument: str, visit: int) -> bool:
         """Whether the observatory's ingest has defined a visit yet."""

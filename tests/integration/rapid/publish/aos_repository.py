@@ -1,12 +1,18 @@
 """A repository as the observatory's ingest leaves it, and our destination for the active optics."""
 
+import tempfile
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lsst.daf.butler import Butler
+from astropy.io import fits
+from astropy.table import Table
+from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, FileDataset, Timespan
 
 from payloads.focus.joint_documents import REPORT_PRODUCT, JointReport
 from rapid.definitions.camera.store import load_camera
+from rapid.outside.butler.repository import day_span
+from rapid.outside.butler.storage import FORMATTERS
 from rapid.publish.active_optics import ActiveOptics
 from rapid.publish.messages import OutboxMessage
 from rapid.stores.products.directory import DirectoryStore
@@ -45,8 +51,28 @@ class AosRepository:
                 "name": str(visit),
                 "day_obs": day_obs,
                 "physical_filter": physical_filter,
+                "timespan": day_span(day_obs),
             }
             butler.registry.insertDimensionData("visit", record)
+
+    def put_set_point(self, tables_by_detector: Mapping[int, list[Table]], *, physical_filter: str = "r_57") -> None:
+        """Certify ``intrinsicZernikes`` in LSSTCam/defaults, in files as ``IsrCalib.writeFits`` of ip_isr writes them."""
+        with Butler.from_config(self.root, run="calib/run") as butler, tempfile.TemporaryDirectory() as folder:
+            data_id = {**INSTRUMENT_DATA_ID, "physical_filter": physical_filter}
+            record = {**INSTRUMENT_DATA_ID, "name": physical_filter, "band": physical_filter[0]}
+            butler.registry.syncDimensionData("physical_filter", record)
+            dimensions = butler.dimensions.conform(["detector", "physical_filter"])
+            kind = DatasetType("intrinsicZernikes", dimensions, "IsrCalib", isCalibration=True)
+            butler.registry.registerDatasetType(kind)
+            butler.collections.register("LSSTCam/defaults", CollectionType.CALIBRATION)
+            files = []
+            for detector, tables in tables_by_detector.items():
+                path = f"{folder}/{detector}.fits"
+                fits.HDUList([fits.PrimaryHDU(), *map(fits.table_to_hdu, tables)]).writeto(path)
+                ref = DatasetRef(kind, butler.registry.expandDataId(data_id, detector=detector), run=butler.run)
+                files.append(FileDataset(path, [ref], formatter=FORMATTERS["RapidImage"]))
+            butler.ingest(*files, transfer="copy")
+            butler.registry.certify("LSSTCam/defaults", [file.refs[0] for file in files], Timespan(None, None))
 
     def summary_with(self, report: JointReport, seq_num: int, **changes) -> ExposureSummary:
         key = f"wavefronts/{seq_num}.json"

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 import pytest
-from lsst.daf.butler import Butler, DatasetType
+from lsst.daf.butler import Butler
 
 from payloads.focus.joint_documents import NOLL_INDICES, PARTNER_METRIC, JointReport, SiteWavefront
 from rapid.outside.butler.zernike_tables import make_placeholder_table
-from rapid.publish.active_optics import SET_POINT_NOTE, find_ended_corners
+from rapid.publish.active_optics import find_ended_corners
 from rapid.publish.delivery import Delivery
 from rapid.publish.messages import DeferredError
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
@@ -137,16 +137,3 @@ def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
         refs = butler.query_datasets("zernikes", CHAIN)
         assert [butler.get(ref).meta["noll_indices"] for ref in refs] == 4 * [terms]
         assert [ref.dataId["detector"] for ref in refs if ref.run == "ts_wep"] == [191]
-
-
-def test_the_status_warns_if_the_observatory_has_another_set_point_than_our_fit(repository):
-    repository.define_visit(VISIT)
-    repository.send(repository.summary_with(make_report(), 7))
-    assert repository.destination.notes == []
-    with Butler.from_config(repository.root, writeable=True) as butler:
-        dimensions = butler.dimensions.conform(["detector", "physical_filter"])
-        butler.registry.registerDatasetType(
-            DatasetType("intrinsicZernikes", dimensions, "IsrCalib", isCalibration=True)
-        )
-    repository.send(repository.summary_with(make_report(), 7))
-    assert repository.destination.notes == [SET_POINT_NOTE]
