@@ -95,6 +95,10 @@ workers:
     resources: {requests: {cpu: "4", memory: 6Gi}, limits: {memory: 8Gi}}
 
 autoscaler: elastic
+scalingPolicies:
+  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 50}
+  # MTAOS cannot wait for pods to start, so each half of a corner sensor keeps its worker during a pause.
+  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 8, max_workers: 32, drain_s: 300}
 
 volumes:
   calibs: {size: 500Gi, accessMode: ReadWriteMany} # Add the storageClass of a shared file system.

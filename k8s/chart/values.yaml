@@ -90,6 +90,9 @@ workers:
 # -- What scales the backlog workers: none, hpa, keda or elastic
 autoscaler: none
 
+# -- The policies of the autoscaler elastic, as for `rapid cluster elastic --policy`. If empty, it has its built-in ones.
+scalingPolicies: []
+
 # -- Claims for storage. Those for raws and products exist only if the settings name /raws and /products.
 volumes:
   calibs: {size: 50Gi, accessMode: ReadWriteOnce}

@@ -39,6 +39,9 @@ spec:
       labels: {app.kubernetes.io/component: elastic, app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid}
       annotations:
         checksum/settings: {{ include "rapid.settings" . | sha256sum | quote }}
+        {{- with .Values.scalingPolicies }}
+        checksum/policies: {{ toJson . | sha256sum | quote }}
+        {{- end }}
     spec:
       priorityClassName: rapid-current
       serviceAccountName: rapid-elastic
@@ -54,7 +57,7 @@ spec:
         - name: rapid
           image: {{ .Values.image }}
           imagePullPolicy: IfNotPresent
-          args: [cluster, elastic]
+          args: [cluster, elastic{{ if .Values.scalingPolicies }}, --policy=/site/scaling/policies.yaml{{ end }}]
           envFrom:
             - configMapRef: {name: rapid-settings}
           env:
@@ -79,6 +82,9 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: cameras, mountPath: /site/cameras, readOnly: true}
             - {name: pipelines, mountPath: /site/pipelines, readOnly: true}
+            {{- if .Values.scalingPolicies }}
+            - {name: scaling, mountPath: /site/scaling, readOnly: true}
+            {{- end }}
             {{- if .Values.valkey.tls }}
             - {name: tls, mountPath: /run/rapid/tls, readOnly: true}
             {{- end }}
@@ -95,4 +101,14 @@ spec:
           secret: {secretName: rapid-redis, items: [{key: display, path: url}]}
         - name: tmp
           emptyDir: {sizeLimit: 100Mi}
+{{- with .Values.scalingPolicies }}
+        - name: scaling
+          configMap: {name: rapid-scaling}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: rapid-scaling}
+data:
+  policies.yaml: {{ toJson . | quote }}
+{{- end }}
 {{- end }}

@@ -23,6 +23,7 @@ from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
+from rapid.system.elastic import read_policies
 from rapid.system.settings import RoleSettings, make_settings
 from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, render_chart
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
@@ -235,6 +236,18 @@ def test_the_wavefront_pipelines_of_the_summit_load_and_get_their_cores(tmp_path
         config = ButlerPipelineConfig.model_validate(step.config)
         assert str(config.n_cores) == worker["resources"]["requests"]["cpu"]
         assert config.output_chain == "LSSTCam/runs/quickLook"
+
+
+def test_the_autoscaler_of_the_summit_keeps_the_wavefront_workers_during_a_pause(tmp_path):
+    objects = render_chart(*SUMMIT)
+    ((scaling,), (workers,)) = (
+        find(objects, "ConfigMap", "rapid-scaling"),
+        find(objects, "StatefulSet", "rapid-worker-wavefront"),
+    )
+    (tmp_path / "policies.yaml").write_text(scaling["data"]["policies.yaml"])
+    policies = {policy.group: policy for policy in read_policies(tmp_path / "policies.yaml")}
+    assert policies["rapid-worker-wavefront"].min_workers == workers["spec"]["replicas"]
+    assert "--policy=/site/scaling/policies.yaml" in dict(list_pods(objects))["rapid-elastic"]["containers"][0]["args"]
 
 
 def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
