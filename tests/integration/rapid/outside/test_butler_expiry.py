@@ -10,11 +10,12 @@ import pytest
 from lsst.daf.butler import Butler, CollectionType, DatasetType
 from typer.testing import CliRunner
 
-from payloads.lsst_pipeline.output_run import Dataset, OutputRun
+from payloads.lsst_pipeline.output_run import Dataset, OutputRun, make_run_name
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.outside.butler import expiry
+from rapid.outside.butler.output import make_collection_name
 from rapid.publish.butler_expiry import ButlerExpiry
 from rapid.stores.results.store import open_results
 from rapid.system.retention import make_cleanup, survey_butler_outputs
@@ -70,7 +71,7 @@ class Site:
         return ref
 
     def list_files(self) -> set[Path]:
-        return set(Path(self.root, "LSSTCam").rglob("*.yaml"))
+        return set(Path(self.root).glob("*/**/*.yaml"))
 
     def expire(self, now: datetime, **settings) -> set[Path]:
         """Run the publisher's cleanup after it has been up for a month; return all files that are gone."""
@@ -132,3 +133,27 @@ def test_the_command_counts_deletes_and_records_the_chosen_types(site, tmp_path)
     gone, history = site.files - site.list_files(), run("--history").stdout
     assert len(gone) == 2
     assert all(str(path) in history for path in gone)
+
+
+def test_the_runs_of_the_publisher_and_of_pipelines_expire_and_similar_ones_stay(site, tmp_path, monkeypatch):
+    def make_pipeline(name: str, **output: str) -> dict:
+        config = {"repository": site.root, "pipeline": "any.yaml", "collections": ["inputs"], **output}
+        steps = [{"payload": "butler_pipeline", "config": config}]
+        return {"name": name, "version": "1", "description": "The observatory's.", "steps": steps}
+
+    pipelines = [make_pipeline("named", output_run="u/rapid"), make_pipeline("chained", output_chain="u/chain")]
+    (tmp_path / "pipelines.yaml").write_text(json.dumps({"pipelines": pipelines}))
+    monkeypatch.setenv("RAPID_PIPELINE_PATH", str(tmp_path))
+    published = make_collection_name("LSSTCam", "prompt", NIGHT)
+    of_pipelines = {"u/rapid", make_run_name("u/chain", "a configuration")}
+    similar = {f"{published}/copy", f"u/ann/{published}", "u/rapid2", "u/chain/20261120T101500Z"}
+    for run in {published, *of_pipelines, *similar}:
+        site.write(OURS, run=run)
+    site.files = site.list_files()
+
+    def expire_runs(**settings) -> set[str]:
+        gone = site.expire(LATER, keep_butler_outputs_days=14, publish_butler=site.root, **settings)
+        return {str(path.relative_to(site.root)).partition("/post_isr_image/")[0] for path in gone}
+
+    assert expire_runs(shadow=True, duties="butler") == {published}
+    assert expire_runs() == {published, OUR_RUN, *of_pipelines}
