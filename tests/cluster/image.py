@@ -187,10 +187,12 @@ def build(
     is_quick: bool = False,
     dockerfile: str = "Dockerfile",
     base: Image | None = None,
+    until: str | None = None,
 ) -> Image:
     """Carry out a Dockerfile of this checkout on the files of a folder; return its last stage.
 
-    A quick build reuses compiled kernels, and makes no bill of materials. ``base`` replaces the bare Debian.
+    A quick build reuses compiled kernels, and makes no bill of materials. ``base`` replaces the bare Debian. The build
+    stops before the first instruction that contains ``until``.
     """
     stages: dict[str, Image] = {}
     image, stage = Image(cache), ""
@@ -198,6 +200,8 @@ def build(
     for name, default in re.findall(r"(?m)^ARG (\w+)=(.*)$", text):
         text = text.replace(f"${{{name}}}", default)
     for word, rest in instructions(text):
+        if until and until in rest:
+            break
         start = time.monotonic()
         # Files keep their modes here.
         match word, [part for part in rest.split() if part != "--chmod=755"]:

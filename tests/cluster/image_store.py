@@ -62,8 +62,13 @@ def build_helper_images() -> dict[str, Image]:
 
 
 def build_rehearsal_images() -> dict[str, Image]:
-    """Return the images of the rehearsal, by name. Ours has the Butler added."""
-    with_butler = build(dockerfile="k8s/components/ingest/Dockerfile", base=build(is_quick=True))
+    """Return the images of the rehearsal, by name. Ours has the Butler added.
+
+    The Butler is installed beside the packages alone, so that its layers outlast a change of our source.
+    """
+    packages, ours = build(until="pyproject.toml"), build(is_quick=True)
+    butler = build(dockerfile="k8s/components/ingest/Dockerfile", base=packages)
+    with_butler = replace(ours, layers=ours.layers + butler.layers[len(packages.layers) :])
     return {WITH_BUTLER: with_butler, **build_helper_images()}
 
 

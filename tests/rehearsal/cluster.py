@@ -21,6 +21,8 @@ from tests.rehearsal.observatory import Observatory
 
 NAMESPACES = ("rapid", "rapid-analysis", "sasquatch")
 CUSTOM_KINDS = ("VaultSecret", "GafaelfawrIngress", "KafkaUser")
+LOST_NODE, KEPT_NODE = "node-1", "node-2"
+"""Valkey runs on the node that is kept. `tests.cluster.scenarios` loses its node too."""
 
 
 def define_kind(kind: str, api_version: str) -> dict:
@@ -59,7 +61,7 @@ class Cluster(Deployment):
         values = {"image": WITH_BUTLER, "valkey": {"image": VALKEY}, "butler": {"mounts": mounts}}
         super().__init__(observatory, folder, values)
         observatory.name_repository("/repo/LSSTCam")
-        ip(f"route add {SERVICES} via 10.98.0.12")  # node-2, which is never lost
+        ip(f"route add {SERVICES} via 10.98.0.12")  # the node that is kept
 
     def _list_prerequisites(self) -> Iterator[dict]:
         yield from (make_object("Namespace", name) for name in NAMESPACES)
@@ -76,7 +78,10 @@ class Cluster(Deployment):
             "rapid-calibs": self.find("PersistentVolumeClaim", "rapid-calibs"),
             "data-rapid-valkey-0": valkey_claim,
         }
-        yield from (make_volume(name, claim["spec"], self.folder / name) for name, claim in claims.items())
+        calibs, valkey = (make_volume(name, claim["spec"], self.folder / name) for name, claim in claims.items())
+        on_node = {"key": "kubernetes.io/hostname", "operator": "In", "values": [KEPT_NODE]}
+        valkey["spec"]["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_node]}]}}
+        yield from (calibs, valkey)
 
     def _apply(self, arguments: list[str]) -> None:
         self._plane.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(self._list_prerequisites()))
@@ -115,12 +120,17 @@ class Cluster(Deployment):
 
     @contextlib.contextmanager
     def without_a_node(self) -> Iterator[None]:
-        node = self._nodes["node-1"]
+        def list_pods() -> list[str]:
+            pods = json.loads(self._plane.kubectl("get", "pods", "-o=json").stdout)["items"]
+            there = (pod["metadata"] for pod in pods if pod["spec"].get("nodeName") == LOST_NODE)
+            return [pod["name"] for pod in there if "deletionTimestamp" not in pod]
+
+        node, lost = self._nodes[LOST_NODE], list_pods()
+        assert lost
+        print(f"{LOST_NODE} is lost with {', '.join(lost)}")
         node.switch_off()
         yield
-        wait_until(
-            lambda: self._plane.kubectl("get", "node", node.name, "-o=jsonpath={.spec.taints}").stdout, "its loss"
-        )
+        wait_until(lambda: not list_pods(), "the eviction of its pods")
+        self._wait_for_pods()
         node.start()
         wait_until(node.is_ready, f"{node.name} ready")
-        self._wait_for_pods()

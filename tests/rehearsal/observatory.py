@@ -42,9 +42,13 @@ def define_camera() -> str:
     return json.dumps({"name": CAMERA, "base": CAMERA, "only": DETECTORS, "ccd_types": ccd_types})
 
 
-def place_one_star(_camera, detector, *_) -> tuple[np.ndarray, ...]:
-    """Return x, y and the magnitude of a bright star in the middle of an amp. Few random donuts fit on so small a CCD."""
-    return np.array([3.5 * detector.width / len(detector.amps)]), np.array([detector.height / 2]), np.array([15.0])
+def place_two_stars(_camera, detector, *_) -> tuple[np.ndarray, ...]:
+    """Return x, y and the magnitudes of two bright stars, each in the middle of an amp.
+
+    Few random donuts fit on so small a CCD, and a single one may be lost to a bad column.
+    """
+    x = np.array([2.5, 4.5]) * detector.width / len(detector.amps)
+    return x, np.full(2, detector.height / 2), np.full(2, 15.0)
 
 
 @dataclass
@@ -114,7 +118,7 @@ class Observatory:
         with contextlib.closing(NightSimulator(make_plan(plan), lambda _key, _data: None)) as simulator:
             (exposure,) = simulator.exposures
             files = dict(simulator.raws(exposure.model_copy(update={"detectors": SCIENCE})))
-            with mock.patch.object(render, "catalogue", place_one_star):
+            with mock.patch.object(render, "catalogue", place_two_stars):
                 for raft, halves in CORNERS.items():
                     corner = {"detectors": halves, "zernikes_um": zernikes_um[raft]}
                     corner["transparency"] = 1e-9 if raft == dark_corner else 1.0

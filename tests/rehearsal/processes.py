@@ -66,7 +66,7 @@ class Processes(Deployment):
     """The pods on this machine's loopback address."""
 
     def __init__(self, observatory: Observatory, folder: Path) -> None:
-        super().__init__(observatory, folder)
+        super().__init__(observatory, folder, {"autoscaler": "none"})  # it needs Kubernetes
         observatory.name_repository(observatory.butler.root)
         self._pods: dict[str, Pod] = {}
 

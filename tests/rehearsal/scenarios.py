@@ -31,6 +31,7 @@ from tests.support import waiting
 pytestmark = [pytest.mark.timeout(3600), pytest.mark.filterwarnings("ignore")]  # those of the observatory's code
 
 OFFSET_UM = (2000.0, -1500.0)
+PIPELINES = {"quicklook", "donut", "wavefront"}
 wait_until = partial(waiting.wait_until, timeout_s=WAIT_S, interval_s=3.0)
 
 
@@ -85,9 +86,13 @@ def get(summit: Deployment, service: str, path: str) -> str:
     return ""
 
 
+def list_summaries(summit: Deployment, exposure: int) -> list[dict]:
+    return json.loads(get(summit, "rapid-display", f"/rapid/api/exposures/{exposure}/versions") or "[]")
+
+
 def wait_for_verdict(summit: Deployment, exposure: int) -> None:
     def is_judged() -> bool:
-        versions = json.loads(get(summit, "rapid-display", f"/rapid/api/exposures/{exposure}/versions") or "[]")
+        versions = list_summaries(summit, exposure)
         return any(item["pipeline"] == "quicklook" and item["is_complete"] and item["verdict"] for item in versions)
 
     wait_until(is_judged, f"the verdict of {exposure}")
@@ -120,6 +125,7 @@ def test_shadow_mode_judges_an_exposure_and_leaves_the_stores_of_the_neighbours_
     assert read_answer(summit, visit) is None
 
 
+@pytest.mark.usefixtures("rubintv")
 def test_an_upgrade_takes_over_all_duties(summit, loop):
     summit.install()
     close_loop(loop, summit.observatory.exposures[0], "r_57")
@@ -143,9 +149,15 @@ def test_mtaos_is_answered_without_a_head_and_a_publisher_and_the_filter_is_chan
     close_loop(loop, visit, "i_39")
 
 
-def test_an_exposure_survives_a_lost_node_and_an_upgrade(summit, loop):
+def test_an_exposure_is_judged_and_corrected_while_a_node_is_lost(summit, loop):
     with summit.without_a_node():
         visit = loop.expose("i_39")
+        close_loop(loop, visit, "i_39")
+        wait_for_verdict(summit, visit)
+
+
+def test_an_exposure_survives_an_upgrade_of_all_roles(summit, loop):
+    visit = loop.expose("i_39")
     summit.install("roles.head.replicas=2", "settings.RAPID_DRAIN_S=30")
     close_loop(loop, visit, "i_39")
 
@@ -156,9 +168,14 @@ def test_the_active_optics_has_converged(loop):
 
 def test_every_exposure_has_its_verdict_its_answer_and_its_row_in_consdb(summit):
     observatory = summit.observatory
+
+    def is_complete(visit: int) -> bool:
+        return {item["pipeline"] for item in list_summaries(summit, visit) if item["is_complete"]} >= PIPELINES
+
     for visit in observatory.exposures:
         wait_for_verdict(summit, visit)
         assert wait_until(partial(read_answer, summit, visit), f"the answer for {visit}")["state"] == "done"
+        wait_until(partial(is_complete, visit), f"all pipelines of {visit}")
 
     def list_visits() -> list[int]:
         return sorted(row["visit_id"] for row in observatory.consdb.rows(CAMERA, "visit1_quicklook"))

@@ -20,7 +20,9 @@ roles:
   publish: {resources: *little}
 workers:
   science: {replicas: 1, resources: *little}
-  backlog: {replicas: 0}
+  backlog: {replicas: 1, resources: *little}
   wavefront: {replicas: 1, resources: *little}
 valkey: {resources: *little}
-autoscaler: none
+scalingPolicies:
+  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 1}
+  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 1, max_workers: 1}

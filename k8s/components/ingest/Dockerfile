@@ -3,9 +3,9 @@
 ARG RAPID=ghcr.io/rapid-analysis/rapid:0.3.0
 FROM ${RAPID}
 USER 0:0
-COPY requirements-test.lock /tmp/versions.lock
+COPY requirements-test.lock /tmp/
 # The versions that the tests ran with.
 RUN /opt/rapid/venv/bin/uv pip install --python /opt/rapid/venv/bin/python --no-cache --compile-bytecode \
-      --constraint /tmp/versions.lock lsst-daf-butler \
- && rm /tmp/versions.lock
+      --constraint /tmp/requirements-test.lock lsst-daf-butler \
+ && rm /tmp/requirements-test.lock
 USER 10001:10001
