@@ -222,6 +222,8 @@ class Frame:
     """The detector rows in image, mask and variance if ``isr`` has calibrated only strips of them; None for all."""
     needs_all_rows: bool = field(default=False, kw_only=True)
     """Makes ``isr`` ignore its ``row_fraction``."""
+    needs_variance: bool = field(default=True, kw_only=True)
+    """False if nothing reads `variance` after the present payload, which may then use its memory."""
     sky_search: SkySearch = field(default="wait", kw_only=True)
     """Whether the frame waits for a plate solver's search of the whole sky, only starts one, or does without it."""
     calibrate_again: "Callable[[Frame], None] | None" = field(default=None, kw_only=True, repr=False)

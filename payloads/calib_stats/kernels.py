@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from payloads import quantiles
 from payloads.calib_stats.core_sums import sum_core_groups
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.kernel import kernel
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.quality.sky import NO_MASK
@@ -263,7 +264,7 @@ def measure_region(
             return None
     centre = float(np.float32(quantiles.median(sample)))
     # If more than half of the pixels are equal (an ADU image of a quiet amp), the MAD is 0 and not the scatter.
-    initial_sigma = 1.4826 * quantiles.median(np.abs(sample - centre)) or float(sample.std(dtype=np.float64))
+    initial_sigma = MAD_TO_SIGMA * quantiles.median(np.abs(sample - centre)) or float(sample.std(dtype=np.float64))
     core_half_width = float(
         np.float32(min(CORE_FRACTION * clip_sigma * initial_sigma, math.sqrt(FLOAT_MAX / image.shape[1]) / 2))
     )

@@ -10,6 +10,7 @@ from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import calibrate_each, load_input_exposures
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
@@ -78,7 +79,7 @@ def fit_linear_signal(times_s: NDArray[np.float64], measured: NDArray[np.float64
     keep = np.ones(len(measured), dtype=bool)
     coefficients = np.polyfit(measured / scale, rate, degree, w=weights)
     deviations = np.abs(np.polyval(coefficients, measured / scale) - rate) * weights
-    keep = deviations <= 5.0 * max(float(np.median(deviations)) * 1.4826, 0.1)
+    keep = deviations <= 5.0 * max(float(np.median(deviations)) * MAD_TO_SIGMA, 0.1)
     if np.count_nonzero(keep) > degree + 2:
         coefficients = np.polyfit(measured[keep] / scale, rate[keep], degree, w=weights[keep])
     return np.asarray(times_s * np.polyval(coefficients, 0.0))

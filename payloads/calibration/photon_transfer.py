@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.statistics import clipped_statistics
 from payloads.kernel import kernel
 
@@ -45,7 +46,7 @@ class PairPoint:
 
 
 @kernel
-def covariances(difference, good, n_lags):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def covariances(difference: NDArray[np.floating], good: NDArray[np.bool_], n_lags: int) -> NDArray[np.float64]:
     """Return the mean product of good pixels for each lag in rows and columns; lags to the left and right are averaged."""
     height, width = difference.shape
     covariance = np.zeros((n_lags, n_lags))
@@ -234,7 +235,7 @@ def fit_photon_transfer(
             return None
         deviations = np.zeros(len(mean))
         deviations[:] = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
-        inliers = keep & (deviations <= max(N_SIGMA, 5.0 * 1.4826 * float(np.median(deviations[keep]))))
+        inliers = keep & (deviations <= max(N_SIGMA, 5.0 * MAD_TO_SIGMA * float(np.median(deviations[keep]))))
         if (inliers == keep).all():
             break
         keep = inliers

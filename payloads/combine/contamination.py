@@ -4,6 +4,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
+
 N_CELLS = 16
 """Number of cells along each axis of a dark, in which its level is measured."""
 
@@ -52,7 +54,7 @@ def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
         height, width = (side // 2 for side in flat.shape)
         flat = flat[: 2 * height, : 2 * width].reshape(height, 2, width, 2).mean(axis=(1, 3))
     smooth = cv2.medianBlur(np.ascontiguousarray(flat), 3)
-    noise = 1.4826 * float(np.median(np.abs(smooth[::16, 4:] - smooth[::16, :-4]))) / np.sqrt(2.0)
+    noise = MAD_TO_SIGMA * float(np.median(np.abs(smooth[::16, 4:] - smooth[::16, :-4]))) / np.sqrt(2.0)
     contrast = max(MIN_STAR_CONTRAST, MIN_STAR_SIGMA * noise)
     window = (2 * STAR_RING_RADII_PX[0] + 1,) * 2
     excess = smooth - cv2.blur(smooth, window)

@@ -31,7 +31,7 @@ vectorised.
 
 
 @kernel(allocates=False)
-def _toggle_sortable_bits(bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _toggle_sortable_bits(bits: NDArray[np.int32]) -> None:
     """Turn the bits of float32 numbers into integers of the same order, or back: sorting integers is four times faster."""
     for row in range(bits.shape[0]):
         line = bits[row]
@@ -40,7 +40,13 @@ def _toggle_sortable_bits(bits):  # type: ignore[no-untyped-def] # noqa: ANN001,
 
 
 @kernel(allocates=False)
-def _initialise_estimates(sorted_values, n, noise, centre, sigma):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _initialise_estimates(
+    sorted_values: NDArray[np.float32],
+    n: int,
+    noise: NDArray[np.float32],
+    centre: NDArray[np.float32],
+    sigma: NDArray[np.float32],
+) -> None:
     """Set the initial centre and deviation of sorted columns, using the first ``n`` values of each."""
     lower, upper = sorted_values[(n - 1) // 2], sorted_values[n // 2]
     for pixel in range(centre.shape[0]):
@@ -59,7 +65,14 @@ def _initialise_estimates(sorted_values, n, noise, centre, sigma):  # type: igno
 
 
 @kernel(allocates=False)
-def _sum_unclipped(sorted_values, centre, sigma, n_kept, total, squares):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sum_unclipped(
+    sorted_values: NDArray[np.float32],
+    centre: NDArray[np.float32],
+    sigma: NDArray[np.float32],
+    n_kept: NDArray[np.float32],
+    total: NDArray[np.float32],
+    squares: NDArray[np.float32],
+) -> None:
     """Sum up the values within `N_SIGMA` of the centre, relative to it."""
     zero, one = np.float32(0), np.float32(1)
     n_kept[:] = zero
@@ -77,7 +90,15 @@ def _sum_unclipped(sorted_values, centre, sigma, n_kept, total, squares):  # typ
 
 
 @kernel(allocates=False, error_model="numpy")
-def _update_estimates(lowest, noise, centre, sigma, n_kept, total, sum_of_squares):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _update_estimates(
+    lowest: NDArray[np.float32],
+    noise: NDArray[np.float32],
+    centre: NDArray[np.float32],
+    sigma: NDArray[np.float32],
+    n_kept: NDArray[np.float32],
+    total: NDArray[np.float32],
+    sum_of_squares: NDArray[np.float32],
+) -> None:
     """Update centre and deviation after `_sum_unclipped`, and turn the sum of squares into that about the new centre."""
     zero, one = np.float32(0), np.float32(1)
     for pixel in range(centre.shape[0]):
@@ -93,7 +114,15 @@ def _update_estimates(lowest, noise, centre, sigma, n_kept, total, sum_of_square
 
 
 @kernel(error_model="numpy")
-def _combine(values, noise_by_pixel, network, n_iterations, mean, variance, counts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _combine(
+    values: NDArray[np.float32],
+    noise_by_pixel: NDArray[np.float32],
+    network: NDArray[np.int64],
+    n_iterations: int,
+    mean: NDArray[np.float32],
+    variance: NDArray[np.float32],
+    counts: NDArray[np.int32],
+) -> None:
     """Do the work of `combine_clipped`, with the sorting network for the number of exposures."""
     n_exposures, n_pixels = values.shape
     infinite, one = np.float32(np.inf), np.float32(1)

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.inputs import IsrInputs, IsrPlanes
 
 N_CELLS = 32
@@ -18,8 +19,6 @@ ROWS_PER_CELL = 4
 MAX_COLUMNS_PER_CELL = 20
 MIN_CELLS = 8
 """Minimum number of cells along each axis. Smaller images are not checked."""
-
-SIGMA_PER_MAD = 1.4826
 
 OFFSET_DRIFT_E = 3.0
 """Negative sky level that the usual drift of a camera's offset explains [electron]."""
@@ -238,4 +237,4 @@ def _measure_scatter(differences: Sample) -> float:
     """Return the robust standard deviation of values about zero."""
     values = np.abs(differences[::ROWS_PER_CELL])
     values = values[np.isfinite(values)]
-    return SIGMA_PER_MAD * float(np.median(values)) if values.size else 0.0
+    return MAD_TO_SIGMA * float(np.median(values)) if values.size else 0.0

@@ -175,6 +175,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
         amp_parameters=np.stack(amp_parameters, axis=1).astype(np.float32),
         adc_max=np.int32(inputs.adc_max),
         decrosstalk=make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk),
+        is_float=readout.is_float,
     )
     buffers = make_buffers(
         geometry.placements, geometry.bands, electronics.decrosstalk, amp_width=geometry.amp_width, width=layout.width

@@ -46,6 +46,8 @@ class Electronics(NamedTuple):
         The largest count.
     decrosstalk : ndarray of shape (n_amps, n_amps or 2 n_amps)
         As from `payloads.isr.overscan.make_decrosstalk_matrix`.
+    is_float
+        Whether the counts are the bits of float32 values.
     """
 
     serial_levels: NDArray[np.float32]
@@ -53,6 +55,7 @@ class Electronics(NamedTuple):
     amp_parameters: NDArray[np.float32]
     adc_max: np.int32
     decrosstalk: NDArray[np.float32]
+    is_float: bool
 
 
 class Splines(NamedTuple):

@@ -71,6 +71,26 @@ def _flag_bright_pixels(
 
 
 @kernel(allocates=False)
+def _convert_and_flag_floats(
+    bits: NDArray[np.int32],
+    gain: np.float32,
+    saturation: np.float32,
+    suspect: np.float32,
+    signal: NDArray[np.float32],
+    flags: NDArray[np.int32],
+) -> Any:
+    """Apply the gain to floats without an overscan, and flag saturated and suspect pixels; return whether there are any."""
+    all_flags = np.int32(0)
+    for x in range(bits.shape[0]):
+        adu = np.int32(bits[x]).view(np.float32)
+        signal[x] = adu * gain
+        flag = np.int32(SAT) if adu >= saturation else np.int32(0)
+        flags[x] = flag = np.int32(flag | (np.int32(SUSPECT) if adu >= suspect else np.int32(0)))
+        all_flags = np.int32(all_flags | flag)
+    return all_flags != 0
+
+
+@kernel(allocates=False)
 def _count_flags(flags: NDArray[np.int32], plane: int) -> Any:
     n = np.int32(0)
     for x in range(flags.shape[0]):
@@ -354,13 +374,20 @@ def calibrate_rows(
             y, x0 = _locate_row(placements[amp, 1], placements[amp, 3], height, readout_row), placements[amp, 0]
             counts = raw_counts[y, x0 : x0 + amp_width]
             level, saturation, suspect = levels[amp, readout_row], amp_parameters[amp, 3], amp_parameters[amp, 4]
-            if amp_width >= N_LANES:
-                max_count = convert_counts(counts, level, amp_parameters[amp, 0], signal[amp])
+            gain = amp_parameters[amp, 0]
+            if electronics.is_float:
+                saturation = min(saturation, np.float32(adc_max))
+                has_flags[amp] = _convert_and_flag_floats(counts, gain, saturation, suspect, signal[amp], flags[amp])
             else:
-                max_count = _subtract_level_and_apply_gain(counts, level, amp_parameters[amp, 0], signal[amp])
-            # Most rows have no bright pixel, and are read only once.
-            is_bright = max_count >= adc_max or np.float32(max_count) - level >= min(saturation, suspect)
-            has_flags[amp] = is_bright and _flag_bright_pixels(counts, level, saturation, suspect, adc_max, flags[amp])
+                if amp_width >= N_LANES:
+                    max_count = convert_counts(counts, level, gain, signal[amp])
+                else:
+                    max_count = _subtract_level_and_apply_gain(counts, level, gain, signal[amp])
+                # Most rows have no bright pixel, and are read only once.
+                is_bright = max_count >= adc_max or np.float32(max_count) - level >= min(saturation, suspect)
+                has_flags[amp] = is_bright and _flag_bright_pixels(
+                    counts, level, saturation, suspect, adc_max, flags[amp]
+                )
             if has_flags[amp]:
                 flag_counts[amp, SAT_COLUMN] += _count_flags(flags[amp], SAT)
                 flag_counts[amp, SUSPECT_COLUMN] += _count_flags(flags[amp], SUSPECT)

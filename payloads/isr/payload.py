@@ -36,7 +36,7 @@ from payloads.isr.inputs import (
 from payloads.isr.masters import read_master
 from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
-from payloads.isr.readout import SegmentBuffer, read_segments
+from payloads.isr.readout import SegmentBuffer, read_float_segments, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import place_amps, run_steps
 from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
@@ -156,10 +156,14 @@ class Isr:
                     calib.expect_all_rows()
         conditions, sample = find_conditions_to_check(frame) if self.config.gain else {}, None
         planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
-        if read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=None if strips is None else rows):
-            inputs = with_subtracted_sky_noise(inputs, readout.counts)
+        chosen_rows = None if strips is None else rows
+        # The kernels for these corrections do not expect values that are not finite.
+        accepts_floats = inputs.crosstalk is None and inputs.quadratic_crosstalk is None and inputs.linearity is None
+        is_read = accepts_floats and read_float_segments(segments, inputs.layout, readout, rows=chosen_rows)
+        if is_read or read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=chosen_rows):
+            inputs = with_subtracted_sky_noise(inputs, readout.values)
             if conditions:
-                sample = RowSample.take(readout.counts, inputs, is_in_readout_order=True)
+                sample = RowSample.take(readout.values, inputs, is_in_readout_order=True)
             run_kernels(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
@@ -193,8 +197,7 @@ class Isr:
         """Apply the optional steps, and put the planes and their metrics into the frame."""
         frame.unit = "electron" if self.config.gain else "ADU"
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
-            equalise_colour_levels(planes.image)
-            planes.block_means = None
+            equalise_colour_levels(planes.image)  # the means of the blocks stay the same
             frame.applied.append("colours")
         apply_optional_steps(frame, inputs, planes, self.config, _buffers.optional, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance

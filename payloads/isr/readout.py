@@ -16,7 +16,7 @@ from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
 from payloads.raw import rice
 from payloads.raw.segments import StoredCounts, UndecodedSegments
-from payloads.vectors import N_LANES, prefetch, transpose
+from payloads.vectors import N_LANES, convert, load, prefetch, store, swap_bytes, transpose
 
 ROWS_PER_SORT = 64
 """Number of overscan rows sorted together: they fill half of the first-level cache."""
@@ -40,6 +40,8 @@ class Readout:
         Buffer for rows that are decoded together.
     raw_height
         Rows of a segment.
+    is_float
+        Whether ``counts`` has the bits of float32 values.
     """
 
     counts: NDArray[np.int32]
@@ -47,6 +49,12 @@ class Readout:
     parallel: NDArray[np.int32]
     row: NDArray[np.int32]
     raw_height: int
+    is_float: bool = False
+
+    @property
+    def values(self) -> NDArray[Any]:
+        """The counts with their true type."""
+        return self.counts.view(np.float32) if self.is_float else self.counts
 
 
 def serial_shape(layout: AmpLayout, raw_height: int) -> tuple[int, int, int, int]:
@@ -169,6 +177,52 @@ def _decode_rows(
     return rice.OK, n_rows
 
 
+@kernel(allocates=False)
+def _decode_words(
+    words: NDArray[Any],
+    row_indices: NDArray[np.int64],
+    geometry: NDArray[np.int64],
+    bzero: np.int32,
+    rows: NDArray[np.int32],
+    counts: NDArray[np.int32],
+    serial: NDArray[np.int32],
+    parallel: NDArray[np.int32],
+) -> None:
+    """Decode some rows of an uncompressed segment. ``words`` are big-endian integers, at least `N_LANES` in a row."""
+    n_rows, width = row_indices.shape[0], words.shape[1]
+    for first in range(0, n_rows, rows.shape[0]):
+        chunk = rows[: min(rows.shape[0], n_rows - first)]
+        for index in range(chunk.shape[0]):
+            source, target = words[row_indices[first + index]], chunk[index]
+            for start in range(0, width, N_LANES):
+                x = min(start, width - N_LANES)
+                store(target, x, convert(swap_bytes(load(source, x)), np.int32))
+        _store_rows(chunk, first, geometry, bzero, counts, serial, parallel)
+
+
+def _read_stored(
+    stored: StoredCounts, layout: AmpLayout, amp: int, out: Readout, rows: NDArray[np.intp] | None
+) -> None:
+    """Copy an uncompressed segment. Floats keep their bits."""
+    words = stored.values.view(np.int32 if stored.is_float else stored.values.dtype.newbyteorder("="))
+    row_indices = np.arange(len(words)) if rows is None else rows
+    geometry, bzero = _geometry(layout, amp), np.int32(stored.offset)
+    _decode_words(words, row_indices, geometry, bzero, out.row, out.counts, out.serial[amp], out.parallel[amp])
+
+
+def read_float_segments(
+    segments: UndecodedSegments, layout: AmpLayout, out: Readout, *, rows: NDArray[np.intp] | None = None
+) -> bool:
+    """Do the same as `read_segments` for uncompressed float32 images without overscans; return False for any other."""
+    if layout.serial_columns or layout.parallel_rows or segments.shape[1] < N_LANES:
+        return False
+    views = [stored for amp in range(len(segments)) if (stored := segments.view(amp)) and stored.is_float]
+    out.is_float = len(views) == len(segments)
+    for amp, stored in enumerate(views if out.is_float else ()):
+        _read_stored(stored, layout, amp, out, rows)
+    return out.is_float
+
+
 def read_stack(stack: NDArray[np.int32], layout: AmpLayout, out: Readout) -> None:
     """Copy a decoded raw.
 
@@ -201,7 +255,7 @@ def read_segments(
     out
         Overwritten, except where there is no amp.
     scratch
-        Buffer for one segment, used if a segment is not stored as one Rice tile per row.
+        Buffer for one segment, used if a segment is neither plain integers nor one Rice tile per row.
     rows
         Rows of each segment to read; None for all.
 
@@ -227,34 +281,14 @@ def read_segments(
             )  # fmt: skip
             tiles.check(status, int(row if rows is None else rows.take(row, mode="clip")))
             continue
-        if (stored := segments.view(amp)) is not None:
-            stored = stored._replace(integers=stored.integers[selection])
-            _store_in_blocks(stored, geometry, scratch, out.counts, out.serial[amp], out.parallel[amp])
+        if (stored := segments.view(amp)) and not stored.is_float and segments.shape[1] >= N_LANES:
+            _read_stored(stored, layout, amp, out, rows)
             continue
         pixels = scratch.get(segments.shape)
         if segments.decode(amp, pixels) is not None:
             return False
         _store_segment(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
     return True
-
-
-def _store_in_blocks(
-    stored: StoredCounts,
-    geometry: NDArray[np.int64],
-    scratch: "SegmentBuffer",
-    counts: NDArray[np.int32],
-    serial: NDArray[np.int32],
-    parallel: NDArray[np.int32],
-) -> None:
-    """Decode and copy an uncompressed segment in blocks of rows, which stay in the cache and need little memory."""
-    height, width = stored.integers.shape
-    buffer = scratch.get((ROWS_PER_SORT, width))
-    for block, y in enumerate(range(0, height, ROWS_PER_SORT)):
-        pixels = buffer[: height - y]
-        stored.decode_rows(slice(y, y + ROWS_PER_SORT), pixels)
-        block_geometry = geometry.copy()
-        block_geometry[[1, 8, 9]] -= y  # the rows of the segment, which now count from the block's first
-        _store_segment(pixels, block_geometry, counts, serial[block:], parallel)
 
 
 class SegmentBuffer:

@@ -10,8 +10,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.aligned import empty_aligned_array
 from payloads.kernel import kernel
-from payloads.vectors import N_LANES, load, maximum, minimum, store
+from payloads.vectors import N_LANES, broadcast, convert, load, maximum, minimum, store, where
 
 
 @lru_cache(maxsize=64)
@@ -72,3 +73,53 @@ def sort_columns(values: NDArray[Any], network: NDArray[np.int64]) -> None:
     """
     for pair in range(network.shape[0]):
         _compare_and_swap(values[network[pair, 0]], values[network[pair, 1]])
+
+
+@kernel(allocates=False)
+def _average_ranks(
+    values: NDArray[Any],
+    network: NDArray[np.int64],
+    ranks: tuple[int, int],
+    columns: NDArray[np.float32],
+    means: NDArray[np.float32],
+    spreads: NDArray[np.float32],
+) -> None:
+    n_sets, n, width = values.shape
+    for index in range(n_sets):
+        for start in range(0, width, N_LANES):
+            x = min(start, width - N_LANES)
+            for rank in range(n):
+                group = convert(load(values[index, rank], x), np.float32)
+                store(columns, rank * N_LANES, where(group == group, group, np.float32(np.inf)))
+            for pair in range(network.shape[0]):
+                low, high = network[pair, 0] * N_LANES, network[pair, 1] * N_LANES
+                first, second = load(columns, low), load(columns, high)
+                store(columns, low, minimum(first, second))
+                store(columns, high, maximum(first, second))
+            total = broadcast(np.float32(0))
+            for rank in range(ranks[0], ranks[1]):
+                total += load(columns, rank * N_LANES)
+            store(means[index], x, total / (ranks[1] - ranks[0]))
+            store(spreads[index], x, load(columns, (n - 1) * N_LANES) - load(columns, 0))
+
+
+def average_ranks(values: NDArray[Any], first: int, last: int) -> tuple[NDArray[np.float32], NDArray[np.bool_]]:
+    """Return the mean of the values of each column that are in the ranks from ``first`` to before ``last``.
+
+    Parameters
+    ----------
+    values : ndarray of shape (n_sets, n, width), int16 or float32
+        With contiguous rows of at least `payloads.vectors.N_LANES` values. NaN counts as infinite. Not modified.
+
+    Returns
+    -------
+    means, varies : ndarray of shape (n_sets, width)
+        The second says whether the values of a column are all finite, and not all equal.
+    """
+    n_sets, n, width = values.shape
+    if width < N_LANES:
+        raise ValueError(f"rows must have at least {N_LANES} values, not {width}")
+    means, spreads = np.empty((2, n_sets, width), np.float32)
+    columns = empty_aligned_array((n, N_LANES), np.float32)
+    _average_ranks(values, sorting_network(n), (first, last), columns, means, spreads)
+    return means, (spreads > 0) & np.isfinite(spreads)

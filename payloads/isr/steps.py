@@ -1,7 +1,8 @@
 """Signature removal step by step in numpy, as a readable definition of each correction.
 
 The steps follow the order and units of lsst.ip.isr.IsrTaskLSST. `payloads.isr.kernels` does the same in one pass; tests
-check that both agree within rounding. This version also processes the rare raws with floating-point pixels.
+check that both agree within rounding. This version also processes the rare floating-point raws that the
+kernels do not take: see `payloads.isr.readout.read_float_segments`.
 """
 
 import warnings
@@ -57,7 +58,7 @@ INVALID_PIXEL_PLANES = BAD | SAT | UNMASKEDNAN | NO_DATA
 """Mask planes of pixels that have no valid value, and are interpolated."""
 
 
-def clipped_moments_of_histogram(counts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def clipped_moments_of_histogram(counts: NDArray[Any]) -> tuple[float, float]:
     """Return mean and standard deviation of a histogram's bin numbers, clipped three times at three sigma.
 
     The deviation is corrected for the tails that clipping takes from a Gaussian; NaN without counts.
@@ -160,7 +161,7 @@ def overscan_noise(stack: NDArray[Any], levels: FloatArray, layout: AmpLayout) -
         bins = np.rint(2.0 * small_residuals).astype(np.int64) + 2 * MAX_RESIDUAL_ADU
         n = 4 * MAX_RESIDUAL_ADU + 1
         counts = np.bincount(bins[(bins >= 0) & (bins < n)], minlength=n)
-        noise[amp] = 0.5 * clipped_moments_of_histogram(counts)[1]  # type: ignore[no-untyped-call] # shared with a compiled kernel
+        noise[amp] = 0.5 * clipped_moments_of_histogram(counts)[1]
     return noise
 
 

@@ -30,7 +30,9 @@ MAX_STEP = 0.25
 
 
 @kernel(allocates=False)
-def _sum_weighted(stamp, x0, y0, ixx, iyy, ixy, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sum_weighted(
+    stamp: NDArray[np.float32], x0: float, y0: float, ixx: float, iyy: float, ixy: float, sums: NDArray[np.float64]
+) -> None:
     """Fill ``sums`` with the sums of the weighted image times 1, x, y, xx, yy, xy, about the weight's centre (x0, y0).
 
     Along a row the weight's logarithm is a parabola, so each weight is the previous one times a factor, and each factor
@@ -71,7 +73,7 @@ def _sum_weighted(stamp, x0, y0, ixx, iyy, ixy, sums):  # type: ignore[no-untype
 
 
 @kernel(allocates=False)
-def _clip(value, maximum):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _clip(value: float, maximum: float) -> float:
     return min(max(value, -maximum), maximum)
 
 

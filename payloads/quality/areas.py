@@ -31,6 +31,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.matching import AstrometricSolution, project
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import BAD, CR, NO_DATA, SAT, SUSPECT, UNMASKEDNAN
 from payloads.quality import area_grid
 from payloads.quality.area_grid import (
@@ -43,7 +44,7 @@ from payloads.quality.area_grid import (
     to_column,
 )
 from payloads.quality.cores import measure_cores, measure_halo
-from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings
+from payloads.quality.measure import QualityResult, QualitySettings
 from payloads.quantiles import median
 from payloads.row_strips import RowStrips
 

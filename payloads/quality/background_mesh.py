@@ -3,17 +3,19 @@
 A *block* is one pixel of the binned image, and a *cell* is one box of the mesh. A median filter over the cells keeps
 large sources out of the background. It also flattens nebulae and galaxies, whose remaining light would raise the noise,
 and with it the detection threshold, by up to a factor of ten. `subtract_diffuse_light` removes that light.
+
+The argument ``status`` has that of `payloads.quality.binning` for each block. Only blocks whose status is 0 are sky.
 """
 
 import math
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import sep
 from numpy.typing import NDArray
 
 from payloads.isr.statistics import clipped_statistics
-from payloads.quality.kernels import subtract_level
+from payloads.quality.kernels import average_in_fours, subtract_level
 from payloads.quantiles import median
 
 N_BLOCK_SAMPLES = 32_768
@@ -63,10 +65,10 @@ def clipped_scatter(values: NDArray[np.float32]) -> float:
     return statistics[2] if statistics else 0.0
 
 
-def measure_block_scatter(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]) -> float:
+def measure_block_scatter(blocks: NDArray[np.float32], status: NDArray[np.uint8]) -> float:
     """Return the clipped standard deviation of a sample of the sky's blocks."""
     sample = _choose_sample(blocks)
-    return clipped_scatter(blocks[sample][~not_sky[sample]])
+    return clipped_scatter(blocks[sample][status[sample] == 0])
 
 
 def _choose_sample(blocks: NDArray[np.float32]) -> tuple[slice, slice]:
@@ -74,18 +76,20 @@ def _choose_sample(blocks: NDArray[np.float32]) -> tuple[slice, slice]:
     return every, every
 
 
-def _measure_noise_from_differences(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]) -> float:
+def _measure_noise_from_differences(blocks: NDArray[np.float32], status: NDArray[np.uint8]) -> float:
     """Return the noise of a block from the differences between nearby ones, in which smooth light cancels."""
     lower, upper = (slice(None, -NOISE_LAG_BLOCKS),) * 2, (slice(NOISE_LAG_BLOCKS, None),) * 2
     sample = _choose_sample(blocks)
-    is_sky = ~(not_sky[lower][sample] | not_sky[upper][sample])
-    return clipped_scatter((blocks[lower][sample] - blocks[upper][sample])[is_sky]) / math.sqrt(2.0)
+    is_sky = (status[lower][sample] | status[upper][sample]) == 0
+    with np.errstate(invalid="ignore", over="ignore"):  # blocks that are not sky can have any value
+        differences = blocks[lower][sample] - blocks[upper][sample]
+    return clipped_scatter(differences[is_sky]) / math.sqrt(2.0)
 
 
 def _measure_mesh(
-    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int, stride: int, filter_cells: int = 3
+    blocks: NDArray[np.float32], status: NDArray[np.uint8], *, cell: int, stride: int, filter_cells: int = 3
 ) -> BackgroundMesh:
-    sampled, excluded = (np.ascontiguousarray(plane[::stride, ::stride]) for plane in (blocks, not_sky))
+    sampled, excluded = (np.ascontiguousarray(plane[::stride, ::stride]) for plane in (blocks, status))
     cell = max(cell, MIN_CELL_BLOCKS) // stride
     height, width = (min(cell, side) for side in sampled.shape)
     background = sep.Background(sampled, mask=excluded, bw=width, bh=height, fw=filter_cells, fh=filter_cells)
@@ -94,56 +98,57 @@ def _measure_mesh(
     return BackgroundMesh(level_map, stride, level_map[::half, ::half].copy(), float(background.globalrms))
 
 
-def _average_in_fours(
-    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_]
-) -> tuple[NDArray[np.float32], NDArray[np.bool_]]:
-    """Return the means of 2x2 blocks, and whether any of them is not sky. An odd last row or column counts twice."""
+def subtract_background(
+    blocks: NDArray[np.float32], status: NDArray[np.uint8], *, cell: int, out: NDArray[np.float32]
+) -> BackgroundMesh:
+    """Write the blocks minus their background to ``out``, which may be ``blocks``, and return the background.
 
-    def add_fours(plane: NDArray[Any]) -> NDArray[Any]:
-        if plane.shape[0] % 2 or plane.shape[1] % 2:
-            plane = np.pad(plane, [(0, side % 2) for side in plane.shape], mode="edge")
-        rows = plane[::2] + plane[1::2]
-        return np.asarray(rows[:, ::2] + rows[:, 1::2])
-
-    return add_fours(blocks) * np.float32(0.25), add_fours(not_sky)
-
-
-def subtract_background(blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], *, cell: int) -> BackgroundMesh:
-    """Subtract the background in place, and return it. ``cell`` is the side of a cell [blocks]."""
+    ``cell`` is the side of a cell [blocks]. Bad blocks count as zero.
+    """
     is_large = cell >= MIN_AVERAGED_CELL_BLOCKS and blocks.size >= MIN_AVERAGED_IMAGE_BLOCKS
     if is_large:
-        mesh = _measure_mesh(*_average_in_fours(blocks[::2, ::2], not_sky[::2, ::2]), cell=cell // 4, stride=1)
+        shape = -(-blocks.shape[0] // 4), -(-blocks.shape[1] // 4)
+        means, any_status = np.empty(shape, np.float32), np.empty(shape, np.uint8)
+        average_in_fours(blocks, status, means, any_status)
+        mesh = _measure_mesh(means, any_status, cell=cell // 4, stride=1)
         mesh = mesh._replace(stride=4, scatter=2.0 * mesh.scatter)
     else:
-        mesh = _measure_mesh(blocks, not_sky, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
+        mesh = _measure_mesh(blocks, status, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
     steps = np.concatenate([np.abs(np.diff(mesh.cell_levels, axis=axis)).ravel() for axis in (0, 1)])
     # The differences are all zero if the sky is clipped to a constant.
-    difference_noise = _measure_noise_from_differences(blocks, not_sky) or math.inf
+    difference_noise = _measure_noise_from_differences(blocks, status) or math.inf
     noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * difference_noise)
     if steps.size and 2.0 * median(steps) > MAX_SLOPE_FRACTION * noise:
         # The sky is too steep for these cells: the steps of the map would be as large as the noise.
-        mesh = _measure_mesh(blocks, not_sky, cell=cell // 2, stride=2 if is_large else 1)
-    subtract_level(blocks, mesh.level_map, mesh.stride)
+        mesh = _measure_mesh(blocks, status, cell=cell // 2, stride=2 if is_large else 1)
+    subtract_level(blocks, status, mesh.level_map, mesh.stride, out)
     return mesh
 
 
 def subtract_diffuse_light(
-    blocks: NDArray[np.float32], not_sky: NDArray[np.bool_], mesh: BackgroundMesh, *, cell: int, block_px: int
+    blocks: NDArray[np.float32],
+    status: NDArray[np.uint8],
+    mesh: BackgroundMesh,
+    *,
+    cell: int,
+    block_px: int,
+    scatter: float,
 ) -> bool:
     """Move diffuse light from ``blocks`` to the map of ``mesh``, in place; return whether there was any.
 
     The light is measured in cells of the side ``cell``, without the median filter. Images in which it does not fill a
-    large part are not changed. ``block_px`` is the side of a block.
+    large part are not changed. ``block_px`` is the side of a block, and ``scatter`` is from
+    `measure_block_scatter`.
     """
-    scatter, noise = measure_block_scatter(blocks, not_sky), _measure_noise_from_differences(blocks, not_sky)
+    noise = _measure_noise_from_differences(blocks, status)
     if not 0.0 < noise < scatter:
         return False
     weight = np.interp(math.sqrt(scatter**2 - noise**2) / (block_px * noise), DIFFUSE_LIGHT_RANGE, (0.0, 1.0))
     if not weight:
         return False
     stride = min(mesh.stride, 2)  # small cells need all the blocks that they can get
-    diffuse_light = _measure_mesh(blocks, not_sky, cell=cell, stride=stride, filter_cells=1).level_map
+    diffuse_light = _measure_mesh(blocks, status, cell=cell, stride=stride, filter_cells=1).level_map
     diffuse_light *= np.float32(weight)
-    subtract_level(blocks, diffuse_light, stride)
+    subtract_level(blocks, status[:0], diffuse_light, stride, blocks)
     mesh.level_map[...] += diffuse_light[:: mesh.stride // stride, :: mesh.stride // stride]
     return True

@@ -4,7 +4,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
-from payloads.row_blocks import iter_row_blocks
+from payloads.small_blocks import BLOCK_SIDE_PX
 from payloads.vectors import N_LANES, is_any, load
 
 N_BLOCKS_PER_GROUP = 64
@@ -14,21 +14,21 @@ GOOD_BLOCK, SATURATED_BLOCK, BAD_BLOCK = 0, 1, 2
 
 
 @kernel(allocates=False)
-def _is_clean(bits, tested_bits):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _is_clean(bits: NDArray[np.int32], tested_bits: int) -> bool:
     all_bits = np.int32(0)
     for x in range(bits.shape[0]):
         all_bits = np.int32(all_bits | bits[x])
-    return (all_bits & tested_bits) == 0
+    return bool((all_bits & tested_bits) == 0)
 
 
 @kernel(allocates=False)
-def _add_two_rows(column_sums, line, other):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _add_two_rows(column_sums: NDArray[np.float32], line: NDArray[np.float32], other: NDArray[np.float32]) -> None:
     for x in range(column_sums.shape[0]):
         column_sums[x] += line[x] + other[x]
 
 
 @kernel(allocates=False)
-def _sum_groups_of_four(column_sums, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _sum_groups_of_four(column_sums: NDArray[np.float32], sums: NDArray[np.float32]) -> None:
     # A constant binning factor lets the compiler vectorise the loop.
     for column in range(sums.shape[0]):
         x = np.uint64(4 * column)
@@ -38,7 +38,9 @@ def _sum_groups_of_four(column_sums, sums):  # type: ignore[no-untyped-def] # no
 
 
 @kernel(allocates=False, fastmath={"reassoc"})
-def _average_clean(column_sums, factor, binned, status):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _average_clean(
+    column_sums: NDArray[np.float32], factor: int, binned: NDArray[np.float32], status: NDArray[np.uint8]
+) -> bool:
     """Average the column sums of blocks without masked pixels; return whether all averages are finite."""
     if factor == 4:
         _sum_groups_of_four(column_sums, binned)
@@ -55,11 +57,19 @@ def _average_clean(column_sums, factor, binned, status):  # type: ignore[no-unty
         zero_if_finite += binned[column] - binned[column]
         binned[column] *= scale
         status[column] = GOOD_BLOCK
-    return zero_if_finite == np.float32(0)
+    return bool(zero_if_finite == np.float32(0))
 
 
 @kernel(allocates=False)
-def _average_good(pixel_rows, bits, bad_bits, saturated_bit, factor, binned, status):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _average_good(
+    pixel_rows: NDArray[np.float32],
+    bits: NDArray[np.int32],
+    bad_bits: int,
+    saturated_bit: int,
+    factor: int,
+    binned: NDArray[np.float32],
+    status: NDArray[np.uint8],
+) -> tuple[int, int]:
     """Average the good pixels of one row of blocks; return how many are bad and saturated."""
     n_bad = 0
     n_saturated = 0
@@ -90,7 +100,18 @@ def _average_good(pixel_rows, bits, bad_bits, saturated_bit, factor, binned, sta
 
 
 @kernel(allocates=False)
-def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, status, column_sums, zero_row, is_prebinned):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _bin_blocks(
+    image: NDArray[np.float32],
+    mask: NDArray[np.int32],
+    bad_bits: int,
+    saturated_bit: int,
+    factor: int,
+    binned: NDArray[np.float32],
+    status: NDArray[np.uint8],
+    column_sums: NDArray[np.float32],
+    zero_row: NDArray[np.float32],
+    is_prebinned: bool,
+) -> tuple[int, int]:
     """Average all blocks or, with ``is_prebinned``, only those whose ``status`` is not zero; see `bin_image`."""
     n_rows, n_columns = binned.shape
     has_mask = mask.shape[0] > 0
@@ -140,19 +161,69 @@ def _bin_blocks(image, mask, bad_bits, saturated_bit, factor, binned, status, co
     return n_bad, n_saturated
 
 
-def _copy_and_flag(
+@kernel(allocates=False)
+def flag_pixels(
     image: NDArray[np.float32],
     mask: NDArray[np.int32],
-    tested_bits: int,
-    copy: NDArray[np.float32],
+    bad_bits: int,
+    saturated_bit: int,
+    flagged_blocks: NDArray[np.uint8],
     status: NDArray[np.uint8],
+) -> tuple[int, int]:
+    """Do the same as `bin_image` with a factor of 1, without copying the image. ``status`` must be zero on entry.
+
+    ``flagged_blocks`` is `payloads.small_blocks.SmallBlocks.flagged`, which saves reading most pixels, or is empty.
+    """
+    height, width = image.shape
+    has_mask = mask.shape[0] > 0
+    n_bad = n_saturated = 0
+    for y in range(height):
+        block_row = y // BLOCK_SIDE_PX
+        n_known = flagged_blocks.shape[1] if block_row < flagged_blocks.shape[0] else 0
+        for x0 in range(0, width, N_LANES * BLOCK_SIDE_PX):
+            block = x0 // BLOCK_SIDE_PX
+            if block + N_LANES <= n_known and not is_any(load(flagged_blocks, block_row * n_known + block) != 0):
+                continue
+            for start in range(x0, min(x0 + N_LANES * BLOCK_SIDE_PX, width), N_LANES):
+                if start + N_LANES <= width:
+                    values = load(image, y * width + start)
+                    is_masked = has_mask and is_any((load(mask, y * width + start) & (bad_bits | saturated_bit)) != 0)
+                    if not (is_masked or is_any(values - values != 0)):
+                        continue
+                for x in range(start, min(start + N_LANES, width)):
+                    flags = mask[y, x] if has_mask else np.int32(0)
+                    if flags & saturated_bit:
+                        status[y, x] = SATURATED_BLOCK
+                        n_saturated += 1
+                    if flags & bad_bits or image[y, x] - image[y, x] != np.float32(0):
+                        status[y, x] = BAD_BLOCK
+                        n_bad += 1
+    return n_bad, n_saturated
+
+
+@kernel(allocates=False)
+def _average_blocks(
+    plane: NDArray[np.float32], factor: int, column_sums: NDArray[np.float32], means: NDArray[np.float32]
 ) -> None:
-    """Copy an image that is not binned, and set the status of the few pixels that need a closer look to 1."""
-    for rows in iter_row_blocks(image.shape):
-        copy[rows] = image[rows]
-        is_flagged = np.logical_not(np.isfinite(copy[rows]), out=status[rows].view(np.bool_))
-        if len(mask):
-            is_flagged |= (mask[rows] & tested_bits) != 0
+    scale = np.float32(1) / np.float32(factor * factor)
+    for row in range(means.shape[0]):
+        column_sums[:] = np.float32(0)
+        for y in range(row * factor, (row + 1) * factor):
+            line = plane[y]
+            for x in range(column_sums.shape[0]):
+                column_sums[x] += line[x]
+        for column in range(means.shape[1]):
+            block_sum = np.float32(0)
+            for offset in range(factor):
+                block_sum += column_sums[np.uint64(column * factor + offset)]
+            means[row, column] = block_sum * scale
+
+
+def average_blocks(plane: NDArray[np.float32], factor: int) -> NDArray[np.float32]:
+    """Return the means of all complete blocks with the side ``factor``, for a plane that has no bad pixels."""
+    means = np.empty((plane.shape[0] // factor, plane.shape[1] // factor), np.float32)
+    _average_blocks(np.ascontiguousarray(plane), factor, np.empty(means.shape[1] * factor, np.float32), means)
+    return means
 
 
 def bin_image(
@@ -189,9 +260,6 @@ def bin_image(
     n_bad, n_saturated
         Number of such pixels in complete blocks. Pixels that are not finite count as bad.
     """
-    if factor == 1 and not is_prebinned:
-        _copy_and_flag(image, mask, bad_bits | saturated_bit, binned, status)
-        is_prebinned = True
     column_sums, zero_row = (
         np.empty(N_BLOCKS_PER_GROUP * factor, np.float32),
         np.zeros(N_BLOCKS_PER_GROUP * factor, np.float32),

@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
+from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
 from payloads.mask import SAT
-from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
+from payloads.quality.measure import QualityResult
 from payloads.quantiles import median
 
 MAX_SOURCES = 200

@@ -6,19 +6,15 @@ separate only if enough of its flux is above the saddle between them. This is SE
 threshold instead of a few discrete ones.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from typing import NamedTuple
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
-from payloads.row_blocks import iter_row_blocks
+from payloads.quality.bright_pixels import SMOOTHING_FILTER, BrightPixels, find_bright_pixels
 
-SMOOTHING_FILTER = np.array([1.0, 2.0, 1.0]) / 4.0
-"""Smoothing filter along each axis: about the width of a star in the binned image, as in SExtractor's default."""
-SMOOTHING_VARIANCE = 0.5
-"""Variance that the filter adds to a source along each axis [square of a pixel]."""
 MIN_CONTRAST = 0.005
 """Minimum fraction of the group's flux that a separate source must have above the saddle to its neighbour."""
 MIN_PROMINENCE_SIGMA = 4.0
@@ -55,27 +51,51 @@ class Detections:
     is_blended: NDArray[np.bool_]
 
 
-@dataclass
-class SearchPlanes:
-    """Work arrays that are reused for images of the same size, because allocating them takes longer than the search.
+class _Scratch(NamedTuple):
+    """Work arrays for n pixels, which are numbered by their *rank*: brightest first.
 
     Attributes
     ----------
-    rank : ndarray of shape ((height + 2) * (width + 2),), int32
-        Brightness rank of each pixel during a search, with a border so that every pixel has all its neighbours. It is all
-        zeros between searches.
+    neighbours : ndarray of shape (n, 9), int32
+        The ranks of the 3x3 pixels around each pixel, row by row; n for those below the threshold.
+    labels : ndarray of shape (n,), int64
+        The source of each pixel.
+    group, parent : ndarray of shape (n,), int64
+        By source: union-find links to its group of touching sources, and to the source that absorbs it.
+    groups : ndarray of shape (4, n), float64
+        Rows 0 to 2 hold each group's flux, number of pixels and main source; row 3 holds the fainter group's excess
+        flux at each contact.
+    contacts : ndarray of shape (n, 2), int64
+        The pairs of sources that touch.
     """
 
-    rank: NDArray[np.int32] = field(default_factory=lambda: np.zeros(4, np.int32))
-
-    def allocate(self, height: int, width: int) -> None:
-        """Allocate the arrays for an image size, unless they already have that size."""
-        if len(self.rank) != (size := (height + 2) * (width + 2)):
-            self.rank = np.zeros(size, np.int32)
+    neighbours: NDArray[np.int32]
+    labels: NDArray[np.int64]
+    group: NDArray[np.int64]
+    parent: NDArray[np.int64]
+    groups: NDArray[np.float64]
+    contacts: NDArray[np.int64]
 
 
 @kernel(allocates=False)
-def _find_root(chain, index):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _find_neighbours(
+    indices: NDArray[np.int64], ranks: NDArray[np.int64], stride: int, neighbours: NDArray[np.int32]
+) -> None:
+    """Fill in the ranks of `_Scratch.neighbours` that exist. ``indices`` ascend, in rows of the length ``stride``."""
+    n = indices.shape[0]
+    for row in range(3):
+        first = 0
+        for pixel in range(n):
+            left = indices[pixel] + (row - 1) * stride - 1
+            while first < n and indices[first] < left:
+                first += 1
+            for other in range(first, min(first + 3, n)):
+                if indices[other] <= left + 2:
+                    neighbours[ranks[pixel], 3 * row + indices[other] - left] = ranks[other]
+
+
+@kernel(allocates=False)
+def _find_root(chain: NDArray[np.int64], index: int) -> int:
     """Return the root of a union-find chain, and compress the path."""
     while chain[index] != index:
         chain[index] = chain[chain[index]]
@@ -84,7 +104,15 @@ def _find_root(chain, index):  # type: ignore[no-untyped-def] # noqa: ANN001, AN
 
 
 @kernel(allocates=False)
-def _merge_groups(root, other_root, source, neighbour, level, groups, contacts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _merge_groups(
+    root: int,
+    other_root: int,
+    source: int,
+    neighbour: int,
+    level: float,
+    groups: NDArray[np.float64],
+    contacts: NDArray[np.int64],
+) -> float:
     """Merge two groups of sources that touch at a level; return the fainter group's flux above that level.
 
     ``contacts`` receives the fainter group's main source, and the source that it touches.
@@ -97,48 +125,34 @@ def _merge_groups(root, other_root, source, neighbour, level, groups, contacts):
     main_source[root] = main_source[other_root] if is_fainter else main_source[root]
     flux[root] += flux[other_root]
     size[root] += size[other_root]
-    return min(root_excess, other_excess)
+    return float(min(root_excess, other_excess))
 
 
 @kernel(allocates=False)
-def _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _watershed(levels: NDArray[np.float32], min_flux: float, contrast: float, scratch: _Scratch) -> int:
     """Assign every pixel to a source; return the number of sources.
 
     Parameters
     ----------
-    indices : ndarray of shape (n,), int64
-        Indices of the pixels in rows of length ``stride``, brightest first; none is in the first or last row or column.
     levels : ndarray of shape (n,), float32
-        Their smoothed values, positive.
-    rank : ndarray, int32
-        Zeros, for all pixels of the image. Written.
+        The smoothed values of the pixels, positive, brightest first.
     min_flux, contrast
         Minimum flux of a source above the contact with its neighbour: in the unit of the levels, and as a fraction of
         the whole group's.
-    labels : ndarray of shape (n,), int64
-        Written.
-    group, parent : ndarray of shape (n,), int64
-        Written, by source: union-find links to its group of touching sources, and to the source that absorbs it.
-    groups : ndarray of shape (4, n), float64
-        Scratch. Rows 0 to 2 hold each group's flux, number of pixels and main source; row 3 holds the fainter group's
-        excess flux at each contact.
-    contacts : ndarray of shape (n, 2), int64
-        Scratch for the pairs of sources that touch.
+    scratch
+        Its ``neighbours`` are read, and the other arrays are written.
     """
-    n = indices.shape[0]
+    n = levels.shape[0]
+    neighbours, labels, group, parent = scratch.neighbours, scratch.labels, scratch.group, scratch.parent
+    groups, contacts = scratch.groups, scratch.contacts
     excess_flux = groups[3]
     n_sources = n_contacts = 0
     for k in range(n):
-        index, level = indices[k], np.float64(levels[k])
-        n_brighter = np.int64(0)
-        brightest = np.int64(n + 1)
-        for y in range(-1, 2):
-            for x in range(-1, 2):
-                neighbour_rank = np.int64(rank[index + y * stride + x])
-                if neighbour_rank != 0:
-                    n_brighter += 1
-                    brightest = min(brightest, neighbour_rank)
-        rank[index] = k + 1
+        level = float(np.float64(levels[k]))
+        n_brighter, brightest = 0, k
+        for position in range(9):
+            n_brighter += neighbours[k, position] < k
+            brightest = min(brightest, neighbours[k, position])
         if n_brighter == 0:
             source = n_sources
             n_sources += 1
@@ -146,25 +160,23 @@ def _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group,
             groups[0, source], groups[1, source], groups[2, source] = level, 1.0, source
             labels[k] = source
             continue
-        source = labels[brightest - 1]
+        source = labels[brightest]
         labels[k] = source
         root = _find_root(group, source)
         groups[0, root] += level
         groups[1, root] += 1.0
         if n_brighter == 1:
             continue
-        for y in range(-1, 2):
-            for x in range(-1, 2):
-                neighbour_rank = np.int64(rank[index + y * stride + x])
-                if neighbour_rank != 0:
-                    neighbour = labels[neighbour_rank - 1]
-                    other_root = _find_root(group, neighbour)
-                    if other_root != root:
-                        excess_flux[n_contacts] = _merge_groups(
-                            root, other_root, source, neighbour, level, groups, contacts[n_contacts]
-                        )
-                        group[other_root] = root
-                        n_contacts += 1
+        for position in range(9):
+            if neighbours[k, position] < k:
+                neighbour = labels[neighbours[k, position]]
+                other_root = _find_root(group, neighbour)
+                if other_root != root:
+                    excess_flux[n_contacts] = _merge_groups(
+                        root, other_root, source, neighbour, level, groups, contacts[n_contacts]
+                    )
+                    group[other_root] = root
+                    n_contacts += 1
     for contact in range(n_contacts):
         fainter = contacts[contact, 0]
         if excess_flux[contact] < max(min_flux, contrast * groups[0, _find_root(group, fainter)]):
@@ -173,17 +185,27 @@ def _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group,
 
 
 @kernel(allocates=False)
-def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, links, groups, contacts, sums):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN201
+def _measure_sources(
+    pixels: BrightPixels,
+    shape: tuple[int, int],
+    ranks: NDArray[np.int64],
+    ranked_levels: NDArray[np.float32],
+    min_flux: float,
+    scratch: _Scratch,
+    sums: NDArray[np.float64],
+) -> int:
     """Find the sources among bright pixels, and compute the sums for each one.
 
     Parameters
     ----------
-    indices, levels, rank, stride, min_flux, contrast
+    pixels
+        In the order of the image.
+    shape
+        Height and width of the image.
+    ranks : ndarray of shape (n,), int64
+        The rank of each pixel.
+    ranked_levels, min_flux
         As for `_watershed`.
-    values : ndarray of shape (n,), float32
-        The pixels before smoothing.
-    chains, groups, contacts
-        Scratch of shapes (3, n), int64; (4, n), float64; (n, 2), int64.
     sums : ndarray of shape (n, 10), float64
         Zeros. Written, by source: pixels (0 for a source that is part of another), sum of the values, sum of the
         levels, and of the levels times x, y, xx, yy and xy; number of touching sources, and of pixels at the image's
@@ -193,11 +215,13 @@ def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, l
     -------
     n_sources : int
     """
-    labels, group, parent = links[0], links[1], links[2]
-    n_sources = _watershed(indices, levels, rank, stride, min_flux, contrast, labels, group, parent, groups, contacts)
-    last_row, last_column = rank.shape[0] // stride - 2, stride - 2
+    indices, levels, values = pixels.indices, pixels.levels, pixels.values
+    labels, group, parent, groups = scratch.labels, scratch.group, scratch.parent, scratch.groups
+    (last_row, last_column), stride = shape, shape[1] + 2
+    _find_neighbours(indices, ranks, stride, scratch.neighbours)
+    n_sources = _watershed(ranked_levels, min_flux, MIN_CONTRAST, scratch)
     for k in range(indices.shape[0]):
-        row = sums[_find_root(parent, labels[k])]
+        row = sums[_find_root(parent, labels[ranks[k]])]
         y, x = indices[k] // stride, indices[k] % stride
         level, dx, dy = np.float64(levels[k]), np.float64(x), np.float64(y)
         row[0] += 1.0
@@ -219,42 +243,6 @@ def measure_sources(indices, levels, values, rank, stride, min_flux, contrast, l
     return n_sources
 
 
-def _find_bright_pixels(
-    image: NDArray[np.float32],
-    unusable: NDArray[np.bool_],
-    threshold: float,
-    relative_noise: NDArray[np.float32] | None,
-) -> tuple[NDArray[np.intp], NDArray[np.float32], NDArray[np.float32]]:
-    """Return the pixels that exceed the threshold after smoothing.
-
-    Returns
-    -------
-    indices, levels, values : ndarray of shape (n,)
-        Their indices in the image with a border of one pixel, their smoothed values, and their original ones.
-    """
-    height, width = image.shape
-    indices, levels, values = [np.zeros(0, np.intp)], [np.zeros(0, np.float32)], [np.zeros(0, np.float32)]
-    for rows in iter_row_blocks(image.shape):
-        outer_rows = slice(max(rows.start - 1, 0), min(rows.stop + 1, height))
-        pixels = image[outer_rows]
-        if unusable[outer_rows].any():
-            pixels = pixels.copy()
-            pixels[unusable[outer_rows]] = 0.0
-        smoothed = cv2.sepFilter2D(
-            pixels, cv2.CV_32F, SMOOTHING_FILTER, SMOOTHING_FILTER, borderType=cv2.BORDER_CONSTANT
-        )
-        inner_rows = slice(rows.start - outer_rows.start, rows.stop - outer_rows.start)
-        pixels, smoothed = pixels[inner_rows], smoothed[inner_rows]
-        is_bright = smoothed > threshold
-        if relative_noise is not None:
-            is_bright &= smoothed > threshold * relative_noise[rows]
-        y, x = np.divmod(np.flatnonzero(is_bright), width)
-        indices.append((rows.start + y + 1) * (width + 2) + x + 1)
-        levels.append(np.asarray(smoothed[y, x], np.float32))
-        values.append(pixels[y, x])
-    return np.concatenate(indices), np.concatenate(levels), np.concatenate(values)
-
-
 def detect(
     image: NDArray[np.float32],
     unusable: NDArray[np.bool_],
@@ -262,7 +250,6 @@ def detect(
     noise: float,
     threshold_sigma: float,
     relative_noise: NDArray[np.float32] | None = None,
-    planes: SearchPlanes | None = None,
 ) -> Detections:
     """Find sources above the noise.
 
@@ -278,32 +265,26 @@ def detect(
         Minimum height of a smoothed pixel, in units of a single pixel's noise.
     relative_noise : ndarray of the same shape, float32
         Noise of each pixel as a multiple of ``noise``; None if it is the same everywhere.
-    planes
-        Work arrays to reuse; None allocates new ones.
 
     Notes
     -----
     Centroids and widths are measured on the smoothed image, as in SExtractor.
     """
-    height, width = image.shape
-    stride = width + 2
-    planes = planes or SearchPlanes()
-    planes.allocate(height, width)
-    indices, levels, values = _find_bright_pixels(image, unusable, threshold_sigma * noise, relative_noise)
-    if not len(indices):
+    pixels = find_bright_pixels(image, unusable, threshold_sigma * noise, relative_noise)
+    if not (n := len(pixels.indices)):
         empty = np.zeros(0)
         return Detections(*(empty,) * 5, np.zeros(0, np.int64), np.zeros(0, np.bool_))
     # Sort by the upper half of the floats' bits: this is accurate to one part in 128 and takes a tenth of the time.
-    order = np.argsort(~(levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
-    indices, levels, values = indices[order], levels[order], values[order]
+    order = np.argsort(~(pixels.levels.view(np.uint32) >> np.uint32(16)).astype(np.uint16), kind="stable")
+    ranks = np.empty(n, np.int64)
+    ranks[order] = np.arange(n)
     min_flux = MIN_PROMINENCE_SIGMA * noise * float(np.sum(SMOOTHING_FILTER**2))
-    n = len(indices)
-    sums = np.zeros((n, 10))
-    n_sources = measure_sources(
-        indices, levels, values, planes.rank, stride, min_flux, MIN_CONTRAST,
-        np.empty((3, n), np.int64), np.empty((4, n)), np.empty((n, 2), np.int64), sums,
-    )  # fmt: skip
-    planes.rank[indices] = 0
+    labels, group, parent = np.empty((3, n), np.int64)
+    scratch = _Scratch(
+        np.full((n, 9), n, np.int32), labels, group, parent, np.empty((4, n)), np.empty((n, 2), np.int64)
+    )
+    sums, (height, width) = np.zeros((n, 10)), image.shape
+    n_sources = _measure_sources(pixels, (height, width), ranks, pixels.levels[order], min_flux, scratch, sums)
     sums = sums[:n_sources]
     n_pixels, flux, level_sum, x, y, xx, yy, xy, n_touching, n_at_edge = sums[sums[:, 0] > 0].T
     x, y, xx, yy, xy = (total / level_sum for total in (x, y, xx, yy, xy))

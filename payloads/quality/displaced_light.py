@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quality.star_stack import MIN_STARS, Cells, StarCutouts, stack
 from payloads.quantiles import median, medians
 

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field, model_validator
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.measure import QualitySettings, measure_quality
 from payloads.quality.sky import SkyWorkspace
@@ -84,7 +85,7 @@ def measure_growth(
         return None
     sky_pixels = stamp[is_good_sky].astype(np.float64)
     sky = float(np.median(sky_pixels))
-    noise = 1.4826 * float(np.median(np.abs(sky_pixels - sky)))
+    noise = MAD_TO_SIGMA * float(np.median(np.abs(sky_pixels - sky)))
     net_pixels = stamp[inside].astype(np.float64) - sky
     if sky_pixels.max() - sky > max(0.05 * float(net_pixels.max()), 8.0 * noise):
         return None
@@ -155,7 +156,7 @@ class EncircledEnergy:
             for fraction, values in radii.items():
                 metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values))
             median_ee80 = np.median(radii[0.8])
-            metrics["ee80_radius_scatter_arcsec"] = float(1.4826 * np.median(np.abs(radii[0.8] - median_ee80)))
+            metrics["ee80_radius_scatter_arcsec"] = float(MAD_TO_SIGMA * np.median(np.abs(radii[0.8] - median_ee80)))
             frame.tables["growth"] = {
                 "radius_arcsec": [float(k * STEP_PX * scale_arcsec) for k in range(curves.shape[1])],
                 "fraction": [float(value) for value in np.median(curves, axis=0)],

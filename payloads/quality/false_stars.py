@@ -9,7 +9,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.quality.measure import QualityResult
 from payloads.quality.spikes import is_narrow
 from payloads.quality.star_search import MIN_LOCUS_STARS
 from payloads.quantiles import median

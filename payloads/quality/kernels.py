@@ -9,13 +9,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.kernel import kernel
-from payloads.quality.binning import N_BLOCKS_PER_GROUP, bin_image  # noqa: F401 - offered here, too
+from payloads.quality.binning import BAD_BLOCK
 from payloads.ranks import mean_of_ranks, median, sort
-from payloads.vectors import N_LANES, prefetch
+from payloads.vectors import N_LANES, load, prefetch, store, where
 
-MAD_TO_SIGMA = 1.4826
-"""Ratio of a Gaussian's standard deviation to its median absolute deviation."""
 MIN_BACKGROUND_PIXELS = 20
 """Minimum number of pixels in the annulus (ring) around a star for a local background."""
 N_RING_SAMPLE = 64
@@ -23,7 +22,7 @@ N_RING_SAMPLE = 64
 
 
 @kernel(allocates=False)
-def _copy_row(line, target):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _copy_row(line: NDArray[np.float32], target: NDArray[np.float32]) -> None:
     # An assignment of slices would also compile numba's error messages for different lengths.
     for x in range(line.shape[0]):
         target[x] = line[x]
@@ -82,40 +81,66 @@ def sample_residuals(
     return n
 
 
-@kernel(allocates=False)
-def _subtract_row(values, line):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
-    for x in range(values.shape[0]):
-        values[x] -= line[x]
-
-
 @kernel
-def subtract_level(binned: NDArray[np.float32], level: NDArray[np.float32], level_binning: int) -> None:
-    """Subtract a coarser map in place: ``level[y // n, x // n]`` from each ``binned[y, x]``, with n ``level_binning``.
+def subtract_level(
+    blocks: NDArray[np.float32],
+    status: NDArray[np.uint8],
+    level: NDArray[np.float32],
+    level_binning: int,
+    out: NDArray[np.float32],
+) -> None:
+    """Subtract a coarser map: ``level[y // n, x // n]`` from each ``blocks[y, x]``, with n ``level_binning``.
 
     Parameters
     ----------
-    binned : ndarray of shape (height, width), float32
-        Changed.
-    level : ndarray of shape (ceil(height / every), ceil(width / every)), float32
+    blocks : ndarray of shape (height, width), float32
+    status : ndarray of the same shape or of shape (0, 0), uint8
+        Blocks with the status `payloads.quality.binning.BAD_BLOCK` count as zero.
+    level : ndarray of shape (ceil(height / level_binning), ceil(width / level_binning)), float32
         In the same unit.
-    level_binning
-        Binning of ``level`` relative to ``binned``.
+    out : ndarray of shape (height, width), float32
+        Written; it may be ``blocks``.
     """
-    width = binned.shape[1]
+    height, width = blocks.shape
+    has_status, n_in_vectors = status.shape[0] > 0, width // N_LANES * N_LANES
     line = np.empty(width, dtype=np.float32)
-    for first in range(0, binned.shape[0], level_binning):
+    for first in range(0, height, level_binning):
         row = level[first // level_binning]
         # The long loop is the inner one, because starting a loop costs more than a few steps of it.
         for offset in range(level_binning):
             targets = line[offset::level_binning]
             for column in range(min(targets.shape[0], row.shape[0])):
                 targets[column] = row[column]
-        for y in range(first, min(first + level_binning, binned.shape[0])):
-            _subtract_row(binned[y], line)
+        for y in range(first, min(first + level_binning, height)):
+            for x in range(0, n_in_vectors, N_LANES):
+                values = load(blocks, y * width + x)
+                if has_status:
+                    values = where(load(status, y * width + x) == BAD_BLOCK, np.float32(0), values)
+                store(out, y * width + x, values - load(line, x))
+            for x in range(n_in_vectors, width):
+                out[y, x] = (np.float32(0) if has_status and status[y, x] == BAD_BLOCK else blocks[y, x]) - line[x]
+
+
+@kernel(allocates=False)
+def average_in_fours(
+    blocks: NDArray[np.float32], status: NDArray[np.uint8], means: NDArray[np.float32], any_status: NDArray[np.uint8]
+) -> None:
+    """Of every second row and column, write the means of 2x2 blocks, and the bitwise OR of their status.
+
+    The outputs have the shape (ceil(height / 4), ceil(width / 4)). An odd last row or column counts twice.
+    """
+    height, width = blocks.shape
+    for row in range(means.shape[0]):
+        y0, y1 = 4 * row, min(4 * row + 2, (height - 1) // 2 * 2)
+        lower, upper, lower_status, upper_status = blocks[y0], blocks[y1], status[y0], status[y1]
+        for column in range(means.shape[1]):
+            x0, x1 = np.uint64(4 * column), np.uint64(min(4 * column + 2, (width - 1) // 2 * 2))
+            means[row, column] = np.float32(0.25) * ((lower[x0] + upper[x0]) + (lower[x1] + upper[x1]))
+            any_status[row, column] = lower_status[x0] | upper_status[x0] | lower_status[x1] | upper_status[x1]
 
 
 @kernel
-def _median_within(values, low, high, sorted_sample):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _median_within(values: NDArray[np.float32], low: float, high: float, sorted_sample: NDArray[np.float32]) -> float:
     """Return the median of the values from low to high, NaN without any.
 
     ``sorted_sample`` is an ascending sample that gives the approximate median, so only values near it are sorted.
@@ -146,7 +171,7 @@ def _median_within(values, low, high, sorted_sample):  # type: ignore[no-untyped
 
 
 @kernel(allocates=False)
-def _median_absolute_deviation(ordered, level):  # type: ignore[no-untyped-def] # noqa: ANN001, ANN202
+def _median_absolute_deviation(ordered: NDArray[np.float32], level: float) -> float:
     """Return the median distance of ascending values from a level, by steps outwards from it on both sides."""
     n = ordered.shape[0]
     right = 0

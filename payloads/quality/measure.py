@@ -1,14 +1,13 @@
 """Measure the image quality of one detector."""
 
-import math
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
 from payloads.mask import CR
 from payloads.quality.fragments import merge_fragments
-from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.morphology import Morphology
 from payloads.quality.photometry import Fluxes, measure_fluxes
 from payloads.quality.profile import StackedProfile, measure_profile
@@ -26,8 +25,6 @@ from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
 
-SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
-"""2.3548: ratio of a Gaussian's full width at half maximum to its sigma."""
 MAX_ELONGATION = 1.45
 """Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
 

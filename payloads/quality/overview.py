@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import SAT
+from payloads.quality.binning import average_blocks
 from payloads.quality.sky import SkyBackground
 from payloads.quantiles import median
 
@@ -66,7 +67,7 @@ def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None) -> CoarseI
     factor = max(min(sky.subtracted_image.shape) // MIN_SIDE_CELLS, 1)
     height, width = (side // factor for side in sky.subtracted_image.shape)
     cropped = sky.subtracted_image[: height * factor, : width * factor]
-    pixels = np.asarray(cv2.resize(cropped, (width, height), interpolation=cv2.INTER_AREA), dtype=np.float32)
+    pixels = average_blocks(sky.subtracted_image, factor)
     # Masked binned pixels must count as sky. Subtracting them from their cells is faster than copying the whole image.
     rows, columns = np.divmod(np.flatnonzero(sky.unusable), sky.unusable.shape[1])
     is_used = (rows < height * factor) & (columns < width * factor)

@@ -10,14 +10,14 @@ from pydantic import Field
 
 from payloads import quantiles
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
+from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric, PayloadConfig
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.false_stars import drop_false_stars, is_blank
-from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.margins import mask_margin
-from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult, QualitySettings, measure_quality
+from payloads.quality.measure import QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import MeasurementMode, choose_mode
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
@@ -179,10 +179,20 @@ class ImageQuality:
             frame.metrics.update(donut_metrics(donuts))
             frame.tables["donuts"] = donut_columns(donuts)
 
+    def _choose_workspace(self, frame: Frame) -> SkyWorkspace:
+        """Return the memory for the binned image. Without binning it is as large as the image, so a spare plane is used."""
+        spare = None if frame.needs_variance else frame.variance
+        if spare is None or spare.dtype != np.float32 or not spare.flags.carray or spare is frame.image:
+            return self._workspace
+        frame.variance = None
+        return SkyWorkspace(spare)
+
     def _measure_sky_only(self, frame: Frame, image: Any) -> None:
         scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         bin_factor = self.config.bin_factor or choose_bin_factor(scale_arcsec, *image.shape)
-        sky = measure_sky(image, frame.mask, factor=bin_factor, workspace=self._workspace, blocks=frame.blocks)
+        sky = measure_sky(
+            image, frame.mask, factor=bin_factor, workspace=self._choose_workspace(frame), blocks=frame.blocks
+        )
         gain = frame.gain
         frame.metrics.update(_sky_metrics(sky.level, sky.noise, sky.gradient, gain))
         frame.metrics.update({"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px})
@@ -199,7 +209,7 @@ class ImageQuality:
             pixel_scale_arcsec=scale_arcsec,
             gain=gain,
             settings=replace(self._settings, bin_factor=bin_factor),
-            workspace=self._workspace,
+            workspace=self._choose_workspace(frame),
             blocks=frame.blocks,
             strip_height=strips.strip_height if strips else None,
         )

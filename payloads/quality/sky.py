@@ -13,6 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import BAD, CR, NO_DATA, SAT, UNMASKEDNAN
 from payloads.quality.background_mesh import (
     clipped_scatter,
@@ -20,9 +21,9 @@ from payloads.quality.background_mesh import (
     subtract_background,
     subtract_diffuse_light,
 )
-from payloads.quality.binning import BAD_BLOCK, GOOD_BLOCK, bin_image
-from payloads.quality.detect import SearchPlanes, detect
-from payloads.quality.kernels import MAD_TO_SIGMA, sample_residuals
+from payloads.quality.binning import BAD_BLOCK, bin_image, flag_pixels
+from payloads.quality.detect import detect
+from payloads.quality.kernels import sample_residuals
 from payloads.quantiles import median, percentiles
 from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
 
@@ -59,18 +60,15 @@ NO_MASK: NDArray[np.int32] = np.zeros((0, 0), dtype=np.int32)
 
 @dataclass
 class SkyWorkspace:
-    """Arrays that a worker reuses for images of the same size."""
+    """Memory for the binned image, which a worker reuses from image to image."""
 
-    binned: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
-    block_status: NDArray[np.uint8] = field(default_factory=lambda: np.empty((0, 0), np.uint8))
-    samples: NDArray[np.float32] = field(default_factory=lambda: np.empty(N_NOISE_SAMPLES, np.float32))
-    search: SearchPlanes = field(default_factory=SearchPlanes)
+    memory: NDArray[np.float32] = field(default_factory=lambda: np.empty(0, np.float32))
 
-    def allocate(self, height: int, width: int) -> None:
-        """Allocate the arrays for a binned size, unless they already have that size."""
-        if self.binned.shape != (height, width):
-            self.binned = np.empty((height, width), np.float32)
-            self.block_status = np.empty((height, width), np.uint8)
+    def get_plane(self, height: int, width: int) -> NDArray[np.float32]:
+        """Return an uninitialized plane, which the next call overwrites."""
+        if self.memory.size < height * width:
+            self.memory = np.empty(height * width, np.float32)
+        return self.memory.reshape(-1)[: height * width].reshape(height, width)
 
 
 @dataclass(frozen=True)
@@ -173,45 +171,42 @@ def measure_sky(
     The noise is measured on single pixels, not on blocks, because charge diffusion and the brighter-fatter effect
     correlate neighbours.
     """
-    buffers = workspace or SkyWorkspace()
-    height, width = image.shape[0] // factor, image.shape[1] // factor
-    buffers.allocate(height, width)
-    mask_bits = NO_MASK if mask is None else mask
-    is_prebinned = blocks is not None and blocks.image is image and factor == BLOCK_SIDE_PX
-    if blocks is not None and is_prebinned:
-        np.copyto(buffers.binned, blocks.means)
-        np.copyto(buffers.block_status, blocks.flagged)
-    n_bad, n_saturated = bin_image(
-        image,
-        mask_bits,
-        UNDETECTABLE_PLANES,
-        SAT,
-        factor,
-        buffers.binned,
-        buffers.block_status,
-        is_prebinned=is_prebinned,
-    )
-    unusable = buffers.block_status == BAD_BLOCK
-    not_sky = buffers.block_status > GOOD_BLOCK
-    binned = buffers.binned
-    n_sky = not_sky.size - int(np.count_nonzero(not_sky))
-    if not_sky.size == 0 or n_sky < MIN_USABLE_FRACTION * not_sky.size:
+    binned = (workspace or SkyWorkspace()).get_plane(image.shape[0] // factor, image.shape[1] // factor)
+    mask_bits, status = NO_MASK if mask is None else mask, np.zeros(binned.shape, np.uint8)
+    blocks = blocks if blocks is not None and blocks.image is image else None
+    if factor == 1:
+        flagged_blocks = status[:0] if blocks is None else blocks.flagged
+        n_bad, n_saturated = flag_pixels(image, mask_bits, UNDETECTABLE_PLANES, SAT, flagged_blocks, status)
+    else:
+        is_prebinned = blocks is not None and factor == BLOCK_SIDE_PX
+        if blocks is not None and is_prebinned:
+            np.copyto(binned, blocks.means)
+            np.copyto(status, blocks.flagged)
+        n_bad, n_saturated = bin_image(
+            image, mask_bits, UNDETECTABLE_PLANES, SAT, factor, binned, status, is_prebinned=is_prebinned
+        )
+    n_not_sky = int(np.count_nonzero(status)) if n_bad or n_saturated else 0
+    if status.size == 0 or status.size - n_not_sky < MIN_USABLE_FRACTION * status.size:
         binned[:] = 0.0
+        unusable = status == BAD_BLOCK
         return SkyBackground(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)
-    mesh = subtract_background(binned, not_sky, cell=box_px // factor)
+    mesh = subtract_background(image if factor == 1 else binned, status, cell=box_px // factor, out=binned)
     level, (low, high) = median(mesh.cell_levels), percentiles(mesh.cell_levels, 5.0, 95.0)
-    has_diffuse_light = False
+    has_diffuse_light, scatter = False, measure_block_scatter(binned, status)
     for fine_box_px in (box_px // divisor for divisor in FINE_BOX_DIVISORS if box_px // divisor >= min_box_px):
-        if not subtract_diffuse_light(binned, not_sky, mesh, cell=fine_box_px // factor, block_px=factor):
+        if not subtract_diffuse_light(
+            binned, status, mesh, cell=fine_box_px // factor, block_px=factor, scatter=scatter
+        ):
             break
-        has_diffuse_light = True
+        has_diffuse_light, scatter = True, measure_block_scatter(binned, status)
+    unusable = np.floor_divide(status, BAD_BLOCK, out=status).view(np.bool_)  # in place, to save a plane
     level_map, level_factor = mesh.level_map, factor * mesh.stride
-    step = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1)
-    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, buffers.samples)
+    step, samples = max(1, math.isqrt(image.size // N_NOISE_SAMPLES) + 1), np.empty(N_NOISE_SAMPLES, np.float32)
+    n = sample_residuals(image, mask_bits, UNDETECTABLE_PLANES | SAT, level_map, level_factor, step, samples)
     min_noise = 0.5 * _digitisation_step(image, mask)
     # The scatter within the cells includes the slope of the sky.
-    block_scatter = min(mesh.scatter, measure_block_scatter(binned, not_sky) or math.inf)
-    noise = max(clipped_scatter(buffers.samples[:n]), min_noise)
+    block_scatter = min(mesh.scatter, scatter or math.inf)
+    noise = max(clipped_scatter(samples[:n]), min_noise)
     block_noise = max(block_scatter, MIN_BLOCK_NOISE_RATIO * noise / factor, min_noise / math.sqrt(factor))
     return SkyBackground(
         level=level,
@@ -256,10 +251,12 @@ def _local_noise(binned: NDArray[np.float32], unusable: NDArray[np.bool_], noise
     if not (rows and columns and noise > 0.0):
         return None
     sampled = slice(2, rows * side, 4), slice(2, columns * side, 4)
-    values = np.where(unusable[sampled], np.float32(0.0), np.abs(binned[sampled]))
+    values = binned[sampled].copy()
+    np.abs(values, out=values)[unusable[sampled]] = 0.0
     values = values.reshape(rows, side // 4, columns, side // 4)
     # A tile's median exceeds the limit if more than half of its values do. Counting is faster than taking medians.
-    n_above = np.add.reduce(values > NOISY_TILE_RATIO * noise / MAD_TO_SIGMA, axis=(1, 3))
+    is_above = values > NOISY_TILE_RATIO * noise / MAD_TO_SIGMA
+    n_above = is_above.view(np.uint8).sum(axis=1, dtype=np.uint8).sum(axis=2)
     # The median filter removes isolated tiles, such as one around a bright star. A noisy amp covers several tiles.
     is_noisy = cv2.medianBlur((n_above > (side // 4) ** 2 // 2).astype(np.uint8), 3) > 0
     if not is_noisy.any():
@@ -282,7 +279,7 @@ def flatten_background(image: NDArray[np.float32], sky: SkyBackground) -> tuple[
     """Return a copy of an image whose background is ``sky.level`` everywhere, and the sky of that copy."""
     height, width = image.shape
     diffuse_light = cv2.resize(sky.level_map - np.float32(sky.level or 0.0), (width, height))
-    return np.subtract(image, diffuse_light, dtype=np.float32), replace(sky, is_flattened=True)
+    return np.subtract(image, diffuse_light, out=np.asarray(diffuse_light, np.float32)), replace(sky, is_flattened=True)
 
 
 def sky_level_at(sky: SkyBackground, x_px: NDArray[np.float64], y_px: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -333,7 +330,6 @@ def detect_sources(
     *,
     threshold_sigma: float = 5.0,
     min_blocks: int | None = None,
-    workspace: SkyWorkspace | None = None,
 ) -> Sources:
     """Detect sources in a background-subtracted binned image.
 
@@ -343,8 +339,6 @@ def detect_sources(
         Height above the sky, in units of a block's noise, after smoothing over 3x3 blocks.
     min_blocks
         Minimum number of connected blocks above it. None: one if a block contains most of a star, otherwise three.
-    workspace
-        Arrays to reuse; None creates new ones.
 
     Returns
     -------
@@ -360,7 +354,6 @@ def detect_sources(
         noise=sky.block_noise,
         threshold_sigma=threshold_sigma,
         relative_noise=sky.relative_noise,
-        planes=workspace.search if workspace else None,
     )
     large_enough = np.flatnonzero(detections.n_pixels >= (min_blocks or (1 if sky.bin_factor > 2 else 3)))
     order = large_enough[np.argsort(-detections.flux[large_enough], kind="stable")]

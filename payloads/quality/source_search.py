@@ -55,7 +55,7 @@ def search_sources(
 
     def search(min_box_px: float) -> FoundSources:
         sky = measure_sky(image, mask, factor=factor, min_box_px=min_box_px, workspace=workspace, blocks=blocks)
-        detections = detect_sources(sky, threshold_sigma=threshold_sigma, workspace=workspace)
+        detections = detect_sources(sky, threshold_sigma=threshold_sigma)
         if sky.level is None:
             return FoundSources(image, sky, detections, Morphology(), has_many_spikes=False)
         pixels, sky = flatten_background(image, sky) if sky.has_diffuse_light else (image, sky)

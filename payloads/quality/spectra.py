@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.quantiles import median
 
 SIDE_CELLS, N_BANDS = 384, 24

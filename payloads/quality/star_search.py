@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quality.detect import SMOOTHING_FILTER, SMOOTHING_VARIANCE
+from payloads.quality.bright_pixels import SMOOTHING_FILTER, SMOOTHING_VARIANCE
 from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import SAT, SUSPECT
+from payloads.quality.binning import average_blocks
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quantiles import medians
 
@@ -130,9 +131,7 @@ def cut_out_stars(
         *(_cut_near(image, level, peak, fwhm_px, half_cells) for peak, level in zip(peaks, levels, strict=True)),
         strict=True,
     )
-    binned = cv2.resize(
-        sky.subtracted_image[: height * factor, : width * factor], (width, height), interpolation=cv2.INTER_AREA
-    )
+    binned = average_blocks(sky.subtracted_image, factor)
     binned -= medians(np.asarray(binned[:: max(height // 64, 1)].T, np.float32)).astype(np.float32)  # bad columns
     plane, cell_px = (
         np.asarray(cv2.sepFilter2D(binned, -1, _SMOOTHING, _SMOOTHING), np.float32),

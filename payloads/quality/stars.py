@@ -11,9 +11,9 @@ from dataclasses import dataclass, fields
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import CR, EDGE, NOT_FOR_STATISTICS, SUSPECT
 from payloads.quality.adaptive import measure_stamps
-from payloads.quality.kernels import MAD_TO_SIGMA
 from payloads.quality.sky import NO_MASK, Sources
 from payloads.quantiles import medians, percentiles
 

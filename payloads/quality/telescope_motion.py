@@ -8,9 +8,10 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import Metric
 from payloads.quality.displaced_light import measure_displaced_light
-from payloads.quality.measure import SIGMA_TO_FWHM, QualityResult
+from payloads.quality.measure import QualityResult
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import Sources
 from payloads.quality.star_search import MIN_SIGMA_PX

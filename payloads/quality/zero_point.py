@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field, ValidationError
 
-from payloads.quality.kernels import MAD_TO_SIGMA
+from payloads.gaussian import MAD_TO_SIGMA
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day

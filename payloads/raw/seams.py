@@ -12,6 +12,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
+from payloads.isr.sorting import average_ranks
 from payloads.measured import Metric
 from payloads.raw.segments import SegmentReader, UndecodedSegments
 from rapid.definitions.camera.models import Detector
@@ -27,32 +28,34 @@ MIN_SEAM_RATIO = 2.5
 
 def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float32]:
     """Return the step before each row. The first row is compared with the last."""
-    windows = sliding_window_view(np.pad(levels, ((0, 0), (0, n_rows - 1)), mode="wrap"), n_rows, axis=1)
-    after = np.sort(np.ascontiguousarray(windows))[..., n_rows // 2]
+    padded = np.concatenate((levels, levels[:, : n_rows - 1]), axis=1)
+    windows = sliding_window_view(padded, levels.shape[1], axis=1).copy()
+    after, _ = average_ranks(windows, n_rows // 2, n_rows // 2 + 1)
     steps = after - np.roll(after, n_rows, axis=1)
-    return np.asarray(np.sort(np.abs(steps), axis=0)[N_SEGMENTS // 2])
+    return average_ranks(np.abs(steps)[None], N_SEGMENTS // 2, N_SEGMENTS // 2 + 1)[0][0]
 
 
-def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[np.float32]:
-    """Return some columns with contiguous rows, along which sorting is several times faster."""
+def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[Any]:
+    """Return some columns as contiguous rows: of int16 if the counts have 16 bits, and otherwise of float32."""
+    dtype = np.int16 if counts.dtype.str[1:] == "i2" else np.float32
     if abs(counts.strides[0]) < abs(counts.strides[1]):  # a transposed image
-        return np.asarray(cv2.transpose(counts.T[columns].astype(np.float32)), np.float32)
+        return np.ascontiguousarray(counts.T[columns], dtype)
     sampled = counts.take(columns, axis=1) if counts.flags.c_contiguous else counts[:, columns]
-    return sampled.astype(np.float32, order="C")
+    return np.asarray(cv2.transpose(np.ascontiguousarray(sampled, dtype)))
 
 
 def find_seam(counts: NDArray[Any]) -> int | None:
     """Return the row at which an image really begins, to within a few rows; None if it shows no seam."""
     n_samples = min(counts.shape[1] // N_SEGMENTS, N_SEGMENT_SAMPLES)
-    if n_samples < 4:
+    if n_samples < 4 or len(counts) < 4 * LASTING_ROWS:
         return None
     columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * n_samples).astype(np.intp)
-    samples = _copy_columns(counts, columns).reshape(len(counts), N_SEGMENTS, n_samples)
-    samples.sort()
-    rows = np.flatnonzero((samples[..., -1] > samples[..., 0]).any(axis=1))  # Empty rows have no level.
+    samples = _copy_columns(counts, columns).reshape(N_SEGMENTS, n_samples, len(counts))
+    levels, varies = average_ranks(samples, n_samples // 4, n_samples - n_samples // 4)
+    rows = np.flatnonzero(varies.any(axis=0))  # Empty rows have no level.
     if len(rows) < 4 * LASTING_ROWS:
         return None
-    levels = np.nan_to_num(samples[rows, :, n_samples // 4 : -(n_samples // 4)].mean(axis=2).T)
+    levels = np.where(np.isfinite(levels), levels, np.float32(0)).take(rows, axis=1)
     steps = np.minimum(_measure_steps(levels, SHARP_ROWS), _measure_steps(levels, LASTING_ROWS))
     index = int(np.argmax(steps))
     others = np.roll(steps, -index)[LASTING_ROWS // 2 : -(LASTING_ROWS // 2)]
@@ -64,7 +67,7 @@ def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
     """Return the metrics of the seams in the raw of a detector with one amplifier; usually there is none."""
     segments = UndecodedSegments(scan(raw), detector)
     stored = segments.view(0)  # its offset does not change any step
-    pixels = SegmentReader().read_all(segments).pixels[0] if stored is None else stored.integers
+    pixels = SegmentReader().read_all(segments).pixels[0] if stored is None else stored.values
     counts = pixels[segments.amps[0].data.slices]
     seams = {"seam_row_px": find_seam(counts), "seam_column_px": find_seam(counts.T)}
     return {name: position for name, position in seams.items() if position is not None}

@@ -47,14 +47,15 @@ class Segments:
 
 
 class StoredCounts(NamedTuple):
-    """The integers of an image as they are in its file, and the offset that converts them to counts (BZERO)."""
+    """The big-endian values of an image as they are in its file, and the offset that converts them to counts (BZERO)."""
 
-    integers: NDArray[Any]
+    values: NDArray[Any]
     offset: int
 
-    def decode_rows(self, rows: slice, out: NDArray[np.int32]) -> None:
-        """Write the counts of some rows to ``out``, in one pass."""
-        np.add(self.integers[rows], np.int32(self.offset), out=out)
+    @property
+    def is_float(self) -> bool:
+        """Whether the values are floats. Their offset is 0."""
+        return self.values.dtype.kind == "f"
 
 
 def image_shape(hdu: Hdu) -> tuple[int, int]:
@@ -180,12 +181,13 @@ def _decode_uncompressed(structure: FitsStructure, hdu: Hdu, shape: tuple[int, .
     return np.frombuffer(structure.data, dtype=dtype, count=n, offset=start).reshape(shape)
 
 
-def _view_short_integers(structure: FitsStructure, hdu: Hdu) -> StoredCounts | None:
-    """Return the counts of an uncompressed image of 8 or 16 bits without copying them; None for any other image."""
+def _view_counts(structure: FitsStructure, hdu: Hdu) -> StoredCounts | None:
+    """Return an uncompressed image of up to 32 bits without copying it; None if it needs more than a small offset."""
     bscale, bzero = _read_scaling(hdu.header)
-    if hdu.is_compressed_image or hdu.header["BITPIX"] not in {8, 16} or _read_blank(hdu) is not None:
+    if hdu.is_compressed_image or abs(hdu.header["BITPIX"]) > 32 or _read_blank(hdu) is not None:
         return None
-    if bscale != 1.0 or not abs(bzero) <= 1 << 30 or bzero != int(bzero):
+    max_offset = 1 << 30 if hdu.header["BITPIX"] in {8, 16} else 0
+    if bscale != 1.0 or not abs(bzero) <= max_offset or bzero != int(bzero):
         return None
     return StoredCounts(_decode_uncompressed(structure, hdu, image_shape(hdu)), int(bzero))
 
@@ -270,8 +272,8 @@ def decode_image(
     if tiles is not None:
         tiles.decode(buffer, out)
         return _with_blanks(out, hdu)
-    if (stored := _view_short_integers(structure, hdu)) is not None:
-        stored.decode_rows(slice(None), out)
+    if (stored := _view_counts(structure, hdu)) is not None and not stored.is_float:
+        np.add(stored.values, np.int32(stored.offset), out=out)
         return None
     data: NDArray[Any]
     if hdu.is_compressed_image:
@@ -413,10 +415,10 @@ class UndecodedSegments:
         return find_rice_tiles(self._structure, hdu)
 
     def view(self, index: int) -> StoredCounts | None:
-        """Return a segment without decoding it; None unless it is a whole uncompressed image of short integers."""
+        """Return a segment without decoding it; None unless it is a whole uncompressed image of up to 32 bits."""
         if self._segment_extractor is not None:
             return None
-        return _view_short_integers(self._structure, self._amp_hdu_pairs[index][1])
+        return _view_counts(self._structure, self._amp_hdu_pairs[index][1])
 
     def decode(self, index: int, out: NDArray[np.int32]) -> NDArray[Any] | None:
         """Decode a segment into ``out``; return its pixels instead if they are not all 32-bit integers.

@@ -165,11 +165,16 @@ class ChildWorker:
             os.environ["RAPID_TEMPLATES"] = str(settings.templates)
         self.products: ProductsStore = open_products(settings.products_url)
         self.results: ResultsStore = open_results(settings.results_url)
-        self._ledger = FileLedger(self.results.engine, self.products)
+        self._ledger = None if settings.is_temporary else FileLedger(self.results.engine, self.products)
         self.calibs = CalibStore(settings.calibs_path, self.results)
         self._bad_exposures = BadExposureStore(self.results.engine)
         self._calib_cache = CalibCache(self.calibs, self.results)
-        self.runner = PipelineRunner(calibs_for=self._make_frame_calibs, sky_search=settings.sky_search)
+        self.runner = PipelineRunner(
+            calibs_for=self._make_frame_calibs,
+            sky_search=settings.sky_search,
+            needs_variance=False,
+            computes_checksums=not settings.is_temporary,
+        )
         self.preloads = PreloadedVisits(self.results, self._calib_cache, self.runner.list_payloads)
         self._exclusions = ExclusionStore(self.results.engine)
         self.verifier = CalibVerifier(self.runner, self._make_frame_calibs, settings.thresholds)
@@ -299,6 +304,8 @@ class ChildWorker:
             put(name, "json", write_table_json(table), "application/json")
         for name, file in frame.files.items():
             put(name, file.extension, file.data, file.content_type)
+        if self._ledger is None:
+            return
         if frame.tables or frame.files:
             # Tables and image files have no header for the provenance.
             kind = "provenance" if base_pipeline_name(result.pipeline) is None else "afterburner_provenance"

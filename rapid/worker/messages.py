@@ -38,6 +38,9 @@ class ChildSettings(NoExtraFieldsModel):
     pipelines_to_preload: list[str] = Field(
         default_factory=list, description="Pipelines whose payloads to load before the first job."
     )
+    is_temporary: bool = Field(
+        default=False, description="Whether the stores are deleted after the run, so that nothing needs a checksum."
+    )
     logs_only_errors: bool = Field(default=False, description="Whether to log nothing below the severity of errors.")
 
 

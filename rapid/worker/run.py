@@ -199,12 +199,18 @@ class PipelineRunner:
         Whether the caller uses the full images. If not, payloads that allow it process the image in strips of rows.
     sky_search
         See `payloads.plugin.Frame`.
+    needs_variance
+        Whether the caller uses the variance. That of a build is always kept.
+    computes_checksums
+        Whether the provenance has the checksums of the raws. Otherwise they are empty.
     """
 
     calibs_for: Callable[[ExposureInfo], Calibs] | None = None
     registry: PipelineRegistry | None = None
     needs_all_rows: bool = False
     sky_search: SkySearch = "wait"
+    needs_variance: bool = field(default=True, kw_only=True)
+    computes_checksums: bool = field(default=True, kw_only=True)
     _payloads_by_config: dict[str, list[Payload]] = field(default_factory=dict)
     _resolved_hash_by_config: dict[str, str] = field(default_factory=dict)
     _recent_configs_by_pipeline: dict[str, list[str]] = field(default_factory=dict)
@@ -295,6 +301,7 @@ class PipelineRunner:
         )
         for payload in payloads:
             begin, previous_blocks = time.perf_counter(), frame.blocks
+            frame.needs_variance = self.needs_variance or bool(pipeline.builds) or payload is not payloads[-1]
             payload.run(frame)
             if frame.blocks is previous_blocks:
                 frame.blocks = None  # the payload may have changed the image, so its cached binned pixels are stale
@@ -306,7 +313,7 @@ class PipelineRunner:
         if snapshot is not None:
             snapshot.remove_unchanged(frame)
         begin = time.perf_counter()
-        checksum = raw.sha256
+        checksum = self._compute_checksum(raw)
         timings["checksum_s"] = time.perf_counter() - begin
         end = _ResourceUsage.now()
         timings["total_s"] = end.wall_s - start.wall_s
@@ -351,6 +358,9 @@ class PipelineRunner:
         )
         return PipelineRun(result=result, frame=frame, info=info)
 
+    def _compute_checksum(self, raw: RawInput) -> str:
+        return raw.sha256 if self.computes_checksums else ""
+
     def _make_input_loader(
         self,
         load: Callable[[], RawInput],
@@ -371,7 +381,7 @@ class PipelineRunner:
         def load_frame() -> Frame:
             raw = load()
             if str(exposure_id) not in checksums:  # a payload may load an input more than once
-                checksums[str(exposure_id)] = raw.sha256
+                checksums[str(exposure_id)] = self._compute_checksum(raw)
             frame, info = make_frame(raw, camera=camera)
             if info.readout_mode != build_frame.info.readout_mode:
                 modes = [mode or "the default" for mode in (info.readout_mode, build_frame.info.readout_mode)]

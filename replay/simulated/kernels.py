@@ -5,6 +5,7 @@ Two slices overlap about once in a few hundred rows, which changes neither a mea
 """
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.kernel import kernel
 
@@ -13,7 +14,20 @@ POOL_SIZE = 1 << 22
 
 
 @kernel
-def expose(sources, sky, dark, x_mm, y_mm, pixel_mm, vig_a, vig_b, response, pool, offsets, out):  # type: ignore[no-untyped-def]
+def expose(
+    sources: NDArray[np.float32],
+    sky: float,
+    dark: float,
+    x_mm: float,
+    y_mm: float,
+    pixel_mm: float,
+    vig_a: float,
+    vig_b: float,
+    response: float,
+    pool: NDArray[np.float32],
+    offsets: NDArray[np.int64],
+    out: NDArray[np.float32],
+) -> None:
     """Fill ``out`` with the mean signal of every pixel [electron].
 
     Parameters
@@ -48,26 +62,26 @@ def expose(sources, sky, dark, x_mm, y_mm, pixel_mm, vig_a, vig_b, response, poo
 
 
 @kernel
-def read_out(  # type: ignore[no-untyped-def]
-    signal,
-    flip_x,
-    flip_y,
-    x0,
-    y0,
-    data_x0,
-    gain,
-    read_noise,
-    bias,
-    bias_slope,
-    row_slope,
-    saturation,
-    nonlinearity,
-    pattern,
-    pattern_offsets,
-    pool,
-    offsets,
-    out,
-):
+def read_out(
+    signal: NDArray[np.float32],
+    flip_x: bool,
+    flip_y: bool,
+    x0: int,
+    y0: int,
+    data_x0: int,
+    gain: float,
+    read_noise: float,
+    bias: float,
+    bias_slope: float,
+    row_slope: float,
+    saturation: float,
+    nonlinearity: float,
+    pattern: float,
+    pattern_offsets: NDArray[np.int64],
+    pool: NDArray[np.float32],
+    offsets: NDArray[np.int64],
+    out: NDArray[np.float32],
+) -> None:
     """Read out one amplifier: add noise and convert electrons to ADU, with prescan and overscans.
 
     Parameters
@@ -117,7 +131,7 @@ def read_out(  # type: ignore[no-untyped-def]
 
 
 @kernel
-def to_counts(values, highest, counts):  # type: ignore[no-untyped-def]
+def to_counts(values: NDArray[np.float32], highest: int, counts: NDArray[np.int32]) -> None:
     """Round values of shape (n_amps, ny, nx) to whole numbers from 0 to ``highest``."""
     flat, flat_counts, maximum = values.reshape(-1), counts.reshape(-1), np.float32(highest)
     for i in range(flat.shape[0]):
@@ -125,7 +139,17 @@ def to_counts(values, highest, counts):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def add_stars(image, xs, ys, fluxes, moffat_alpha, e1, e2, beta, radius):  # type: ignore[no-untyped-def]
+def add_stars(
+    image: NDArray[np.float32],
+    xs: NDArray[np.float64],
+    ys: NDArray[np.float64],
+    fluxes: NDArray[np.float64],
+    moffat_alpha: NDArray[np.float64],
+    e1: NDArray[np.float64],
+    e2: NDArray[np.float64],
+    beta: float,
+    radius: NDArray[np.int64],
+) -> None:
     """Add elliptical Moffat stars.
 
     Parameters
@@ -156,7 +180,13 @@ def add_stars(image, xs, ys, fluxes, moffat_alpha, e1, e2, beta, radius):  # typ
 
 
 @kernel
-def add_templates(image, xs, ys, fluxes, template):  # type: ignore[no-untyped-def]
+def add_templates(
+    image: NDArray[np.float32],
+    xs: NDArray[np.float64],
+    ys: NDArray[np.float64],
+    fluxes: NDArray[np.float64],
+    template: NDArray[np.float32],
+) -> None:
     """Add copies of a template, shifted by fractions of a pixel (bilinear).
 
     Parameters
@@ -191,7 +221,14 @@ def add_templates(image, xs, ys, fluxes, template):  # type: ignore[no-untyped-d
 
 
 @kernel
-def add_sampled(image, xs, ys, fluxes, template, oversampling):  # type: ignore[no-untyped-def]
+def add_sampled(
+    image: NDArray[np.float32],
+    xs: NDArray[np.float64],
+    ys: NDArray[np.float64],
+    fluxes: NDArray[np.float64],
+    template: NDArray[np.float32],
+    oversampling: int,
+) -> None:
     """Add copies of an oversampled template, each at the nearest subpixel.
 
     Parameters

@@ -15,7 +15,7 @@ FS_BITS, FS_MAX, RAW_BITS = 5, 25, 32
 
 
 @kernel
-def _write_word(accumulator, bits, out, position):  # type: ignore[no-untyped-def]
+def _write_word(accumulator: np.uint64, bits: int, out: NDArray[np.uint8], position: int) -> None:
     """Write the first 32 of the pending bits, of which there are ``bits``."""
     word = np.uint32(accumulator >> np.uint64(bits - 32))
     out[position] = np.uint8(word >> np.uint32(24))
@@ -25,7 +25,7 @@ def _write_word(accumulator, bits, out, position):  # type: ignore[no-untyped-de
 
 
 @kernel
-def _encode_row(row, mapped, out, position):  # type: ignore[no-untyped-def]
+def _encode_row(row: NDArray[np.int32], mapped: NDArray[np.uint32], out: NDArray[np.uint8], position: int) -> int:
     """Append one row's stream to ``out`` at byte ``position``; return the byte after it.
 
     Fewer than 32 bits are pending whenever some are added, so that 32 more always fit.
@@ -95,7 +95,7 @@ def _encode_row(row, mapped, out, position):  # type: ignore[no-untyped-def]
 
 
 @kernel
-def _encode_rows(image, out, ends):  # type: ignore[no-untyped-def]
+def _encode_rows(image: NDArray[np.int32], out: NDArray[np.uint8], ends: NDArray[np.int64]) -> int:
     position = 0
     mapped = np.empty(image.shape[1], dtype=np.uint32)
     for y in range(image.shape[0]):

@@ -123,6 +123,7 @@ async def judge_exposures(
         thresholds=check_thresholds(settings),
         templates=settings.templates.absolute() if settings.templates else None,
         camera=camera.name,
+        is_temporary=True,
         logs_only_errors=True,
         sky_search="wait" if solves else "never",  # In the background, a verdict would depend on chance.
     )

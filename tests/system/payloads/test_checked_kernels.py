@@ -14,6 +14,7 @@ KERNEL_TESTS = (
     "combine/test_combine_kernels.py",
     "difference/test_difference_kernels.py",
     "isr/test_brighter_fatter.py",
+    "isr/test_colours.py",
     "isr/test_cosmic_rays.py",
     "isr/test_cti.py",
     "isr/test_fused.py",

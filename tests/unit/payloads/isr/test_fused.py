@@ -1,6 +1,7 @@
 """Straight from the file, without a plane of counts, and without new planes for every image."""
 
 import tracemalloc
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -9,7 +10,7 @@ from payloads.aligned import CACHE_LINE
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
-from payloads.isr.readout import SegmentBuffer, read_segments
+from payloads.isr.readout import SegmentBuffer, read_float_segments, read_segments, read_stack
 from payloads.isr.steps import run_steps
 from payloads.plugin import CalibPlane
 from payloads.raw.segments import UndecodedSegments
@@ -35,6 +36,36 @@ def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     decoded = calibrate_stack(stack, inputs)
     for name in PLANES:
         np.testing.assert_array_equal(getattr(planes, name), getattr(decoded, name), err_msg=name)
+
+
+@pytest.mark.parametrize("dtype", [np.uint8, np.int16, np.uint16])
+def test_short_integers_are_read_with_their_sign_and_offset(dtype):
+    det, limits = detector(), np.iinfo(dtype)
+    layout = make_amp_layout(det.amps, height=det.height, width=det.width)
+    shape = len(det.amps), det.amps[0].raw_height, det.amps[0].raw_width
+    stack = np.random.default_rng(2).integers(limits.min, limits.max, shape, dtype, endpoint=True)
+    (_, readout), (_, expected) = (PlanePool().acquire(layout, *shape[1:]) for _ in range(2))
+    assert read_segments(UndecodedSegments(scan(raw_bytes(det, stack)), det), layout, readout, SegmentBuffer())
+    read_stack(stack.astype(np.int32), layout, expected)
+    np.testing.assert_array_equal(readout.counts, expected.counts)
+    np.testing.assert_array_equal(readout.parallel, expected.parallel)
+
+
+def test_floats_without_overscans_are_calibrated_as_by_the_steps():
+    rng, det = np.random.default_rng(3), detector()
+    stack, inputs = make_faulty_counts(det, rng).astype(np.float32) + 0.25, make_inputs_with_all_corrections(det, rng)
+    stack[7, 12, inputs.layout.data.x0 + 3 :][:8:2] = np.nan, np.inf, -np.inf, -1e4
+    undecoded = UndecodedSegments(scan(raw_bytes(det, stack)), det)
+    assert not read_float_segments(undecoded, inputs.layout, PlanePool().acquire(inputs.layout, *undecoded.shape)[1])
+    layout = replace(inputs.layout, serial_columns=None, parallel_rows=None)
+    inputs = replace(inputs, layout=layout, crosstalk=None, quadratic_crosstalk=None, linearity=None)
+    planes, readout = PlanePool().acquire(layout, *undecoded.shape)
+    assert read_float_segments(undecoded, layout, readout)
+    run_kernels(readout, inputs, planes)
+    expected = run_steps(stack, inputs)
+    for name in PLANES:
+        tolerance = 0 if name in {"mask", "flag_counts"} else 2e-5
+        np.testing.assert_allclose(getattr(planes, name), getattr(expected, name), rtol=tolerance, err_msg=name)
 
 
 def test_damaged_row_is_named():

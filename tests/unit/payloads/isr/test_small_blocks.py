@@ -58,16 +58,15 @@ def test_blocks_of_the_pass_are_those_of_the_finished_image(detector_id, dead):
     np.testing.assert_allclose(means, expected, rtol=1e-5)
 
 
-def test_the_sky_is_the_same_with_known_blocks():
+@pytest.mark.parametrize("factor", [1, BLOCK_SIDE_PX])
+def test_the_sky_is_the_same_with_known_blocks(factor):
     frame = make_frame_with_defects(detector())
-    sky = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX)
-    known = measure_sky(frame.image, frame.mask, factor=BLOCK_SIDE_PX, blocks=frame.blocks)
+    sky = measure_sky(frame.image, frame.mask, factor=factor)
+    known = measure_sky(frame.image, frame.mask, factor=factor, blocks=frame.blocks)
     assert (known.n_bad_px, known.n_saturated_px) == (sky.n_bad_px, sky.n_saturated_px)
     assert (known.level, known.noise) == pytest.approx((sky.level, sky.noise), rel=1e-5)
     other = frame.image + 100
-    assert measure_sky(other, frame.mask, factor=BLOCK_SIDE_PX, blocks=frame.blocks).level > sky.level + 90, (
-        "of another image"
-    )
+    assert measure_sky(other, frame.mask, factor=factor, blocks=frame.blocks).level > sky.level + 90, "of another image"
 
 
 class ImageModifyingPayload:
@@ -83,12 +82,27 @@ class ImageModifyingPayload:
         frame.image += 1
 
 
-def test_only_the_next_payload_gets_the_blocks():
+@pytest.fixture(scope="module")
+def sky_raw():
     block = {"kind": "science", "n": 1, "physical_filter": "r_57"}
     plan = {"camera": "TestCam205", "day_obs": 20261120, "detectors": [94], "blocks": [block]}
     with closing(NightSimulator(NightPlan.model_validate(plan), lambda _key, _data: None)) as simulator:
         uri, data = next(raw for raw in simulator.raws(simulator.exposures[0]) if not raw[0].endswith(".json"))
+    return RawInput(uri=uri, data=data)
+
+
+def test_only_the_next_payload_gets_the_blocks(sky_raw):
     runner, pipeline, spoiler = PipelineRunner(), load_pipeline("quicklook"), ImageModifyingPayload()
     runner.get_payloads(pipeline)[1:] = [spoiler, spoiler]
-    runner.run(RawInput(uri=uri, data=data), pipeline=pipeline)
+    runner.run(sky_raw, pipeline=pipeline)
     assert spoiler.had_blocks == [True, False]
+
+
+def test_the_results_are_the_same_without_variance_and_checksums(sky_raw):
+    pipeline = load_pipeline("quicklook")
+    whole = PipelineRunner().run(sky_raw, pipeline=pipeline)
+    frugal = PipelineRunner(needs_variance=False, computes_checksums=False).run(sky_raw, pipeline=pipeline)
+    assert (frugal.result.metrics, frugal.result.areas) == (whole.result.metrics, whole.result.areas)
+    assert (whole.frame.variance > 0).all()
+    assert frugal.frame.variance is None
+    assert (whole.result.provenance.raw_sha256, frugal.result.provenance.raw_sha256) == (sky_raw.sha256, "")

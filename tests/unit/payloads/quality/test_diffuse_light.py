@@ -5,7 +5,8 @@ import galsim
 import numpy as np
 import pytest
 
-from payloads.quality.measure import SIGMA_TO_FWHM, measure_quality
+from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.quality.measure import measure_quality
 from tests.unit.payloads.quality.quality_images import make_field, make_sky
 
 SHAPE, SKY_E = (512, 512), 1000.0

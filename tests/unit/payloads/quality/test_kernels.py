@@ -1,10 +1,13 @@
 """The compiled loops agree with plain Python."""
 
+import cv2
 import numpy as np
 import pytest
 
 from payloads.mask import BAD, SAT
-from payloads.quality.kernels import bin_image, cut_stamp, sample_residuals, subtract_level, weighted_moments
+from payloads.quality.binning import BAD_BLOCK, average_blocks, bin_image, flag_pixels
+from payloads.quality.bright_pixels import SMOOTHING_FILTER, find_bright_pixels
+from payloads.quality.kernels import average_in_fours, cut_stamp, sample_residuals, subtract_level, weighted_moments
 
 
 @pytest.mark.parametrize("factor", [1, 2, 3, 4])
@@ -59,11 +62,70 @@ def test_blocks_of_the_background_may_reach_beyond_the_image():
 @pytest.mark.parametrize("every", [1, 2, 3])
 def test_a_coarse_level_is_subtracted_from_all_its_blocks(every):
     rng = np.random.default_rng(5)
-    binned = rng.normal(0, 1, (11, 14)).astype(np.float32)
-    level = rng.normal(100, 10, (-(-11 // every), -(-14 // every))).astype(np.float32)
-    expected = binned - level.repeat(every, axis=0).repeat(every, axis=1)[:11, :14]
-    subtract_level(binned, level, every)
+    binned = rng.normal(0, 1, (11, 37)).astype(np.float32)
+    status = rng.integers(0, 3, binned.shape, dtype=np.uint8)
+    level = rng.normal(100, 10, (-(-11 // every), -(-37 // every))).astype(np.float32)
+    full_level, out = level.repeat(every, axis=0).repeat(every, axis=1)[:11, :37], np.empty_like(binned)
+    subtract_level(binned, status, level, every, out)
+    np.testing.assert_array_equal(out, np.where(status == BAD_BLOCK, 0, binned) - full_level)
+    expected = binned - full_level
+    subtract_level(binned, status[:0], level, every, binned)
     np.testing.assert_array_equal(binned, expected)
+
+
+@pytest.mark.parametrize("shape", [(1, 1), (9, 15), (26, 203)])
+@pytest.mark.parametrize("known", ["nothing", "mask", "blocks"])
+def test_flagging_pixels_equals_binning_by_one(shape, known):
+    rng = np.random.default_rng(6)
+    image = rng.choice(np.float32([1, np.nan, -np.inf]), shape, p=[0.996, 0.002, 0.002])
+    mask = rng.choice(np.int32([0, BAD, SAT, BAD | SAT, 1 << 12]), shape, p=[0.894, 0.002, 0.002, 0.002, 0.1])
+    height, width = shape[0] // 4, shape[1] // 4
+    is_flagged = (~np.isfinite(image) | (mask & (BAD | SAT) != 0))[: 4 * height, : 4 * width]
+    blocks = is_flagged.reshape(height, 4, width, 4).any(axis=(1, 3)).astype(np.uint8)
+    mask, blocks = mask[:0] if known == "nothing" else mask, blocks if known == "blocks" else blocks[:0]
+    expected, status = np.zeros((2, *shape), np.uint8)
+    counts = bin_image(image, mask, BAD, SAT, 1, np.empty_like(image), expected)
+    assert flag_pixels(image, mask, BAD, SAT, blocks, status) == counts
+    np.testing.assert_array_equal(status, expected)
+
+
+@pytest.mark.parametrize("factor", [1, 2, 5])
+def test_complete_blocks_are_averaged(factor):
+    plane = np.random.default_rng(7).random((23, 47), np.float32)
+    height, width = 23 // factor, 47 // factor
+    expected = plane[: height * factor, : width * factor].reshape(height, factor, width, factor).mean(axis=(1, 3))
+    np.testing.assert_allclose(average_blocks(plane, factor), expected, rtol=1e-5)
+
+
+@pytest.mark.parametrize("shape", [(12, 16), (13, 18), (15, 17)])
+def test_every_second_block_is_averaged_in_fours(shape):
+    rng = np.random.default_rng(8)
+    blocks, status = rng.random(shape, np.float32), (rng.random(shape) < 0.1).astype(np.uint8)
+    height, width = -(-shape[0] // 4), -(-shape[1] // 4)
+    means, any_status = np.empty((height, width), np.float32), np.empty((height, width), np.uint8)
+    average_in_fours(blocks, status, means, any_status)
+    block_fours, status_fours = (
+        np.pad(plane[::2, ::2], (0, 1), mode="edge")[: 2 * height, : 2 * width].reshape(height, 2, width, 2)
+        for plane in (blocks, status)
+    )
+    np.testing.assert_allclose(means, block_fours.mean(axis=(1, 3)), rtol=1e-6)
+    np.testing.assert_array_equal(any_status, status_fours.max(axis=(1, 3)))
+
+
+@pytest.mark.parametrize("shape", [(1, 1), (2, 32), (70, 51)])
+@pytest.mark.parametrize("threshold", [0.5, 2.0], ids=["more than there is room for", "few"])
+@pytest.mark.parametrize("is_uniform", [True, False])
+def test_bright_pixels_are_those_of_the_smoothed_image(shape, threshold, is_uniform):
+    rng = np.random.default_rng(2)
+    image, unusable = rng.integers(-6, 7, shape).astype(np.float32), rng.random(shape) < 0.05
+    relative_noise = None if is_uniform else rng.integers(1, 3, shape).astype(np.float32)
+    values = np.where(unusable, np.float32(0), image)
+    smoothed = cv2.sepFilter2D(np.pad(values, 1), -1, SMOOTHING_FILTER, SMOOTHING_FILTER)[1:-1, 1:-1]
+    is_bright = smoothed > threshold * (1 if is_uniform else relative_noise)
+    pixels = find_bright_pixels(image, unusable, threshold, relative_noise)
+    np.testing.assert_array_equal(pixels.indices, np.flatnonzero(np.pad(is_bright, 1)))
+    np.testing.assert_array_equal(pixels.levels, smoothed[is_bright])
+    np.testing.assert_array_equal(pixels.values, values[is_bright])
 
 
 def test_a_stamp_reports_bad_core_pixels_and_subtracts_the_ring_median():

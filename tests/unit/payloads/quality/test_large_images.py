@@ -3,9 +3,7 @@
 import numpy as np
 import pytest
 
-from payloads import row_blocks
 from payloads.quality import background_mesh
-from payloads.quality.detect import detect
 
 
 @pytest.mark.parametrize("shape", [(1280, 1280), (1277, 1278)])
@@ -14,23 +12,12 @@ def test_averaged_samples_give_an_equally_precise_background(shape, monkeypatch)
     sky = 100.0 + 0.002 * np.mgrid[: shape[0], : shape[1]][1]
     image, not_sky = rng.normal(sky, 10.0).astype(np.float32), rng.random(shape) < 0.01
     image[not_sky] = 1e4
-    usual = background_mesh.subtract_background(image.copy(), not_sky, cell=128)
+    usual = background_mesh.subtract_background(image, not_sky.view(np.uint8), cell=128, out=np.empty_like(image))
     monkeypatch.setattr(background_mesh, "MIN_AVERAGED_IMAGE_BLOCKS", 0)
-    averaged = background_mesh.subtract_background(image.copy(), not_sky, cell=128)
+    averaged = background_mesh.subtract_background(image, not_sky.view(np.uint8), cell=128, out=np.empty_like(image))
     assert (usual.stride, averaged.stride) == (2, 4)
     errors = [
         np.sqrt(np.mean((mesh.level_map - sky[:: mesh.stride, :: mesh.stride]) ** 2)) for mesh in (usual, averaged)
     ]
     assert errors[1] < 1.3 * errors[0]
     assert averaged.scatter == pytest.approx(usual.scatter, rel=0.05)
-
-
-def test_detections_do_not_depend_on_the_blocks_of_rows(monkeypatch):
-    rng = np.random.default_rng(2)
-    image, unusable = rng.normal(0.0, 3.0, (70, 50)).astype(np.float32), rng.random((70, 50)) < 0.05
-    whole = detect(image, unusable, noise=1.0, threshold_sigma=1.5)
-    monkeypatch.setattr(row_blocks, "BLOCK_PIXELS", 1)
-    in_blocks = detect(image, unusable, noise=1.0, threshold_sigma=1.5)
-    assert len(whole.x) > 10
-    for name, values in vars(whole).items():
-        np.testing.assert_allclose(getattr(in_blocks, name), values, rtol=1e-6)
