@@ -1,7 +1,7 @@
-"""Take all screenshots of the display for the README and the manual: ``make screenshots``.
+"""Make the pictures of the README and the manual, and the gallery of causes: ``make screenshots``.
 
-The script plays two nights with ``rapid demo``: the demo's own night, and a night with calibrations, donuts and a focus
-sweep. This takes several minutes and 3 GB of temporary disk space.
+The script plays two nights with ``rapid demo``: the demo's own night of a mosaic, and a night of a small telescope. This
+takes several minutes and 1.4 GB of temporary disk space. ``tutorials.py`` takes the pictures of the tutorials.
 """
 
 import argparse
@@ -21,13 +21,16 @@ from playwright.sync_api import Browser
 HERE = Path(__file__).parent
 sys.path.insert(0, str(HERE.parents[1]))
 
-from replay.demo import NIGHTS, write_binned_camera  # noqa: E402 - found by the line above
+from docs.images.gallery import write_gallery  # noqa: E402 - found by the line above
+from docs.images.plots import draw_plots  # noqa: E402 - found by the line above
+from replay.demo import NIGHTS  # noqa: E402 - found by the line above
 from tests.support.browser import open_browser  # noqa: E402 - found by the line above
 
 LAPTOP_VIEWPORT = (1366, 768)
 SETTLE_MS = 2500
 """Time in which tiles are loaded and numbers fade in."""
 TIMEOUT_S = 120
+SWEEP_MM = [-0.42, -0.27, -0.12, 0.03, 0.18, 0.33, 0.48]
 
 
 @contextmanager
@@ -66,50 +69,62 @@ def read_exposures(client: httpx.Client) -> list[dict]:
     return client.get(f"/api/nights/{client.get('/api/now').json()['day_obs']}").json()["exposures"]
 
 
-def take_demo_night_screenshots(browser: Browser, folder: Path, into: Path) -> None:
-    """Take the screenshots of the observer's pages."""
-    with play_night(folder / "story") as client:
+def take_mosaic_screenshots(folder: Path, into: Path) -> None:
+    """Take the screenshots of a camera with nine CCDs."""
+    with play_night(folder / "night") as client, open_browser() as browser:
         rows = read_exposures(client)
         defocused = next(row["exposure_id"] for row in rows if row["headline"]["cause"] == "focus")
-        cloudy = next(row["exposure_id"] for row in rows if "clouds" in (row["headline"]["cause"] or ""))
-        client.post("/api/log", json={"exposure_id": cloudy, "text": "Cirrus from the west."}).raise_for_status()
-        take_screenshot(browser, client, f"/?exposure={defocused}", into / "now.png", (1600, 900))
-        take_screenshot(browser, client, f"/?exposure={cloudy}", into / "now_cloud.png")
-        take_screenshot(browser, client, "/night", into / "night.png")
-        take_screenshot(browser, client, f"/exposure/{defocused}#view=0,0,1&split=1&blink=13", into / "exposure.png")
-        take_screenshot(browser, client, "/handover", into / "handover.png", (1366, 600))
-        take_screenshot(browser, client, "/control", into / "control.png")
-        take_screenshot(browser, client, "/cluster", into / "cluster.png")
-
-
-def take_other_screenshots(browser: Browser, folder: Path, into: Path) -> None:
-    """Take the screenshots of the pages that need calibrations, donuts and a focus sweep."""
-    plan = yaml.safe_load((NIGHTS / "every_kind.yaml").read_text(encoding="utf-8"))
-    plan_path = folder / "plan.yaml"
-    plan_path.write_text(yaml.safe_dump(plan | {"camera": str(write_binned_camera(folder))}), encoding="utf-8")
-    with play_night(folder / "every_kind", "--plan", str(plan_path)) as client:
-        sweep = sorted(row["exposure_id"] for row in read_exposures(client) if row["image_type"] == "focus")
         for request in (
-            {"select": {"exposures": sweep}, "combine": "focus_sweep", "label": "Best focus"},
+            {"select": {"exposures": [rows[0]["exposure_id"]]}, "label": "Measure the last exposure"},
             {"select": {"next": {"n": 2}}, "label": "Check the next two exposures"},
         ):
             client.post("/api/requests", json=request).raise_for_status()
-        take_screenshot(browser, client, "/focus", into / "focus.png", (1366, 900))
-        take_screenshot(browser, client, "/calibrations", into / "calibrations.png", (1366, 900))
+        take_screenshot(browser, client, f"/?exposure={defocused}", into / "now.png", (1600, 900))
+        take_screenshot(browser, client, "/control", into / "control.png")
+        take_screenshot(browser, client, "/cluster", into / "cluster.png")
         take_screenshot(browser, client, "/requests", into / "requests.png", (1366, 600))
 
 
+def write_small_plan(folder: Path) -> Path:
+    """Write the plan of a small telescope's night with a focus sweep, a passing cloud and a tracking failure."""
+    plan = yaml.safe_load((NIGHTS / "small_telescope.yaml").read_text(encoding="utf-8"))
+    biases, flats, clear, cloud, _, trailed, *_ = plan["blocks"]
+    sweep = {"kind": "focus_sweep", "positions_mm": SWEEP_MM, "physical_filter": "r", "seeing_arcsec": 2.0}
+    clouds = [cloud | {"transparency": transparency} for transparency in (0.72, 0.4, 0.3, 0.55)]
+    blocks = [biases, flats, sweep, clear | {"n": 8}, *clouds, clear, trailed, clear | {"n": 3}]
+    path = folder / "plan.yaml"
+    path.write_text(yaml.safe_dump(plan | {"camera": str(NIGHTS / plan["camera"]), "blocks": blocks}), encoding="utf-8")
+    return path
+
+
+def take_small_telescope_screenshots(folder: Path, into: Path) -> None:
+    """Take the screenshots of a camera with one CCD."""
+    with play_night(folder / "night", "--plan", str(write_small_plan(folder))) as client, open_browser() as browser:
+        rows = read_exposures(client)
+        cloudy = [row["exposure_id"] for row in rows if row["headline"]["cause"] == "clouds"][1]
+        take_screenshot(browser, client, f"/?exposure={cloudy}", into / "now_cloud.png")
+        take_screenshot(browser, client, "/night", into / "night.png")
+        take_screenshot(browser, client, f"/exposure/{rows[0]['exposure_id']}", into / "exposure.png")
+        take_screenshot(browser, client, "/focus", into / "focus.png")
+        take_screenshot(browser, client, "/calibrations", into / "calibrations.png")
+        take_screenshot(browser, client, f"/night/{cloudy // 100_000}/report", into / "report.png", (1100, 1100))
+
+
 def main() -> None:
-    """Take the screenshots of one night or of both."""
-    nights = {"story": take_demo_night_screenshots, "other": take_other_screenshots}
+    """Make one group of pictures, or all of them."""
+    groups = {
+        "mosaic": take_mosaic_screenshots,
+        "small": take_small_telescope_screenshots,
+        "gallery": write_gallery,
+        "plots": draw_plots,
+    }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=nights, help="play only this night")
+    parser.add_argument("--only", choices=groups, help="make only these pictures")
     parser.add_argument("--into", type=Path, default=HERE, help="folder for the pictures (default: docs/images)")
     options = parser.parse_args()
-    with open_browser() as browser:
-        for name in [options.only] if options.only else nights:
-            with tempfile.TemporaryDirectory() as folder:
-                nights[name](browser, Path(folder), options.into)
+    for name in [options.only] if options.only else groups:
+        with tempfile.TemporaryDirectory() as folder:
+            groups[name](Path(folder), options.into)
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ def patterns(
 
     Example: rapid patterns 'all - R22, R33_S11' --plot chosen.png
 
-    Names and expressions are explained in docs/howto/control.md.
+    Names and expressions are explained in docs/reference/control.md.
     """
     from rapid.definitions.camera.store import load_camera
     from rapid.system.settings import make_settings

@@ -1,5 +1,5 @@
 # The default alert rules. An entry with the same name in a site's own file overrides individual fields.
-# Good, Usable and Bad are the grades of an exposure's verdict. The fields are described in docs/howto/alerts.md.
+# Good, Usable and Bad are the grades of an exposure's verdict. The fields are described in docs/reference/alerts.md.
 
 - name: lasting_cloud
   description: It fires when three exposures in a row are not Good because of a low transparency.

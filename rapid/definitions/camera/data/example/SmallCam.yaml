@@ -5,7 +5,7 @@ name: SmallCam                  # as in INSTRUME; also the name of this file
 aliases: [SMALL_CAM]            # other spellings of INSTRUME; upper and lower case are the same
 code: SM                        # two capitals that begin an obs id: SM_O_20261121_000001
 translator: lsst                # reads the headers; latiss and ts8 are the observatory's own
-headers:                        # header keys of the raws; docs/howto/cameras.md has all fields
+headers:                        # header keys of the raws; docs/reference/cameras.md has all fields
   preset: fits                  # writer of the files: fits, maxim, nina or ascom
   # image_type: {keys: [KIND, IMAGETYP], values: {Himmel: science}}
 plate_scale_arcsec_per_mm: 20.0

@@ -8,7 +8,7 @@ from rapid.cli import main
 from rapid.definitions.patterns import list_patterns
 from tests.support.paths import ROOT
 
-PAGE = (ROOT / "docs/howto/control.md").read_text()
+PAGE = (ROOT / "docs/reference/control.md").read_text()
 
 
 @pytest.mark.parametrize("built_in", list_patterns(), ids=lambda built_in: built_in.name)
