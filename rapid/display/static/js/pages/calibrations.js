@@ -122,7 +122,7 @@ async function pickDetector(id) {
   const amps = [...new Set(found.tests.filter((test) => test.amp).map((test) => test.amp))];
   const names = [...new Set(found.tests.map((test) => test.test))];
   const at = new Map(found.tests.map((test) => [`${test.amp ?? ""} ${test.test}`, test]));
-  const cell = (test) => (test ? el("td", { class: "num cell", "data-outcome": test.outcome, title: [wordOf(test.outcome), test.uncertainty && `${significant(test.value)} ± ${significant(test.uncertainty)}`, test.error && `fails outside ${test.error}`, test.warn && `warns outside ${test.warn}`, test.reason, test.note].filter(Boolean).join("; ") },
+  const cell = (test) => (test ? el("td", { class: "num cell", "data-outcome": test.outcome, title: [wordOf(test.outcome), test.uncertainty && `${significant(test.value)} ± ${significant(test.uncertainty)}`, test.error && `fails unless ${test.error}`, test.warn && `warns unless ${test.warn}`, test.reason, test.note].filter(Boolean).join("; ") },
     `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
   box.replaceChildren(
     el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
@@ -130,7 +130,7 @@ async function pickDetector(id) {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Test"), el("th", { scope: "col" }, "Limit"), el("th", { scope: "col", class: "num" }, "CCD"), amps.map((amp) => el("th", { scope: "col", class: "num" }, amp)))),
       el("tbody", {}, names.map((test) => {
         const any = found.tests.find((one) => one.test === test);
-        return el("tr", {}, el("th", { scope: "row" }, any.unit ? `${testTitle(test)} [${any.unit}]` : testTitle(test)), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns outside ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
+        return el("tr", {}, el("th", { scope: "row" }, any.unit ? `${testTitle(test)} [${any.unit}]` : testTitle(test)), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns unless ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
       })))) : el("p", { class: "dim" }, "This CCD was not verified."),
     ...Object.entries(found.excluded).map(([amp, reason]) => el("p", { class: "dim" }, `${amp} is excluded: ${reason}`)));
 }

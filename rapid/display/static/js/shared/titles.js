@@ -161,8 +161,11 @@ export const fieldTitle = makeLookup({
   cadence_s: "time between exposures [s]",
 });
 
-/** The name of a verification test, with what it measures. */
-export const testTitle = makeAnnotator({
+/** What a verification test measures, with the name by which thresholds know it. */
+export const testTitle = (/** @type {string} */ name) => (Object.hasOwn(TESTS, name) ? `${TESTS[name]} (${name})` : name);
+
+/** @type {Record<string, string>} */
+const TESTS = {
   A00: "brighter-fatter coefficient",
   AMP_CORNER: "level of the readout corner",
   BIAS_SHIFTS: "jumps of the overscan level",
@@ -171,12 +174,14 @@ export const testTitle = makeAnnotator({
   COEFFICIENT: "largest crosstalk",
   CORRECTION: "largest linearity correction",
   CR_NOISE: "noise without cosmic rays",
+  DARK_CURRENT: "dark current",
   FRACTION: "fraction of defective pixels",
   GAIN: "deviation from the gain in use",
   HOT_PIXELS: "fraction of hot pixels",
   INPUT_SCATTER: "excess noise between inputs",
   LEVEL: "mean signal",
   LEVELS: "scatter of the inputs' levels",
+  LIGHT: "light in a dark",
   MEAN: "mean residual",
   N_LEVELS: "number of flux levels",
   N_PAIRS: "number of pairs of flats",
@@ -184,10 +189,11 @@ export const testTitle = makeAnnotator({
   OUTLIERS: "fraction of unmasked outliers",
   PIXELS: "fraction without data",
   RATIO: "amplifier level relative to the CCD",
-  READ_NOISE: "measured / nominal",
+  READ_NOISE: "read noise relative to the nominal one",
   READ_NOISE_CONSISTENT: "read noise compared with that measured with the certified gains",
   RESIDUAL: "error left after the correction",
   SATURATED: "fraction of saturated pixels",
   SCATTER: "scatter of the level between amplifiers or CCDs",
+  STARS: "stars in a flat",
   TURNOFF: "level where the variance stops rising",
-});
+};

@@ -79,7 +79,7 @@ export class FocuserPanels {
     /** @type {(one: Exposure) => object} */
     const asPoint = (one) => ({ y: one.fwhm_arcsec, title: one.short_name });
     const best = { x: focuser?.advice.position, label: "best", colour: colours().grey, dashed: true, inside: true };
-    this.draw("by-position", ordinary, styles, {
+    this.draw("by-position", varies(ordinary.map((one) => one.position)) ? ordinary : [], styles, {
       place: (one) => ({ ...asPoint(one), x: one.position }),
       marks: [best],
     });

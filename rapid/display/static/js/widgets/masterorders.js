@@ -4,12 +4,13 @@ import { change } from "../shared/access.js";
 import { el, getJSON, go, setText } from "../shared/dom.js";
 import { ask } from "../shared/orders.js";
 import { getCurrentNight } from "../shared/current_night.js";
-import { expandExposureNumbers } from "../shared/exposure_numbers.js";
+import { expandExposureNumbers, replaceExposureNames } from "../shared/exposure_numbers.js";
 
 /** Image types of the sequences that are not named after one. */
 const TYPES = { ramp: ["flat"], darks_and_flats: ["dark", "flat"] };
 const follow = (answer) => go(`/requests?id=${encodeURIComponent(answer.request.request_id)}`);
-const withIds = (text) => expandExposureNumbers(text, Number(new URLSearchParams(location.search).get("day")) || getCurrentNight());
+const shownNight = () => Number(new URLSearchParams(location.search).get("day")) || getCurrentNight();
+const withIds = async (text) => expandExposureNumbers(await replaceExposureNames(text, shownNight()), shownNight());
 const items = (text) => text.split(/[,;\s]+/).filter(Boolean).map((item) => (/^\d+$/.test(item) ? Number(item) : item));
 
 /** Show a form in a dialog. `send` gets the fields' texts by name, and the dialog shows its errors. */
@@ -60,11 +61,11 @@ export function askBuild(subjects, sequences, kind = "bias") {
   select.addEventListener("change", suggest);
   suggest();
   form("Build a calib", [
-    ["kind", "Kind", select], ["exposures", "Exposures: ids and ranges", exposures], ["group", "or all exposures with this GROUPID", text()],
+    ["kind", "Kind", select], ["exposures", "Exposures: names, ids and ranges", exposures], ["group", "or all exposures with this GROUPID", text()],
     ["detectors", "CCDs", text({ placeholder: "a pattern; default: all science CCDs" })],
   ], "Build and verify", async (given) => {
     if (!given.exposures === !given.group) throw new Error("Give either exposures or a GROUPID.");
-    const spec = { select: given.group ? { group: { group_id: given.group } } : { exposures: items(withIds(given.exposures)) }, combine: `build_${given.kind}`, label: `build ${given.kind}` };
+    const spec = { select: given.group ? { group: { group_id: given.group } } : { exposures: items(await withIds(given.exposures)) }, combine: `build_${given.kind}`, label: `build ${given.kind}` };
     if (given.detectors) spec.detectors = given.detectors;
     follow(await change("POST", "/api/requests", spec));
   });
@@ -109,10 +110,10 @@ export function tellAffected(found, source, { others = [] } = {}) {
 export function askLeaveOut(done) {
   let refused = "";
   const dialog = form("Exclude exposures from calibs", [
-    ["exposures", "Exposures: ids and ranges", text({ required: true, placeholder: "12-15, or 2026112000012" })],
+    ["exposures", "Exposures: names, ids and ranges", text({ required: true, placeholder: "12-15, or 2026112000012" })],
     ["detectors", "CCDs", text({ placeholder: "R22_S11 94; default: all" })], ["reason", "Reason", text({ required: true, maxlength: 500 })],
   ], "Exclude", async (given) => {
-    const body = { exposures: withIds(given.exposures).split(/[,;\s]+/).filter(Boolean), detectors: items(given.detectors), reason: given.reason };
+    const body = { exposures: (await withIds(given.exposures)).split(/[,;\s]+/).filter(Boolean), detectors: items(given.detectors), reason: given.reason };
     const key = JSON.stringify(body);
     try {
       await change("POST", "/api/exposure-exclusions", { ...body, force: key === refused });

@@ -110,9 +110,9 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,
-    ...(reported.length && minor.length ? [el("details", { class: "minor" }, el("summary", {}, "Small or usual effects"), minor)] : minor),
+    ...(minor.length ? [el("details", { class: "minor" }, el("summary", {}, "Small or usual effects"), minor)] : []),
     ...section("Missing", headline.missing, headline.missing.map((line) => el("p", {}, line))),
-    ...(isFolded && limits.length ? [el("details", { open: !verdict.causes.length }, el("summary", {}, "All checks and their limits"), limits)] : limits),
+    ...(isFolded && limits.length ? [el("details", { open: !reported.length }, el("summary", {}, "All checks and their limits"), limits)] : limits),
   ];
 }
 
