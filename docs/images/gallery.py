@@ -1,7 +1,10 @@
 """Write the gallery of causes, ``docs/gallery.md``, and its pictures.
 
-The fault injector adds every kind of fault to one simulated night, and `rapid judge` grades that night. The grades,
+The fault injector adds its faults to one simulated night, and `rapid judge` grades that night. The grades,
 messages and actions on the page are its output. ``make screenshots`` runs this module.
+
+Only the seeing comes from the simulator. The injector's blur also flattens the profile of simulated stars, which seeing
+does not do, and the verdict takes that for defocus.
 """
 
 import json
@@ -21,11 +24,11 @@ from scipy import ndimage
 from docs.generate.markdown import format_text
 from payloads.verdict.causes import CauseKind
 from replay.demo import NIGHTS
-from replay.injection.series import ExposureTruth
+from replay.injection.series import ExposureTruth, InjectedFault
 
 EXAMPLES = {
     "defocus": (5.0, "The telescope is out of focus"),
-    "seeing": (1.5, "The seeing gets worse"),
+    "seeing": (1.7, "The seeing gets worse"),
     "drift": (5.0, "The mount does not track"),
     "jump": (5.0, "The mount jumps"),
     "tail": (0.5, "The mount moves during a part of the exposure"),
@@ -38,8 +41,8 @@ EXAMPLES = {
     "satellite": (30.0, "A satellite crosses the field"),
     "noise": (3.0, "The camera is noisy"),
     "banding": (3.0, "The camera picks up interference"),
-    "split_readout": (0.4, "The rows arrive in the wrong order"),
     "repeated_readout": (1.0, "The camera sends the previous image again"),
+    "split_readout": (0.4, "The rows arrive in the wrong order"),
 }
 """For each kind of fault that the injector has: its strength, and the heading of its section."""
 EVERY = 3
@@ -47,15 +50,18 @@ EVERY = 3
 BINNING, DETAIL_PX = 4, 125
 SOFTENING_SIGMA, STRETCH = 4.0, (-1.0, 4.0)
 """Pixels are shown as the arcsinh of their signal in units of this many times the noise, within this range."""
+MAX_SKY = 1.0
+"""A brighter sky is lowered to this level in the same units, so that its stars stay visible."""
 
 INTRODUCTION = """\
 # Gallery of causes
 
-This page shows what each fault looks like, and what the [verdict](explanation/verdicts.md) says about it. The faults were
-added to one simulated night of a small telescope, and the messages are those of `rapid judge`. `make screenshots`
-generates the page.
+This page shows what each fault looks like, and what the [verdict](explanation/verdicts.md) says about it. The faults are
+strong examples in one simulated night of a small telescope, and the messages are those of `rapid judge`. The
+[benchmarks](reference/benchmarks.md#verdicts) say how often the cause is right. `make screenshots` generates this page.
 
-Each picture has the whole raw on the left and a detail on the right, always with the same stretch. This is a Good exposure:
+Each picture has the whole raw on the left and a detail on the right, with the same stretch. Only a bright sky is toned down.
+This is a Good exposure:
 
 ![A good exposure](images/gallery/good.jpg)"""
 
@@ -67,17 +73,20 @@ def run_rapid(*arguments: object) -> str:
 
 
 def simulate_faults(folder: Path) -> list[ExposureTruth]:
-    """Write a clear night with every kind of fault into ``folder / "raws"``, and return what was done to each exposure."""
+    """Write a night with every kind of fault into ``folder / "raws"``, and return what was done to each exposure."""
     plan = yaml.safe_load((NIGHTS / "small_telescope.yaml").read_text(encoding="utf-8"))
-    camera = NIGHTS / plan["camera"]
-    biases, flats, clear, *_ = plan["blocks"]
-    plan |= {"camera": str(camera), "blocks": [biases, flats, clear | {"n": EVERY * len(EXAMPLES) + 1}]}
+    camera, seeing_factor = NIGHTS / plan["camera"], EXAMPLES["seeing"][0]
+    faults = [f"--fault={name}={strength}" for name, (strength, _) in EXAMPLES.items() if name != "seeing"]
+    _, _, clear, *_ = plan["blocks"]
+    blurred = clear | {"n": 1, "seeing_arcsec": seeing_factor * clear["seeing_arcsec"]}
+    plan |= {"camera": str(camera), "blocks": [clear | {"n": EVERY * len(faults) + 1}, blurred]}
     (folder / "plan.yaml").write_text(yaml.safe_dump(plan), encoding="utf-8")
     run_rapid("replay", "simulate", folder / "plan.yaml", "--out", folder / "clear", "--uncompressed")
-    faults = [f"--fault={name}={strength}" for name, (strength, _) in EXAMPLES.items()]
     source = ("--from", folder / "clear/raws", "--camera", camera)
     run_rapid("replay", "simulate", *source, "--out", folder, "--every", EVERY, "--seed", 1, *faults)
-    return [ExposureTruth.model_validate(truth) for truth in json.loads((folder / "truth.json").read_bytes())]
+    *truths, last = map(ExposureTruth.model_validate, json.loads((folder / "truth.json").read_bytes()))
+    seeing = InjectedFault(name="seeing", strength=seeing_factor, remaining_fraction=seeing_factor**-2)
+    return [*truths, ExposureTruth(file=last.file, faults=(seeing,), right_causes=seeing.causes)]
 
 
 def read_pixels(path: Path) -> NDArray[np.float32]:
@@ -97,11 +106,16 @@ class Painter:
         row, column = np.unravel_index(inner.argmax(), inner.shape)
         self._detail = np.s_[row : row + DETAIL_PX, column : column + DETAIL_PX]
 
+    def _stretch(self, pixels: NDArray[np.float32]) -> NDArray[np.float64]:
+        signal = (pixels - self._sky) / (SOFTENING_SIGMA * self._noise)
+        signal -= max(float(np.percentile(signal, 5)) - MAX_SKY, 0.0)
+        return np.interp(np.arcsinh(signal), STRETCH, (0, 255))
+
     def draw(self, pixels: NDArray[np.float32], target: Path) -> None:
         """Save the whole image beside its detail."""
-        grey = np.interp(np.arcsinh((pixels - self._sky) / (SOFTENING_SIGMA * self._noise)), STRETCH, (0, 255))
+        grey = self._stretch(pixels)
         whole = grey.reshape(len(grey) // BINNING, BINNING, -1, BINNING).mean(axis=(1, 3))
-        detail = np.kron(grey[self._detail], np.ones((2, 2)))
+        detail = np.kron(self._stretch(pixels[self._detail]), np.ones((2, 2)))
         both = np.hstack([whole, np.full((len(whole), 4), 255), detail])
         Image.fromarray(both[::-1].astype(np.uint8)).save(target, quality=80, optimize=True)
 
@@ -124,24 +138,24 @@ def describe_fault(name: str, verdict: dict[str, Any]) -> Iterator[str]:
 def write_gallery(folder: Path, into: Path) -> None:
     """Write the pictures into ``into / "gallery"``, and the page beside ``into``. ``folder`` takes the raws."""
     truths = simulate_faults(folder)
-    rows = json.loads(run_rapid("judge", folder / "raws", "--json", "--sky-only"))
+    rows = json.loads(run_rapid("judge", folder / "raws", "--json", "--sky-only", "--workers", 1))
     verdicts = {Path(row["file"]).name: row["verdict"] for row in rows}
     (into / "gallery").mkdir(exist_ok=True)
     good = read_pixels(folder / "raws" / truths[0].file)
     painter = Painter(good)
     painter.draw(good, into / "gallery/good.jpg")
+    faulty = {truth.faults[0].name: truth for truth in truths if truth.faults}
     paragraphs, shown = [INTRODUCTION], set()
-    for truth in truths:
-        verdict = verdicts[Path(truth.file).name]
-        if not truth.faults:
-            continue
-        name, kind = truth.faults[0].name, next((cause["kind"] for cause in verdict["causes"]), None)
+    for name in EXAMPLES:
+        truth = faulty[name]
+        verdict = verdicts[truth.file]
+        kind = next((cause["kind"] for cause in verdict["causes"]), None)
         if kind not in truth.right_causes:
             sys.exit(f"The verdict on the fault {name} names {kind}, and not one of {truth.right_causes}.")
         painter.draw(read_pixels(folder / "raws" / truth.file), into / f"gallery/{name}.jpg")
         paragraphs += describe_fault(name, verdict)
         shown.add(kind)
-    others = sorted((cause for cause in CauseKind if cause not in shown), key=lambda cause: cause.spec.title)
+    others = sorted((cause for cause in CauseKind if cause not in shown), key=lambda cause: cause.spec.title.lower())
     paragraphs += ["## Other causes", "The reference has the messages and actions of the causes without a picture:"]
     paragraphs.append(",\n".join(map(link_cause, others)) + ".")
     (into.parent / "gallery.md").write_text("\n\n".join(paragraphs) + "\n", encoding="utf-8")

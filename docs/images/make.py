@@ -56,7 +56,7 @@ def take_screenshot(
 ) -> None:
     """Save a screenshot of a page, once it has loaded everything."""
     page = browser.new_page(viewport={"width": size[0], "height": size[1]})
-    page.goto(str(client.base_url.join(path)))
+    page.goto(str(client.base_url.join(path)), timeout=1000 * TIMEOUT_S)
     page.wait_for_timeout(SETTLE_MS)
     page.wait_for_function("() => !document.querySelector('[aria-busy=true]')", timeout=1000 * TIMEOUT_S)
     page.wait_for_timeout(SETTLE_MS)

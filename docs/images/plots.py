@@ -35,7 +35,9 @@ def draw_widths(target: Path) -> None:
     axes.plot(x, gaussian(x, peak, fwhm), "--", color="C0", label="the Gaussian that fits best")
     axes.hlines(0.5, -0.5, 0.5, color="black", linewidth=3, label="direct FWHM: 1")
     axes.hlines(peak / 2, -fwhm / 2, fwhm / 2, color="C0", linewidth=3, label=f"FWHM of the Gaussian: {fwhm:.2f}")
-    axes.fill_between(x, moffat(x, 1.0), where=abs(x) <= hfr, color="C1", alpha=0.2, label=f"half-flux radius: {hfr:.2f}")
+    axes.fill_between(
+        x, moffat(x, 1.0), where=abs(x) <= hfr, color="C1", alpha=0.2, label=f"half-flux radius: {hfr:.2f}"
+    )
     axes.set(xlabel="Distance from the centre [direct FWHM]", ylabel="Brightness", xlim=(-1.6, 2.0), ylim=(0.0, 1.05))
     axes.legend(frameon=False, loc="upper right")
     figure.savefig(target, dpi=100)
