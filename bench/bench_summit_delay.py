@@ -1,23 +1,29 @@
 """Measure the delay from LSSTCam's last raw to its final verdict on the display, with one worker for each CCD.
 
-    python bench/bench_summit_delay.py [--ccd-s 0.37] [--ccds 189] [--exposures 4] [--beside b122d50d]
+    python bench/bench_summit_delay.py [--ccd-s 0.37] [--ccds 189] [--exposures 5] [--arrival-s 2 0] [--beside b122d50d]
 
-Head, Valkey, gather, display and the stores are real. The workers are stand-ins in this process: each claims a job, waits
-for the time of one CCD, stores a recorded result with its products, and completes the job. The results are recorded from
-one simulated CCD of each vendor. The raws have their full headers but only a few rows, and all arrive at once.
+Head, Valkey, gather and display are real, as are the watched folder, SQLite and the folder of products. The workers are
+stand-ins in this process: each claims a job, stores a recorded result, and completes the job when the time of one CCD has
+passed. The results are recorded from one simulated CCD of each vendor, and get noise. There is no catalogue, so the gather
+matches the stars with those of an earlier exposure. The raws have the simulator's headers but only a few rows. They
+arrive evenly within ``--arrival-s``: 2 s, as `rapid cluster plan` assumes, and all at once, the worst case.
+The verdict counts as displayed when it arrives in the stream of events that a browser reads.
 
-The timeline gives the seconds after the last raw, for each exposure. The first one also pays for loading the libraries.
-The stand-ins store 189 results on the cores of the other roles, which real workers do not. With ``--beside``, the roles
-of an earlier commit get the same exposures.
+The timeline gives the median time of each stage after the last raw, and the CPU time that each role has used between
+the first raw and that stage. One more exposure comes first, which also pays for loading libraries and is shown apart. The
+stand-ins use the cores of the other roles, which real workers do not. With ``--beside``, the roles of an earlier commit
+get the same exposures.
 """
 
 import argparse
 import asyncio
+import json
 import os
 import sys
 import tempfile
 import time
-from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import chdir, closing
 from datetime import UTC, datetime
 from pathlib import Path
@@ -25,17 +31,17 @@ from unittest import mock
 
 import httpx
 import numpy as np
+import psutil
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from earlier_commit import list_versions
 from sky_raws import CAMERA_NAME, SharedPixelRaws, make_science_block, plan_exposures
-from whole_system import measure_cpu_s
+from whole_system import wait_until_idle
 
 from rapid.base.runtime.open_files import raise_file_limit
-from rapid.base.runtime.tasks import background_tasks
 from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind, Job, WorkerSpec
+from rapid.board.dispatch.models import EventKind, WorkerSpec
 from rapid.definitions.exposure.naming import raw_key
 from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorResult
@@ -49,20 +55,35 @@ from replay.simulated.night import expected_sensors, primary_header
 from replay.simulated.plan import PlannedExposure
 
 N_RAW_ROWS = 2
+NOISE = 0.005
+"""Relative scatter of the metrics, and scatter of the stars' magnitudes."""
 TIMEOUT_S = 600.0
-STAGES = ("first_job", "last_job", "last_result", "verdict", "displayed", "mosaic")
-"""The first and the last job are claimed; the last result is stored; the final verdict is published; the display serves
-it; the mosaic is published."""
+ROLES = ("head", "valkey", "gather", "display")
+STAGES = ("last raw", "last job claimed", "last result", "verdict published", "verdict displayed", "mosaic displayed")
+
+Timeline = dict[str, list[float]]
+"""For each stage, its time and the CPU times of `ROLES` and of the stand-ins [s]."""
+
+
+def add_noise(result: DetectorResult, rng: np.random.Generator) -> dict[str, object]:
+    """Return a result's metrics and areas with noise. The verdict would reject an exact repetition as a readout failure."""
+    metrics = {
+        name: value * rng.normal(1.0, NOISE) if isinstance(value, float) and value != 1.0 else value
+        for name, value in result.metrics.items()
+    }
+    magnitudes = {
+        name: [value and round(rng.normal(value, NOISE), 3) for value in result.areas[name]]
+        for name in ("star_mag", "star_core_mag")
+    }
+    return {"metrics": metrics, "areas": result.areas | magnitudes}
 
 
 class Recording:
     """The results and products of one CCD of each vendor, and short raws of all CCDs."""
 
     def __init__(self, exposures: list[PlannedExposure], folder: Path) -> None:
-
         raws, runner = SharedPixelRaws(exposures[0].detectors, 1), PipelineRunner()
         self.camera, self._donors = raws.camera, raws.pixel_donors
-        self._exposures = {exposure.exposure_id: exposure for exposure in exposures}
         self._runs: dict[int, tuple[DetectorResult, dict[str, Path]]] = {}
         for number in {donor.id for donor in self._donors.values()}:
             run = runner.run(RawInput("raw.fits", raws.make_raw(exposures[0], number)))
@@ -81,110 +102,129 @@ class Recording:
                 path.write_bytes(raw_bytes(keys, rng.integers(20_000, 20_050, shape, np.int32), detector))
                 self.raws.setdefault(exposure.exposure_id, []).append(path)
 
-    def store_result(self, job: Job, results: ResultsStore, products: Path) -> DetectorResult:
-        """Store the recorded result and products as those of a job."""
-        recorded, files = self._runs[self._donors[job.detector].id]
-        exposure, name = self._exposures[job.batch.exposure_id], self.camera.by_id[job.detector].name
+    def make_results(self, exposure: PlannedExposure, raws: Path, products: Path) -> Iterator[DetectorResult]:
+        """Store the recorded products as those of an exposure whose raws are in a folder, and yield its results."""
         identity = {"exposure": exposure.exposure_id, "seq_num": exposure.seq_num, "begin": exposure.begin}
-        changes = {"detector": job.detector, "detector_name": name, "products": {}, "finished_at": datetime.now(UTC)}
-        provenance = recorded.provenance.model_copy(update={"raw": job.raw_uri})
-        result = recorded.model_copy(update=identity | changes | {"provenance": provenance})
-        for file_name, source in files.items():
-            kind, extension = file_name.split(".")
-            result.products[kind] = key = detector_key(result, kind=kind, extension=extension)
-            (products / key).parent.mkdir(parents=True, exist_ok=True)
-            (products / key).hardlink_to(source)
-        results.put_result(result)
-        return result
+        for number, raw in zip(exposure.detectors, self.raws[exposure.exposure_id], strict=True):
+            recorded, files = self._runs[self._donors[number].id]
+            provenance = recorded.provenance.model_copy(update={"raw": str(raws / raw.name)})
+            changes = {"detector": number, "detector_name": self.camera.by_id[number].name, "products": {}}
+            changes |= add_noise(recorded, np.random.default_rng((exposure.seq_num, number)))
+            result = recorded.model_copy(update=identity | changes | {"provenance": provenance})
+            for file_name, source in files.items():
+                kind, extension = file_name.split(".")
+                result.products[kind] = key = detector_key(result, kind=kind, extension=extension)
+                (products / key).parent.mkdir(parents=True, exist_ok=True)
+                (products / key).hardlink_to(source)
+            yield result
 
 
 class Summit:
-    """The stand-in workers of a running installation, and the timeline of the current exposure."""
+    """The stand-in workers and the browser of a running installation, and the timeline of the current exposure."""
 
     def __init__(self, supervisor: Supervisor, recording: Recording, results: ResultsStore, ccd_s: float) -> None:
         self._supervisor, self._recording, self._results, self._ccd_s = supervisor, recording, results, ccd_s
-        self._job_queue = AsyncJobQueue(supervisor.redis_url, CAMERA_NAME, lease_ms=round(1000 * TIMEOUT_S))
-        self._times_s: dict[str, float] = {}
-        self._last_event_id = "0"
+        pids = {name.rstrip("0123456789-."): pid for name, pid in supervisor.processes().items()}
+        self._processes = [*(psutil.Process(pids[role]) for role in ROLES), psutil.Process()]
+        self._writer = ThreadPoolExecutor(1)
+        self._exposure_id = 0
+        self._unclaimed: dict[int, DetectorResult] = {}
+        self._n_unfinished = 0
+        self._timeline: Timeline = {}
+        self._has_ended = asyncio.Event()
 
-    async def run(self, exposures: list[PlannedExposure], label: str) -> None:
-        """Deliver the exposures one after the other, and print their timelines."""
-        async with asyncio.TaskGroup() as group, httpx.AsyncClient(timeout=TIMEOUT_S, trust_env=False) as client:
-            workers = [group.create_task(self._stand_in(number)) for number in exposures[0].detectors]
-            for exposure in exposures:
-                await self._wait_until_idle()
-                async with asyncio.timeout(TIMEOUT_S):
-                    cpu_s = await self._deliver(exposure, client)
-                timeline = " ".join(f"{self._times_s[stage] - self._times_s['raws']:11.2f}" for stage in STAGES)
-                roles = " ".join(f"{cpu_s[role]:7.2f}" for role in ("head", "valkey", "gather", "display"))
-                ratio = (self._times_s["displayed"] - self._times_s["raws"]) / self._ccd_s
-                print(f"{label:9} {timeline} {ratio:6.1f} {roles}", flush=True)
-            for worker in workers:
-                worker.cancel()
-        await self._job_queue.close()
+    async def run(self, exposures: list[tuple[PlannedExposure, float]]) -> list[Timeline]:
+        """Deliver the exposures one after the other, each within its number of seconds; return their timelines."""
+        async with asyncio.TaskGroup() as group:
+            work = [self._follow_events(), self._follow_display(), *map(self._stand_in, exposures[0][0].detectors)]
+            tasks = [group.create_task(coroutine) for coroutine in work]
+            timelines = [await asyncio.wait_for(self._deliver(*exposure), TIMEOUT_S) for exposure in exposures]
+            for task in tasks:
+                task.cancel()
+        return timelines
+
+    def _read_clocks(self) -> list[float]:
+        return [time.monotonic(), *(sum(process.cpu_times()[:2]) for process in self._processes)]
+
+    def _reach(self, stage: str) -> None:
+        if stage not in self._timeline:
+            self._timeline[stage] = self._read_clocks()
+        if len(self._timeline) == len(STAGES):
+            self._has_ended.set()
+
+    def _connect(self) -> AsyncJobQueue:
+        return AsyncJobQueue(self._supervisor.redis_url, CAMERA_NAME, lease_ms=round(1000 * TIMEOUT_S))
+
+    async def _deliver(self, exposure: PlannedExposure, arrival_s: float) -> Timeline:
+        settings, raws = self._supervisor.settings, self._recording.raws[exposure.exposure_id]
+        folder = Path(settings.raws) / str(exposure.day_obs) / exposure.obs_id
+        results = self._recording.make_results(exposure, folder, Path(settings.products))
+        self._unclaimed = {result.detector: result for result in results}
+        await asyncio.to_thread(wait_until_idle, self._supervisor)
+        self._exposure_id, self._n_unfinished, self._timeline = exposure.exposure_id, len(raws), {}
+        self._has_ended.clear()
+        sensors = expected_sensors(exposure, self._recording.camera)
+        start = self._read_clocks()
+        folder.mkdir(parents=True)
+        (folder / f"{exposure.obs_id}_expectedSensors.json").write_bytes(sensors)
+        for index, path in enumerate(raws, 1):
+            if (wait_s := start[0] + arrival_s * index / len(raws) - time.monotonic()) > 0:
+                await asyncio.sleep(wait_s)
+            (folder / path.name).hardlink_to(path)
+        self._reach("last raw")
+        await self._has_ended.wait()
+        start[0] = self._timeline["last raw"][0]
+        return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
 
     async def _stand_in(self, number: int) -> None:
-        worker, products = WorkerSpec(worker_id=f"stand-in-{number}"), Path(self._supervisor.settings.products)
-        job_queue = AsyncJobQueue(self._supervisor.redis_url, CAMERA_NAME, lease_ms=round(1000 * TIMEOUT_S))
+        worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}"), self._connect()
         try:
             while True:
-                if (job := await job_queue.claim(worker, timeout_s=TIMEOUT_S)) is not None:
-                    self._times_s.setdefault("first_job", time.monotonic())
-                    self._times_s["last_job"] = time.monotonic()
-                    await asyncio.sleep(self._ccd_s)
-                    result = self._recording.store_result(job, self._results, products)
-                    await job_queue.complete(job, result.metrics)
-                    self._times_s["last_result"] = time.monotonic()
+                if (job := await job_queue.claim(worker, timeout_s=TIMEOUT_S)) is None:
+                    continue
+                end_s, result = time.monotonic() + self._ccd_s, self._unclaimed.pop(job.detector)
+                if not self._unclaimed:
+                    self._reach("last job claimed")
+                result.finished_at = datetime.now(UTC)
+                # The time of one CCD includes that of storing its result.
+                await asyncio.get_running_loop().run_in_executor(self._writer, self._results.put_result, result)
+                await asyncio.sleep(end_s - time.monotonic())
+                await job_queue.complete(job, result.metrics)
+                self._n_unfinished -= 1
+                if not self._n_unfinished:
+                    self._reach("last result")
         finally:
             await job_queue.close()
 
-    async def _wait_until_idle(self) -> None:
-        previous_s, cpu_s = -1.0, measure_cpu_s(self._supervisor).total()
-        while cpu_s - previous_s > 0.2:
-            await asyncio.sleep(2.0)
-            previous_s, cpu_s = cpu_s, measure_cpu_s(self._supervisor).total()
+    async def _follow_events(self) -> None:
+        job_queue, last_id = self._connect(), "0"
+        try:
+            while True:
+                for event in await job_queue.events(last_id, timeout_s=5.0):
+                    last_id = event.event_id
+                    is_final = event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete")
+                    if is_final and event.exposure_id == self._exposure_id:
+                        self._reach("verdict published")
+        finally:
+            await job_queue.close()
 
-    async def _deliver(self, exposure: PlannedExposure, client: httpx.AsyncClient) -> Counter[str]:
-        """Link an exposure's raws into the watched folder; return the roles' CPU time until the display has the verdict."""
-        folder = Path(self._supervisor.settings.raws) / str(exposure.day_obs) / exposure.obs_id
-        folder.mkdir(parents=True)
-        (folder / f"{exposure.obs_id}_expectedSensors.json").write_bytes(
-            expected_sensors(exposure, self._recording.camera)
-        )
-        cpu_before_s = measure_cpu_s(self._supervisor)
-        for path in self._recording.raws[exposure.exposure_id]:
-            (folder / path.name).hardlink_to(path)
-        self._times_s = {"raws": time.monotonic()}
-        has_verdict = asyncio.Event()
-        async with background_tasks(self._follow_events(exposure.exposure_id, has_verdict)) as (follower,):
-            await has_verdict.wait()
-            while not await self._is_displayed(exposure.exposure_id, client):  # noqa: ASYNC110 - the display is polled
-                await asyncio.sleep(0.02)
-            self._times_s["displayed"] = time.monotonic()
-            cpu_s = measure_cpu_s(self._supervisor) - cpu_before_s
-            await follower
-        return cpu_s
-
-    async def _follow_events(self, exposure_id: int, has_verdict: asyncio.Event) -> None:
-        while "mosaic" not in self._times_s:
-            for event in await self._job_queue.events(self._last_event_id, timeout_s=5.0):
-                self._last_event_id = event.event_id
-                if event.exposure_id != exposure_id:
-                    continue
-                if event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete"):
-                    self._times_s["verdict"] = time.monotonic()
-                    has_verdict.set()
-                if has_verdict.is_set() and "mosaic" in event.data.get("products", {}):
-                    self._times_s["mosaic"] = time.monotonic()
-
-    async def _is_displayed(self, exposure_id: int, client: httpx.AsyncClient) -> bool:
-        view = (await client.get(f"{self._supervisor.display_url.rstrip('/')}/api/now")).json().get("exposure") or {}
-        return any(
-            summary["exposure"] == exposure_id and summary["is_complete"] for summary in view.get("summaries", ())
-        )
+    async def _follow_display(self) -> None:
+        url = f"{str(self._supervisor.display_url).rstrip('/')}/api/events"
+        async with httpx.AsyncClient(timeout=TIMEOUT_S, trust_env=False) as client, client.stream("GET", url) as stream:
+            async for line in stream.raise_for_status().aiter_lines():
+                for update in json.loads(line[5:]).get("exposures", ()) if line.startswith("data:") else ():
+                    row = update["row"]
+                    if row["exposure_id"] == self._exposure_id and row["n_summarised"] == row["n_expected"]:
+                        if not row["checks"]:
+                            sys.exit(f"The exposure was not judged: {row['headline']}")
+                        self._reach("verdict displayed")
+                        if "mosaic" in (update["products"] or ()):
+                            self._reach("mosaic displayed")
 
 
-def measure(folder: Path, recording: Recording, exposures: list[PlannedExposure], *, ccd_s: float, label: str) -> None:
+def measure(
+    folder: Path, recording: Recording, exposures: list[tuple[PlannedExposure, float]], *, ccd_s: float
+) -> list[Timeline]:
     """Start an installation without workers in a folder, and send the exposures through it."""
     (folder / "raws").mkdir(parents=True)
     # No timeout makes a provisional summary, so that a slow machine does the same work.
@@ -194,11 +234,20 @@ def measure(folder: Path, recording: Recording, exposures: list[PlannedExposure]
     try:
         with chdir(folder):  # so that the roles find the source through PYTHONPATH
             supervisor.start()
-        assert supervisor.display_url
         with closing(open_results(settings.results)) as results:
-            asyncio.run(Summit(supervisor, recording, results, ccd_s).run(exposures, label))
+            return asyncio.run(Summit(supervisor, recording, results, ccd_s).run(exposures))
     finally:
         supervisor.stop()
+
+
+def print_timelines(title: str, timelines: list[Timeline], ccd_s: float) -> None:
+    """Print the median of some timelines, and the delay in units of one CCD's time."""
+    print(f"\n{title}\n{'':18}", *(f"{name:>9}" for name in ("time [s]", *ROLES, "stand-ins")), "[CPU s]")
+    for stage in STAGES:
+        medians = np.median([timeline[stage] for timeline in timelines], axis=0)
+        print(f"{stage:18}", *(f"{value:9.2f}" for value in medians))
+    ratios = [timeline["verdict displayed"][0] / ccd_s for timeline in timelines]
+    print(f"{np.median(ratios):.1f} times one CCD ({min(ratios):.1f} to {max(ratios):.1f})", flush=True)
 
 
 def main() -> None:
@@ -206,22 +255,26 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ccd-s", type=float, default=0.37, help="time of one CCD, as bench_calibs.py measures it")
     parser.add_argument("--ccds", type=int, default=189, help="number of CCDs, and of workers")
-    parser.add_argument("--exposures", type=int, default=4)
+    parser.add_argument("--exposures", type=int, default=5, help="number of exposures for each arrival time")
+    parser.add_argument("--arrival-s", type=float, nargs="+", default=[2.0, 0.0], help="time from first to last raw")
     parser.add_argument("--stars", type=int, default=2000, help="number of stars on a CCD")
     parser.add_argument("--beside", metavar="COMMIT", help="measure the roles of this commit too")
     arguments = parser.parse_args()
     raise_file_limit()
-    blocks = [make_science_block(arguments.exposures)]
+    arrivals_s = [arguments.arrival_s[0], *arguments.arrival_s * arguments.exposures]
+    blocks = [make_science_block(len(arrivals_s))]
     exposures = plan_exposures(blocks, stars_per_detector=arguments.stars, n_detectors=arguments.ccds)
+    schedule = list(zip(exposures, arrivals_s, strict=True))
     with tempfile.TemporaryDirectory(prefix="rapid-summit-") as name:
         folder = Path(name)
         recording = Recording(exposures, folder)
-        print(
-            f"version   {' '.join(f'{stage:>11}' for stage in STAGES)}  ratio    head  valkey  gather display [CPU s]"
-        )
         for version, environment in list_versions(arguments.beside, folder).items():
             with mock.patch.dict(os.environ, environment):
-                measure(folder / f"system-{version}", recording, exposures, ccd_s=arguments.ccd_s, label=version)
+                first, *timelines = measure(folder / f"system-{version}", recording, schedule, ccd_s=arguments.ccd_s)
+            print(f"\n{version}: the first verdict was displayed after {first['verdict displayed'][0]:.2f} s")
+            for index, arrival_s in enumerate(arguments.arrival_s):
+                title = f"{version}: raws arrive within {arrival_s:g} s"
+                print_timelines(title, timelines[index :: len(arguments.arrival_s)], arguments.ccd_s)
 
 
 if __name__ == "__main__":
