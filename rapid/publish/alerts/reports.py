@@ -4,25 +4,22 @@ As for alerts, the alert store records what a receiver has, and an `Outbox` send
 leader therefore repeats nothing, and an outage delays the report without losing it.
 """
 
-import asyncio
 import contextlib
 import hashlib
 import threading
 import uuid
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 
-from rapid.base.runtime.backoff import wait_for_event
-from rapid.base.runtime.outage import Outage
 from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import call_channel
 from rapid.publish.alerts.night_end import SEND_WINDOW, has_ended_naturally, was_ended_by_observers
-from rapid.publish.alerts.sender import MAX_FAILURES, POLL_INTERVAL_S, SHUTDOWN_WAIT_S
+from rapid.publish.alerts.stored_messages import MAX_FAILURES, SHUTDOWN_WAIT_S, StoredMessageSender
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -32,7 +29,6 @@ from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
@@ -112,14 +108,10 @@ class EndedNights:
         )
 
 
-class ReportSender:
-    """Sends night reports to one receiver. It is a destination of the publish role, and of its own outbox.
+class ReportSender(StoredMessageSender):
+    """Sends night reports to one receiver."""
 
-    Attributes
-    ----------
-    clock
-        Returns the present time, which decides whether a night has ended.
-    """
+    outage_message = "the night reports that are due cannot be read"
 
     def __init__(
         self,
@@ -131,44 +123,22 @@ class ReportSender:
         may_send: Callable[[], bool],
         metrics: PublishMetrics | None = None,
     ) -> None:
-        self.name = name
-        self.clock: Callable[[], datetime] = partial(datetime.now, UTC)
+        super().__init__(name)
         self.outbox = Outbox(
             self, n_parallel=1, max_failures=MAX_FAILURES, stop_s=SHUTDOWN_WAIT_S, may_send=may_send, metrics=metrics
         )
         self._receiver, self._store, self._nights = receiver, store, nights
-        self._wakeup, self._lock = asyncio.Event(), threading.Lock()
+        self._lock = threading.Lock()
         self._messages: dict[str, ReportMessage] = {}
         """The reports that are being sent, by the key of their outbox message. A retry does not write them again."""
 
         self._unrecorded: list[tuple[int, str]] = []
         """The night and recipient of each delivery that the store does not know yet."""
 
-    def put(self, summary: ExposureSummary) -> None:
-        """Ignore a new summary."""
-
-    def search_now(self) -> None:
-        """Check whether a night has ended."""
-        self._wakeup.set()
-
     @property
     def status(self) -> DestinationStatus:
         """The current state of the receiver."""
         return self.outbox.status
-
-    async def run(self, stop: asyncio.Event) -> None:
-        """Send until ``stop`` is set."""
-        await self.outbox.run(stop)
-
-    async def catch_up(self) -> None:
-        """Queue the reports that are due until cancelled. This runs only while the role is the leader."""
-        outage = Outage("the night reports that are due cannot be read")
-        self.outbox.wake()
-        while True:
-            self._wakeup.clear()
-            async with outage:
-                await self.offer_due()
-                await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
     async def offer_due(self) -> int:
         """Queue the reports that are due; return their number. Raises `StoreError` in an outage of the store."""
@@ -190,9 +160,6 @@ class ReportSender:
             if refused:
                 raise DeferredError("; ".join(f"{recipient}: {reason}" for recipient, reason in refused.items()))
         del self._messages[parcel.key]
-
-    def remove(self, key: str) -> None:
-        """Do nothing: messages are never removed."""
 
     def _prepare(self, key: str, day_obs: int) -> bytes:
         if key not in self._messages:

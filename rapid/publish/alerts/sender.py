@@ -5,7 +5,6 @@ its guarantees about outages and bad messages. Each receiver has an outbox of it
 the outbox stands for one alert. Its notifications are looked up at each attempt, so they are never out of date.
 """
 
-import asyncio
 import hashlib
 import threading
 import uuid
@@ -16,13 +15,12 @@ from functools import partial
 
 import structlog
 
-from rapid.base.runtime.backoff import wait_for_event
-from rapid.base.runtime.outage import Outage
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import AlertMessageComposer
 from rapid.publish.alerts.decide import Notification, find_due, find_reminder, read_severity
+from rapid.publish.alerts.stored_messages import MAX_FAILURES, POLL_INTERVAL_S, SHUTDOWN_WAIT_S, StoredMessageSender
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -31,18 +29,8 @@ from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()
-
-POLL_INTERVAL_S = 15.0
-"""Polling interval when no event arrives, and maximum backoff in an outage [s]."""
-
-SHUTDOWN_WAIT_S = 5.0
-"""Time for which a shutdown waits for a delivery in progress [s]. An unconfirmed message is sent again after the restart."""
-
-MAX_FAILURES = 10
-"""Number of failures, while other messages succeed, after which a message is dropped."""
 
 DROPPED_NOTICE_DURATION = timedelta(hours=12)
 """Time for which a dropped message needs attention, unless the receiver accepts a later one."""
@@ -67,7 +55,7 @@ class _Due:
     is_shared: bool
 
 
-class AlertSender:
+class AlertSender(StoredMessageSender):
     """Sends a camera's alerts to one receiver. It is the `rapid.publish.messages.Destination` of its outbox.
 
     Parameters
@@ -78,12 +66,9 @@ class AlertSender:
         Its name for people. Everybody who can open the display sees it.
     may_send
         Returns whether this process is the leader among the publishers.
-
-    Attributes
-    ----------
-    clock
-        Returns the present time, which decides on escalations, silences and reminders.
     """
+
+    outage_message = "the alerts that are due cannot be read"
 
     def __init__(
         self,
@@ -97,8 +82,8 @@ class AlertSender:
         may_send: Callable[[], bool],
         metrics: PublishMetrics | None = None,
     ) -> None:
-        self.name, self.title = name, title
-        self.clock: Callable[[], datetime] = partial(datetime.now, UTC)
+        super().__init__(name)
+        self.title = title
         self.outbox = Outbox(
             self,
             n_parallel=1,  # so that a chat shows the messages in their order
@@ -115,7 +100,6 @@ class AlertSender:
         self._destination = f"{camera} {receiver.key}"
         self._store = store
         self._camera = camera
-        self._wakeup = asyncio.Event()
         self._store_lock = threading.Lock()
         self._unrecorded_deliveries: list[Callable[[], None]] = []
         self._attempts: dict[str, tuple[_Due, Message]] = {}
@@ -128,27 +112,6 @@ class AlertSender:
         self._picture_error = ""
 
     # The interface of a destination of the publish role
-
-    def put(self, summary: ExposureSummary) -> None:
-        """Ignore a new summary. Alerts are raised by the head, and read from the alert store."""
-
-    def search_now(self) -> None:
-        """Look for new messages."""
-        self._wakeup.set()
-
-    async def run(self, stop: asyncio.Event) -> None:
-        """Send until ``stop`` is set."""
-        await self.outbox.run(stop)
-
-    async def catch_up(self) -> None:
-        """Queue the notifications that are due until cancelled. This runs only while the role is the leader."""
-        outage = Outage("the alerts that are due cannot be read")
-        self.outbox.wake()
-        while True:
-            self._wakeup.clear()
-            async with outage:
-                await self.offer_due()
-                await wait_for_event(self._wakeup, POLL_INTERVAL_S)
 
     async def offer_due(self) -> int:
         """Queue the alerts for which something is due; return their number. Raises `StoreError` in an outage of the store."""
@@ -203,9 +166,6 @@ class AlertSender:
             if following is None or following[0].alert.id != alert_id or following[0].notification.is_reminder:
                 self._attempts.pop(parcel.key, None)
                 return
-
-    def remove(self, key: str) -> None:
-        """Do nothing: messages are never removed."""
 
     def _prepare(self, key: str) -> bytes | None:
         """Compose the message that is due for a key. Return None if there is none any more."""

@@ -1,6 +1,7 @@
 """The base class of paging services, which keep an incident open and notify people until it is closed."""
 
 import contextlib
+from abc import abstractmethod
 from dataclasses import replace
 from typing import ClassVar
 
@@ -23,9 +24,9 @@ class Pager(WebReceiver):
 
     acknowledge: bool = True
 
+    @abstractmethod
     def send_event(self, message: Message, key: str) -> None:
         """Trigger, acknowledge or resolve an incident, as the status of the message says. Raises like `send`."""
-        raise NotImplementedError
 
     def send(self, message: Message) -> None:
         """Send the events for a message."""
