@@ -5,7 +5,7 @@
 Head, Valkey, gather and display are real, as are the watched folder, SQLite and the folder of products. The workers are
 stand-ins in this process: each claims a job, stores a recorded result, and completes the job when the time of one CCD has
 passed. The results are recorded from one simulated CCD of each vendor, and get noise. There is no catalogue, so the gather
-matches the stars with those of an earlier exposure. The raws have the simulator's headers but only a few rows. They
+matches the stars with those of an earlier exposure. The raws have headers of the real size but only a few rows. They
 arrive evenly within ``--arrival-s``: 2 s, as `rapid cluster plan` assumes, and all at once, the worst case.
 The verdict counts as displayed when it arrives in the stream of events that a browser reads.
 
@@ -42,6 +42,7 @@ from whole_system import wait_until_idle
 from rapid.base.runtime.open_files import raise_file_limit
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind, WorkerSpec
+from rapid.definitions.exposure.fits_cards import card
 from rapid.definitions.exposure.naming import raw_key
 from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorResult
@@ -54,7 +55,11 @@ from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.night import expected_sensors, primary_header
 from replay.simulated.plan import PlannedExposure
 
-N_RAW_ROWS = 2
+N_RAW_ROWS = 16
+"""Number of rows of each amplifier, which is enough for the samples of pixels that the head reads."""
+END_CARD = b"END".ljust(80)
+FURTHER_CARDS = "".join(card(f"KEY{number}", number / 7) for number in range(3 * 36)).encode()
+"""Three blocks of cards, which make each simulated header as long as the camera's."""
 NOISE = 0.005
 """Relative scatter of the metrics, and scatter of the stars' magnitudes."""
 TIMEOUT_S = 600.0
@@ -99,7 +104,8 @@ class Recording:
                 shape = len(detector.amps), N_RAW_ROWS, detector.amps[0].raw_width
                 keys = primary_header(exposure, self.camera, detector)
                 path = folder / Path(raw_key(CAMERA_NAME, exposure.obs_id, detector.name)).name
-                path.write_bytes(raw_bytes(keys, rng.integers(20_000, 20_050, shape, np.int32), detector))
+                raw = raw_bytes(keys, rng.integers(20_000, 20_050, shape, np.int32), detector)
+                path.write_bytes(raw.replace(END_CARD, FURTHER_CARDS + END_CARD))
                 self.raws.setdefault(exposure.exposure_id, []).append(path)
 
     def make_results(self, exposure: PlannedExposure, raws: Path, products: Path) -> Iterator[DetectorResult]:
@@ -138,7 +144,7 @@ class Summit:
         async with asyncio.TaskGroup() as group:
             work = [self._follow_events(), self._follow_display(), *map(self._stand_in, exposures[0][0].detectors)]
             tasks = [group.create_task(coroutine) for coroutine in work]
-            timelines = [await asyncio.wait_for(self._deliver(*exposure), TIMEOUT_S) for exposure in exposures]
+            timelines = [await self._deliver(*exposure) for exposure in exposures]
             for task in tasks:
                 task.cancel()
         return timelines
@@ -172,7 +178,8 @@ class Summit:
                 await asyncio.sleep(wait_s)
             (folder / path.name).hardlink_to(path)
         self._reach("last raw")
-        await self._has_ended.wait()
+        async with asyncio.timeout(TIMEOUT_S):
+            await self._has_ended.wait()
         start[0] = self._timeline["last raw"][0]
         return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
 
