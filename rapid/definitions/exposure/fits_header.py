@@ -220,6 +220,30 @@ def _data_length(header: dict[str, Any], index: int) -> int:
     return abs(int(bitpix)) // 8 * n_groups * (heap_size + n_elements)
 
 
+def find_first_extension(data: Any) -> Hdu | None:
+    """Return the second HDU of a file that is not compressed as a whole, without reading on; None if that fails."""
+    try:
+        primary, offset = _read_header(data, 0, len(data), 0)
+        header, data_offset = _read_header(data, offset, len(data), 1)
+        return None if _data_length(primary, 0) else Hdu(1, header, data_offset, _data_length(header, 1))
+    except (TruncatedRawError, CorruptRawError):
+        return None
+
+
+def find_last_extension(tail: bytes) -> Hdu | None:
+    """Return the HDU that ends exactly where the last blocks of a file end; None if it does not begin within them.
+
+    Its index is unknown, and its offset counts from the start of ``tail``.
+    """
+    starts = [start for start in range(0, len(tail), BLOCK_BYTES) if tail.startswith(b"XTENSION= ", start)]
+    try:
+        header, data_offset = _read_header(tail, starts[-1], len(tail), -1)
+        length = _data_length(header, -1)
+    except (IndexError, TruncatedRawError, CorruptRawError):
+        return None
+    return Hdu(-1, header, data_offset, length) if 0 <= len(tail) - data_offset - length < BLOCK_BYTES else None
+
+
 def scan(data: Any) -> FitsStructure:
     """Scan a file.
 

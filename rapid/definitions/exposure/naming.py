@@ -4,6 +4,7 @@ A known file name gives the exposure and detector before the file is read. For o
 """
 
 import re
+from functools import lru_cache
 from typing import Any
 
 from pydantic import Field
@@ -119,6 +120,8 @@ def raw_key(camera: str, obs_id: str, detector_name: str, *, guider: bool = Fals
     return f"{camera}/{day_obs}/{obs_id}/{obs_id}_{detector_name}{suffix}.fits"
 
 
+# Cached, because the event, the listing, the check and the message of an arriving raw each need its name.
+@lru_cache(maxsize=1024)
 def parse_raw_name(path: str) -> RawName | None:
     """Return the metadata in a raw's path; None if the name is not that of a raw.
 

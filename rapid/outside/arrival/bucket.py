@@ -28,7 +28,7 @@ from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
-from rapid.outside.arrival.range_reader import RangedBytes, read_raw_header, read_sidecar
+from rapid.outside.arrival.range_reader import RangedBytes, read_header_from_ends, read_raw_header, read_sidecar
 from rapid.stores.products.s3 import (
     S3_ERRORS,
     NotS3Error,
@@ -88,11 +88,13 @@ class BucketSource:
     n_days
         If given, only this number of the newest ``YYYYMMDD/`` folders is listed.
     n_threads
-        Number of objects read in parallel. Reading the headers of one object takes about twenty short requests.
+        Number of objects read in parallel. Reading the headers of one object takes up to twenty short requests.
     secret
         Required value of ``opaqueData``, the field in which Ceph sends a shared secret with each notification.
     is_done
         Whether a listed object has been processed; see `rapid.outside.arrival.source.open_source`.
+    reads_ends_only
+        Whether two requests may do for a raw; see `rapid.outside.arrival.range_reader.read_header_from_ends`.
     """
 
     def __init__(
@@ -105,6 +107,7 @@ class BucketSource:
         n_threads: int = 16,
         secret: str | None = None,
         is_done: IsProcessedCheck | None = None,
+        reads_ends_only: bool = False,
     ) -> None:
         self.location = location
         self._camera = camera
@@ -113,6 +116,7 @@ class BucketSource:
         self._n_threads = n_threads
         self._secret = secret
         self._is_done = is_done
+        self._read_raw_header = read_header_from_ends if reads_ends_only else read_raw_header
         self._filter = ArrivalFilter()
         self._watcher: _BucketWatcher | None = None
         self._lock = threading.Lock()
@@ -216,7 +220,7 @@ class BucketSource:
         data = RangedBytes(entry.size_bytes or 0, functools.partial(self._fetch, entry.key), ahead=64 * 1024)
         try:
             if kind is FileKind.RAW:
-                header = read_raw_header(data, uri=uri, camera=self._camera)
+                header = self._read_raw_header(data, uri=uri, camera=self._camera)
             else:
                 sensors = read_sidecar(data)
         except RawError as error:

@@ -1,7 +1,7 @@
 """Fingerprint a raw file from samples of its bytes, to distinguish new pixels, a header update and a processed copy."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import astuple, dataclass, field
+from dataclasses import dataclass, field
 from hashlib import blake2b
 
 from rapid.definitions.exposure.fits_header import Hdu
@@ -85,7 +85,7 @@ class Fingerprint:
 
     def to_text(self) -> str:
         """Return the fingerprint as it is stored."""
-        return "|".join(map(str, astuple(self)))
+        return "|".join(map(str, vars(self).values()))
 
 
 def is_same_content(fingerprint_text: str, other_text: str) -> bool:

@@ -3,8 +3,10 @@
 A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills the reader.
 """
 
+import contextlib
 import math
 from collections.abc import Callable, Mapping
+from copy import copy
 from dataclasses import replace
 from typing import Any
 
@@ -13,7 +15,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, DecompressedRanges, is_compressed
-from rapid.definitions.exposure.formats import choose_format
+from rapid.definitions.exposure.fits_header import BLOCK_BYTES, find_first_extension, find_last_extension
+from rapid.definitions.exposure.formats import FITS, choose_format
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
@@ -25,6 +28,12 @@ from rapid.stores.products.s3 import S3_ERRORS
 
 END_BYTES = 32 * 1024
 """Number of bytes at each end of a file that make the fingerprint of a format other than FITS."""
+
+TAIL_BYTES = 22 * BLOCK_BYTES
+"""Number of bytes at the end of a raw in which its last table is sought. LSSTCam's takes one or two blocks."""
+
+MIN_SIZE_FRACTION = 0.9
+"""Fraction of the size that its first segment predicts, below which all segments of a raw are counted."""
 
 MAX_SIDECAR_BYTES = 1 << 20
 """Maximum size of a side-car, the JSON file that lists an exposure's detectors. The names of 205 need 4 KB."""
@@ -78,6 +87,12 @@ class RangedBytes:
         """Return the entire content."""
         return self._fetch(0, self._size)
 
+    def cut(self, size: int) -> "RangedBytes":
+        """Return the first bytes as if they were the whole file. What was read last need not be read again."""
+        first_bytes = copy(self)
+        first_bytes._size = min(size, self._size)
+        return first_bytes
+
     def switch_to_decompressed(self) -> None:
         """Switch to the decompressed content of a file that was compressed as a whole."""
         fetch, size = self._fetch, self._size
@@ -104,7 +119,28 @@ def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_
         raise CorruptRawError(f"its headers cannot be read: {type(error).__name__}: {error}") from error
 
 
-def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fingerprint: bool) -> RawHeader:
+def read_header_from_ends(data: RangedBytes, *, uri: str, camera: Camera | None) -> RawHeader:
+    """Read a raw as `read_raw_header` does, but with two reads in place of twenty if its ends show that it is complete.
+
+    Rubin's cameras write the segments first and tables last. A file that ends with such a table was not cut short. Damage
+    between its ends is then found only when the pixels are read. All other files are read in full.
+    """
+    is_rubin_fits = camera is not None and camera.headers.preset == "rubin" and camera.raw_format == FITS
+    if is_rubin_fits and len(data) > TAIL_BYTES and len(data) % BLOCK_BYTES == 0:
+        last = find_last_extension(data[-TAIL_BYTES:])
+        first = find_first_extension(data) if last is not None and not last.is_image else None
+        if first is not None and first.is_image:
+            end = first.data_offset + first.data_length
+            with contextlib.suppress(Exception):  # the full reading reports any fault
+                raw = _read_header(data.cut(end), uri, camera, with_fingerprint=False, checks_segments=False)
+                if len(data) >= MIN_SIZE_FRACTION * first.data_length * _count_segments(raw.info, camera):
+                    return raw
+    return read_raw_header(data, uri=uri, camera=camera)
+
+
+def _read_header(
+    data: RangedBytes, uri: str, camera: Camera | None, *, with_fingerprint: bool, checks_segments: bool = True
+) -> RawHeader:
     check_name(uri)
     if len(data) == 0:
         raise EmptyRawError("the file is empty")
@@ -121,7 +157,7 @@ def _read_header(data: RangedBytes, uri: str, camera: Camera | None, *, with_fin
     raw_camera, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
     if raw_camera.headers.skip_stacks and is_stack(values) and not metadata.info.is_master:
         raise StackedImageError("it is a stack, not an exposure")
-    if metadata.n_segments is not None and not metadata.parts:
+    if checks_segments and metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)
     header = _truncate_header(metadata.header)
     detector_raws = tuple(
@@ -171,14 +207,18 @@ def _check_size(size_bytes: int, max_bytes: int) -> None:
         )
 
 
+def _count_segments(info: ExposureInfo, camera: Camera | None) -> int:
+    """Return the number of images that a raw must have; 0 if that is unknown."""
+    detector = (camera or load_camera(info.camera)).by_id.get(info.detector)
+    return 0 if info.is_guider or detector is None else len({amp.hdu for amp in detector.amps})
+
+
 def _check_segments(info: ExposureInfo, n_segments: int, camera: Camera | None) -> None:
     """Raise `TruncatedRawError` for a raw that ends between two HDUs: valid FITS, but with amps missing."""
-    detector = (camera or load_camera(info.camera)).by_id.get(info.detector)
-    n_expected = len({amp.hdu for amp in detector.amps}) if detector is not None else 0
-    if info.is_guider or detector is None or n_segments >= n_expected:
+    if n_segments >= (n_expected := _count_segments(info, camera)):
         return
     raise TruncatedRawError(
-        f"the file ends after {n_segments} of the {n_expected} segments of {detector.name}",
+        f"the file ends after {n_segments} of the {n_expected} segments of {info.detector_name}",
         wanted_segments=n_expected,
         got_segments=n_segments,
     )

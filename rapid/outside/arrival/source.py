@@ -76,6 +76,7 @@ def open_source(
     is_done: IsProcessedCheck | None = None,
     excluded_folders: Iterable[Path] = (),
     read_enqueued_raws: EnqueuedRawsReader | None = None,
+    reads_ends_only: bool = False,
 ) -> RawSource:
     """Open the directory or bucket in which raws arrive.
 
@@ -98,6 +99,8 @@ def open_source(
         Output folders of Rapid Analysis itself. They are not searched for raws.
     read_enqueued_raws
         Returns the raws of a night that are already enqueued, so that exposures keep the sequence numbers they were given.
+    reads_ends_only
+        Whether the inner headers of an object in a bucket may be skipped, because the caller reads the whole raw later.
 
     Raises
     ------
@@ -106,7 +109,9 @@ def open_source(
     """
     if is_s3_uri(url):
         location = parse_store_url(url)
-        bucket = functools.partial(BucketSource, location, camera=camera, n_days=n_days, is_done=is_done)
+        bucket = functools.partial(
+            BucketSource, location, camera=camera, n_days=n_days, is_done=is_done, reads_ends_only=reads_ends_only
+        )
         return bucket() if full_listing_interval_s is None else bucket(full_listing_interval_s=full_listing_interval_s)
     directory = functools.partial(
         DirectorySource,
