@@ -22,6 +22,7 @@ from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner, find_base_summary
 from rapid.gather.decide import is_waiting_for_raws
+from rapid.gather.early_results import decode_arriving_results
 from rapid.gather.late_exposures import LaterVerdictUpdater, refit_sweep
 from rapid.gather.metrics import GatherMetrics
 from rapid.gather.summary_maker import SummaryMaker, SummaryStep
@@ -112,6 +113,10 @@ class Gatherer:
             await asyncio.gather(*running)
         await cancel(verdict_update_task)
         log.info("gather stopped")
+
+    async def read_ahead(self, camera: str) -> None:
+        """Decode a camera's results while they arrive, until cancelled. This shortens the gathers of a focal plane."""
+        await decode_arriving_results(camera, self._job_queue, self._summary_maker.recent_results)
 
     async def _run_gather_job(self, gather_job: GatherJob) -> None:
         renewal = asyncio.create_task(self._keep_lease(gather_job))

@@ -28,6 +28,7 @@ from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import summarise_provenance
+from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.ledger import RecordingStore
 
@@ -44,6 +45,11 @@ class SummaryMaker:
     ----------
     steps, requirements
         As for `Gatherer`.
+
+    Attributes
+    ----------
+    recent_results
+        The store from which verdicts and mosaics read. The steps get ``results``, because they might change what they read.
     """
 
     def __init__(
@@ -56,6 +62,7 @@ class SummaryMaker:
         draws_mosaics: bool = True,
     ) -> None:
         self._results = results
+        self.recent_results = RecentResults(results.engine)
         self._products = RecordingStore(products, results.engine)
         self._steps = steps
         self._requirements = requirements
@@ -66,9 +73,7 @@ class SummaryMaker:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
-        detector_results = self._results.results(
-            summary.exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline
-        )
+        detector_results = self.recent_results.results_of(summary)
         if self._draws_mosaics and not is_calib_build_pipeline(gather_job.batch.pipeline):
             if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
                 summary.timings["mosaic_s"] = 0.0
@@ -78,7 +83,7 @@ class SummaryMaker:
         self._add_field_metrics(summary, detector_results)
         for step in self._steps:
             self._run_step(step, summary)
-        add_verdict(summary, self._results, detector_results, requirements=self._requirements)
+        add_verdict(summary, self.recent_results, detector_results, requirements=self._requirements)
         summary.timings["total_s"] = time.perf_counter() - start
         summary.timings = {name: round(value, 4) for name, value in summary.timings.items()}
         summary.gathered_at = datetime.now(UTC)
@@ -96,13 +101,13 @@ class SummaryMaker:
         if summary.version > 1 or any(result.provenance.afterburner for result in detector_results):
             # Read the results again: while this version was being made, an afterburner may have finished and added its
             # metrics to the previous version only.
-            summary = add_afterburner(summary, self._results, self._products) or summary
+            summary = add_afterburner(summary, self.recent_results, self._products) or summary
         return summary
 
     def draw_pending_mosaics(self, summary: ExposureSummary) -> dict[str, str]:
         """Draw and store the mosaics that a summary did not wait for, and return their keys by kind."""
         with self._drawing_lock:
-            return add_pending_mosaics(summary, self._results, self._products, self._array_pool)
+            return add_pending_mosaics(summary, self.recent_results, self._products, self._array_pool)
 
     def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
         name = getattr(step, "__name__", type(step).__name__)

@@ -123,6 +123,7 @@ def _open_source(
             is_done=is_done,
             excluded_folders=settings.output_folders,
             read_enqueued_raws=read_enqueued_raws,
+            reads_ends_only=True,
         )
     from rapid.ingest.butler_source import ButlerSource
 
@@ -379,13 +380,13 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
         plot_task = asyncio.create_task(plot_queue.run(stop))
         trend_task = asyncio.create_task(trends.run(stop))
-        stand_ins = []
+        side_work = [gatherer.read_ahead(camera.name)] if len(camera.detectors) > 1 else []
         if settings.publish_aos:
             from rapid.system.publish import stand_in_for_publisher
 
-            stand_ins.append(stand_in_for_publisher(settings, job_queue, camera))
+            side_work.append(stand_in_for_publisher(settings, job_queue, camera))
         try:
-            async with background_tasks(*stand_ins):
+            async with background_tasks(*side_work):
                 await run_with_health(
                     settings, job_queue, ready, lambda: gatherer.run(stop), role="gather", probes=probes
                 )

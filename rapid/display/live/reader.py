@@ -21,6 +21,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.event_pace import EventThrottle
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
 from rapid.board.dispatch.redis_operation import stream_position
+from rapid.board.dispatch.replies import parse_key
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
 from rapid.definitions.exposure.models import is_on_sky, make_exposure_id
@@ -198,7 +199,8 @@ class EventReader:
                         await self._apply_events(events)
                     if self.night.has_gone_back:
                         await self._rebuild_night()
-                    await throttle.after(events)
+                    if not self._is_summary_next(events):
+                        await throttle.after(events)
             except StoreError as error:
                 if not self.night.exposures:
                     with contextlib.suppress(StoreError):
@@ -209,6 +211,14 @@ class EventReader:
                 log.exception("display cannot process events", error=repr(error))
                 self.backend_monitor.record(LIVE_VIEW_BACKEND, f"{type(error).__name__}: {error}")
                 await outage.back_off(StoreError(repr(error)))
+
+    def _is_summary_next(self, events: list[Event]) -> bool:
+        """Whether some events have brought the last result of the newest exposure, whose summary must not wait for a pause."""
+        newest = self.night.newest
+        if newest is None or not any(event.exposure_id == newest for event in events):
+            return False
+        batch = self.night.exposures[newest].main_batch
+        return batch.summary is None and batch.is_settled
 
     async def query_results(self, query: Callable[[], T]) -> T:
         """Run a blocking query of the results store in a thread.
@@ -454,7 +464,7 @@ class EventReader:
             if event.kind is EventKind.PRODUCTS_ADDED:
                 changes.notifications.append(("night", dict(event.data)))
             return
-        key = BatchKey.parse(event.batch_id)
+        key = parse_key(event.batch_id)
         if key.run != self._settings.run:
             return
         # Take the time from the event id, which has the Redis server's real time. Tests may set `at_ms` ahead of that.
@@ -487,11 +497,12 @@ class EventReader:
         is_unknown_batch_or_detector = batch is None or (
             event.detector is not None and event.detector not in batch.detector_statuses
         )
-        is_waiting = batch is not None and any(
-            detector_status.state is DetectorState.WAITING for detector_status in batch.detector_statuses.values()
-        )
         now = time.monotonic()
-        is_poll_due = is_waiting and now - self._last_polled_s.get(key.id, 0.0) > BATCH_POLL_INTERVAL_S
+        is_poll_due = (
+            batch is not None
+            and now - self._last_polled_s.get(key.id, 0.0) > BATCH_POLL_INTERVAL_S
+            and DetectorState.WAITING in [status.state for status in batch.detector_statuses.values()]
+        )
         if not (is_unknown_batch_or_detector or is_poll_due or event.kind is EventKind.EXPOSURE_POSTED):
             return []
         if len(self._last_polled_s) > 4 * N_RECENT_BATCHES:

@@ -5,7 +5,7 @@ This module only converts between documents and rows. Methods block briefly; an 
 make them wait for each other. NaN and infinities are stored as None, because JSON has neither.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
@@ -111,6 +111,7 @@ class ResultsStore(CalibRegistry):
 
     def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
         super().__init__(engine)
+        self._decode_summary: Callable[[Any], ExposureSummary] = read_summary
         self._visible_summaries, self._visible_results = (
             () if with_imported else (table.c.pipeline != IMPORTED_PIPELINE,)
             for table in (schema.exposure_summary, schema.detector_result)
@@ -208,7 +209,14 @@ class ResultsStore(CalibRegistry):
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
         """Return the detector results of a summary's batch."""
-        return read_results(self._fetch(_RESULTS_OF_BATCH, _identify_batch(summary)))
+        return self._read_batch(_identify_batch(summary))
+
+    def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
+        statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))
+        return self._decode_batch(batch, self._fetch(statement, batch))
+
+    def _decode_batch(self, _batch: dict[str, Any], rows: Iterable[Any], /) -> list[DetectorResult]:
+        return read_results(rows)
 
     def night_results(
         self, camera: str, day_obs: int, *, detector: int, pipeline: str | None = None, run: str = "prompt"
@@ -380,7 +388,7 @@ class ResultsStore(CalibRegistry):
     def previous_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
         """Return the newest summary of the same night, run and pipeline with the next lower exposure id, if any."""
         parameters = _identify_batch(summary) | {"first_of_night": summary.exposure - summary.exposure % 100_000}
-        return next(map(read_summary, self._fetch(_PREVIOUS, parameters)), None)
+        return next(map(self._decode_summary, self._fetch(_PREVIOUS, parameters)), None)
 
     def same_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
         """Read the same version of a summary again from the store; None if it does not exist."""
@@ -409,7 +417,7 @@ class ResultsStore(CalibRegistry):
         """Return the newest version of an exposure's summary; with several pipelines, the one gathered last."""
         if pipeline is not None:
             batch = {"camera": camera, "exposure": exposure, "run": run, "pipeline": pipeline}
-            return next(map(read_summary, self._fetch(_OF_BATCH, batch)), None)
+            return next(map(self._decode_summary, self._fetch(_OF_BATCH, batch)), None)
         columns = schema.exposure_summary.c
         conditions = [
             columns.newest,
