@@ -12,7 +12,9 @@ Metric = float | int | str | bool | None
 
 def as_finite_float(value: object) -> float | None:
     """Return a measured value as a float, or None for a boolean, a string, NaN and infinity."""
-    if isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
+    if type(value) is float:  # the usual case, and a verdict on a focal plane reads 30 000 values
+        return value if math.isfinite(value) else None
+    if value is None or isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
         return None
     return float(value)
 

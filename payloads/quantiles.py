@@ -35,6 +35,25 @@ def medians(values: NDArray[Any]) -> NDArray[Any]:
     return np.asarray(np.minimum(middle, sorted_values[..., -1]))  # NaN is sorted last
 
 
+def median_by_group(
+    values: NDArray[np.float64], group: NDArray[np.integer], n_groups: int, *, min_size: int = 1
+) -> NDArray[np.float64]:
+    """Return the median of the finite ``values`` of each group, numbered from 0; NaN for a group below ``min_size``.
+
+    Examples
+    --------
+    >>> median_by_group(np.array([4.0, 1.0, 2.0]), np.array([2, 0, 2]), 3).tolist()
+    [1.0, nan, 3.0]
+    """
+    order = np.argsort(values)
+    # A stable sort of small integers takes linear time.
+    order = order[np.argsort(group[order].astype(np.min_scalar_type(n_groups)), kind="stable")]
+    sorted_values, size = np.append(values[order], np.nan), np.bincount(group, minlength=n_groups)
+    first = np.cumsum(size) - size
+    middle = (sorted_values[first + (size - 1) // 2] + sorted_values[first + size // 2]) / 2
+    return np.where(size >= min_size, middle, np.nan)
+
+
 def percentiles(values: NDArray[Any], *percents: float) -> list[float]:
     """Return percentiles of the finite values, linearly interpolated; NaN without any.
 

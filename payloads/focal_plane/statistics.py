@@ -1,5 +1,6 @@
 """Compute the median and scatter of every detector metric over the focal plane."""
 
+from collections import defaultdict
 from collections.abc import Mapping
 
 from payloads.gaussian import MAD_TO_SIGMA
@@ -27,11 +28,11 @@ def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str
         ``n_detectors_{name}`` if some detectors have no value. If some detectors were only partly processed,
         ``measured_fraction`` is the mean fraction of processed rows over all detectors.
     """
-    values: dict[str, list[float]] = {}
+    values: defaultdict[str, list[float]] = defaultdict(list)
     for metrics in results.values():
         for name, value in metrics.items():
             if (number := as_finite_float(value)) is not None:
-                values.setdefault(name, []).append(number)
+                values[name].append(number)
     summary: dict[str, Metric] = {}
     for name, samples in sorted(values.items()):
         median = _median(sorted(samples))

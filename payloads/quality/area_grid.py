@@ -8,7 +8,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.quantiles import median
+from payloads.quantiles import median_by_group
 
 Array = NDArray[np.float64]
 
@@ -39,7 +39,9 @@ ARE_AREAS_ADJACENT = (np.abs(_ROW[:, None] - _ROW) <= 1) & (np.abs(_COLUMN[:, No
 """Whether two areas touch, or are the same; of shape (N_AREAS, N_AREAS)."""
 
 
-def find_area(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: float = 0.0) -> NDArray[np.intp]:
+def find_area(
+    x_px: Array, y_px: Array, shape: tuple[int, int] | tuple[Array, Array], *, edge_px: float = 0.0
+) -> NDArray[np.intp]:
     """Return the area index of each position on an image; -1 outside it, or within ``edge_px`` of its edge.
 
     Examples
@@ -53,8 +55,8 @@ def find_area(x_px: Array, y_px: Array, shape: tuple[int, int], *, edge_px: floa
     return np.where(inside, area, -1).astype(np.intp)
 
 
-def median_by_area(values: Array, area: NDArray[np.integer]) -> Array:
-    """Return the median of the stars in each area.
+def median_by_area(values: Array, area: NDArray[np.integer], n_detectors: int = 1) -> Array:
+    """Return the median of the stars in each area. The areas of several detectors are numbered consecutively.
 
     An area with too few stars also uses those of its neighbours. The result is NaN if these are still too few.
 
@@ -64,18 +66,13 @@ def median_by_area(values: Array, area: NDArray[np.integer]) -> Array:
     [2.0, 2.0, nan]
     """
     is_valid = np.isfinite(values) & (area >= 0)
-    values, area = values[is_valid], area[is_valid]
-    if len(values) < MIN_STARS_PER_AREA:
-        return np.full(N_AREAS, np.nan)
-    all_areas = np.arange(N_AREAS)
-    is_in_area = all_areas[:, None] == area
-    is_used = np.where(
-        is_in_area.sum(axis=1, keepdims=True) >= MIN_STARS_PER_AREA, is_in_area, ARE_AREAS_ADJACENT[:, area]
-    )
-    n, sorted_values = is_used.sum(axis=1), np.sort(np.where(is_used, values, np.nan), axis=1)
-    return np.where(
-        n >= MIN_STARS_PER_AREA, (sorted_values[all_areas, (n - 1) // 2] + sorted_values[all_areas, n // 2]) / 2, np.nan
-    )
+    values, area, n_areas = values[is_valid], area[is_valid], n_detectors * N_AREAS
+    detector, own_area = np.divmod(area, N_AREAS)
+    has_too_few = (np.bincount(area, minlength=n_areas) < MIN_STARS_PER_AREA).reshape(-1, N_AREAS)
+    is_used = ARE_AREAS_ADJACENT[own_area] & has_too_few[detector]
+    is_used[np.arange(len(area)), own_area] = True
+    star, using_area = np.nonzero(is_used)
+    return median_by_group(values[star], N_AREAS * detector[star] + using_area, n_areas, min_size=MIN_STARS_PER_AREA)
 
 
 def is_isolated(positions: Array, *, width: float) -> NDArray[np.bool_]:
@@ -93,7 +90,9 @@ def squared_distances(positions: Array, other_positions: Array) -> Array:
     return np.asarray((positions[:, :1] - other_positions[:, 0]) ** 2 + (positions[:, 1:] - other_positions[:, 1]) ** 2)
 
 
-def count_expected_stars(area: NDArray[np.intp], *, light: Array, core: Array) -> dict[str, list[float | None]]:
+def count_expected_stars(
+    area: NDArray[np.intp], *, light: Array, core: Array, n_detectors: int = 1
+) -> dict[str, list[float | None]]:
     """Count the expected and detected stars in each area of a CCD, and return these columns of results.
 
     The columns are ``light`` and ``core`` (median flux ratios), ``n_expected``, ``n_found`` and ``n_smeared``. A star is
@@ -106,13 +105,16 @@ def count_expected_stars(area: NDArray[np.intp], *, light: Array, core: Array) -
     light, core : ndarray of shape (n,)
         The total flux and the core flux of each star, as ratios to the expected flux; 0 for a missing star. Stars
         whose ``core`` is NaN are ignored.
+    n_detectors
+        Number of CCDs, whose areas are then numbered and returned consecutively.
     """
     is_expected = np.isfinite(core)
     area, light, core = area[is_expected], light[is_expected], core[is_expected]
     is_visible = core > MIN_CORE_FRACTION
-    median_core = median_by_area(core[is_visible], area[is_visible])
+    median_core = median_by_area(core[is_visible], area[is_visible], n_detectors)
     relative_core = is_visible * core / np.fmin(median_core, 1.0)[area]
-    scatter = 1.48 * median(np.abs(relative_core - 1.0)) if len(area) else 0.0
+    detector, n_areas = area // N_AREAS, n_detectors * N_AREAS
+    scatter = 1.48 * median_by_group(np.abs(relative_core - 1.0), detector, n_detectors)[detector]
     detection_weight = np.where(
         relative_core > np.clip(1.0 - DETECTION_THRESHOLD_SIGMA * scatter, *DETECTION_THRESHOLD_RANGE),
         1.0,
@@ -120,14 +122,14 @@ def count_expected_stars(area: NDArray[np.intp], *, light: Array, core: Array) -
     )
     is_smeared = is_visible & (detection_weight < 1.0) & ~(DETECTION_THRESHOLD_RANGE[1] * light < core)
     return {
-        "n_smeared": to_column(np.bincount(area[is_smeared], minlength=N_AREAS)),
-        "light": to_column(median_by_area(light, area)),
+        "n_smeared": to_column(np.bincount(area[is_smeared], minlength=n_areas)),
+        "light": to_column(median_by_area(light, area, n_detectors)),
         "core": to_column(median_core),
-        "n_expected": to_column(np.bincount(area, minlength=N_AREAS)),
-        "n_found": to_column(np.bincount(area, detection_weight, minlength=N_AREAS), 1),
+        "n_expected": to_column(np.bincount(area, minlength=n_areas)),
+        "n_found": to_column(np.bincount(area, detection_weight, minlength=n_areas), 1),
     }
 
 
 def to_column(values: NDArray[np.number], digits: int = 3) -> list[float | None]:
     """Return numbers as they are stored: rounded, and None for NaN."""
-    return [value if math.isfinite(value) else None for value in np.round(values.astype(np.float64), digits).tolist()]
+    return [value if math.isfinite(value) else None for value in values.astype(np.float64).round(digits).tolist()]

@@ -183,7 +183,7 @@ class _Problem:
         zernikes[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
         x, y = (parameters[:, index, None] / optics.SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
         moments = optics.star_moments(
-            np.einsum("scj,dcjr->dscr", zernikes, telescope.slopes, optimize=True),
+            (zernikes.swapaxes(0, 1) @ telescope.slopes).swapaxes(1, 2),
             telescope.light,
             seeing_arcsec=np.exp(parameters[:, SEEING, None]),
             outer_scale=parameters[:, TURBULENCE, None],

@@ -43,6 +43,8 @@ They are fitted to galsim's profiles. Adaptive widths and kurtosis agree to 0.00
 """
 SEEING_KURTOSIS = 2.11
 """Kurtosis of the seeing profile alone: 2.09 without an outer scale, 2.13 with one of 25 m."""
+POWER_FACTORS = ((1, 1), (2, 2), (1, 2), (3, 1), (3, 2), (4, 1), (4, 2), (3, 3), (3, 5), (3, 4), (5, 4), (4, 4))
+"""The powers of x and y up to the fourth order are 1, x, y, and the products of the earlier ones with these indices."""
 
 
 @lru_cache(maxsize=1)
@@ -201,7 +203,7 @@ def star_moments(
         The weight, from `whitening_matrix`.
     """
     u, v, w = (whitening[..., index, None] for index in range(3))
-    x, y = (shift - (shift * light).sum(-1, keepdims=True) for shift in shifts)
+    x, y = (shift - np.einsum("...r,...r", shift, light)[..., None] for shift in shifts)
     x, y = u * x + w * y, w * x + v * y
     fractions = KOLMOGOROV_FRACTIONS + outer_scale[..., None] * (VON_KARMAN_FRACTIONS - KOLMOGOROV_FRACTIONS)
     seeing_variance = (SEEING_SIGMAS * seeing_arcsec[..., None]) ** 2
@@ -212,15 +214,19 @@ def star_moments(
     c = u * w * xx + (u * v + w * w) * xy + v * w * yy
     det = a * b - c * c
     a, b, c = b / det, a / det, -c / det
-    x2, y2, xy1 = x * x, y * y, x * y
-    # The light of each ray in each Gaussian under the weight, and the sums of the rays' powers with it.
-    distance2 = np.stack((a, b, 2 * c), axis=-1) @ np.stack((x2, y2, xy1), axis=-2)
-    weight = np.exp(-0.5 * distance2) * (light[..., None, :] * (fractions / np.sqrt(det))[..., None])
-    powers = [np.ones_like(x), x, y, x2, y2, xy1, x2 * x, x2 * y, y2 * x, y2 * y]
-    powers += [x2 * x2, x2 * xy1, x2 * y2, xy1 * y2, y2 * y2]
-    sums = weight @ np.stack(powers, axis=-1)
-    sums /= sums[..., 0].sum(-1)[..., None, None]
-    s0, s10, s01, s20, s02, s11, s30, s21, s12, s03, s40, s31, s22, s13, s04 = np.moveaxis(sums, -1, 0)
+    # The light of each ray in each Gaussian under the weight, and the sums of the rays' powers with it. These arrays are
+    # large, so that copies of them would take most of the time.
+    powers = np.empty((3 + len(POWER_FACTORS), *x.shape))
+    powers[0], powers[1], powers[2] = 1.0, x, y
+    for power, (first, second) in zip(powers[3:], POWER_FACTORS, strict=True):
+        np.multiply(powers[first], powers[second], out=power)
+    weight = np.stack((-0.5 * a, -0.5 * b, -c), axis=-1) @ np.moveaxis(powers[3:6], 0, -2)
+    np.exp(weight, out=weight)
+    weight *= light[..., None, :]
+    sums = weight @ np.moveaxis(powers, 0, -1)
+    flux = fractions / np.sqrt(det)
+    sums *= (flux / (flux * sums[..., 0]).sum(-1, keepdims=True))[..., None]
+    s0, s10, s01, s20, s02, s11, s30, s21, s12, s03, s40, s31, s22, s13, s04 = np.moveaxis(sums, -1, 0).copy()
     # Weight times Gaussian is a Gaussian about (m, n) = (a x + c y, c x + b y), with the variances p, q and covariance r.
     p, q, r = 1 - a, 1 - b, -c
     m, n = a * s10 + c * s01, c * s10 + b * s01
@@ -229,12 +235,12 @@ def star_moments(
     f, g, h = a * a + c * c, b * b + c * c, c * (a + b)  # m^2 + n^2 = f x^2 + g y^2 + 2 h x y
     m_round = a * f * s30 + (2 * a * h + c * f) * s21 + (a * g + 2 * c * h) * s12 + c * g * s03
     n_round = c * f * s30 + (2 * c * h + b * f) * s21 + (c * g + 2 * b * h) * s12 + b * g * s03
-    mmm = a**3 * s30 + 3 * a * c * (a * s21 + c * s12) + c**3 * s03
-    nnn = c**3 * s30 + 3 * b * c * (c * s21 + b * s12) + b**3 * s03
+    mmm = a * a * a * s30 + 3 * a * c * (a * s21 + c * s12) + c * c * c * s03
+    nnn = c * c * c * s30 + 3 * b * c * (c * s21 + b * s12) + b * b * b * s03
     fourth = f * f * s40 + 4 * f * h * s31 + (2 * f * g + 4 * h * h) * s22 + 4 * g * h * s13 + g * g * s04
 
     def total(terms: Array) -> Array:
-        return np.asarray(terms.sum(-1))
+        return terms @ np.ones(len(SEEING_SIGMAS))
 
     centre_x, centre_y = total(m), total(n)
     size_x, size_y = total(mm + p * s0) - centre_x**2, total(nn + q * s0) - centre_y**2

@@ -7,7 +7,7 @@ whole field, and it also works on top of a galaxy or a nebula. It does not show 
 import numpy as np
 
 from payloads.quality.area_grid import Array
-from payloads.quantiles import median
+from payloads.quantiles import median, percentiles
 from payloads.verdict.features.models import Estimate, FadedStars
 
 MIN_STARS = 4
@@ -36,7 +36,7 @@ def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
     if len(fading_mag) < MIN_STARS:
         return None
     # The unfaded level is set by the lowest upper limits (value plus error), so that noisy stars do not determine it.
-    initial_level = np.percentile(fading_mag + error_mag, UNFADED_PERCENTILE)
+    initial_level = percentiles(fading_mag + error_mag, UNFADED_PERCENTILE)[0]
     is_unfaded = np.abs(fading_mag - initial_level) < 2.0 * error_mag
     unfaded_level = float(
         np.average(fading_mag[is_unfaded], weights=error_mag[is_unfaded] ** -2) if is_unfaded.any() else initial_level

@@ -1,6 +1,5 @@
 """The inputs of the feature extraction: a summary, the results of its detectors, and a reference exposure."""
 
-import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
@@ -67,8 +66,7 @@ class ReferenceExposure:
 
 def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     """Return a metric of all detectors; NaN where it is missing."""
-    values = (as_finite_float(row.metrics.get(metric)) for row in rows)
-    return np.array([math.nan if value is None else value for value in values], dtype=np.float64)
+    return np.array([as_finite_float(row.metrics.get(metric)) for row in rows], dtype=np.float64)
 
 
 def read_gain(rows: Sequence[DetectorLike]) -> float | None:

@@ -119,7 +119,7 @@ def measure_against_references(
             is_vignetted = _has_other_vignetting(comparison, setup)
             if dimming.value > -MAX_BRIGHTENING_MAG:
                 min_unchanged_flux = MIN_VIGNETTED_FLUX if is_vignetted else 1.0
-                rows = [comparison.compare_by_area(row, min_unchanged_flux=min_unchanged_flux) for row in rows]
+                rows = comparison.compare_by_area(min_unchanged_flux=min_unchanged_flux)
             faded = None if is_vignetted else find_faded_stars(*comparison.compare_cores(dimming.value))
             error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
             photometry = _tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)

@@ -6,22 +6,26 @@ fields. The telescope may have drifted, dithered or flipped at the meridian in b
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cached_property, lru_cache
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.astrometry.matching import Pointing, match_points, pixels_to_field_angle, project, unproject
+from payloads.astrometry.matching import Pointing, match_points, project, unproject
+from payloads.astrometry.neighbours import NeighbourSearch
 from payloads.measured import as_finite_float
 from payloads.quality import area_grid
-from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, Array
-from payloads.quantiles import median
+from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_AREAS, Array
+from payloads.quantiles import median, median_by_group
 from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure, read_gain
 from payloads.verdict.features.models import Estimate
 from payloads.verdict.features.rotated_field import align_rotated
 from payloads.verdict.features.units import find_ratio
-from rapid.definitions.camera.models import Camera, Detector
+from payloads.verdict.identity_cache import cache_by_identity
+from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 MATCH_ATTEMPTS = ((60.0, 1.0), (60.0, 3.0), (300.0, 3.0))
@@ -66,43 +70,106 @@ class _Stars:
 
     Attributes
     ----------
+    row : ndarray of shape (n,)
+        Index of the result that lists the source.
     plane : ndarray of shape (n, 2)
         Positions in a tangent plane of the sky [arcsec].
     field_deg : ndarray of shape (n, 2)
         Field angles.
     """
 
-    detector: NDArray[np.int64]
+    row: NDArray[np.intp]
     plane: Array
     mag: Array
     core_mag: Array
     error_mag: Array
     field_deg: Array
+    gain: float | None
 
     @classmethod
-    def from_rows(
-        cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera, *, gain: float | None = None
-    ) -> "_Stars":
-        """Read the stars. With ``gain``, their magnitudes are those that this gain would have given."""
-        pointing, tables = _read_pointing(info, camera), [np.zeros((0, 8))]
-        for row in rows:
-            if row.areas.get("star_x") and row.detector in camera.by_id:
-                x, y, mag, core_mag = np.array([row.areas[name] for name in STAR_COLUMNS], dtype=np.float64)
-                field_deg = pixels_to_field_angle(camera, camera.by_id[row.detector], x, y)
-                plane = pointing.to_plane(*field_deg)
-                error_mag = _predict_errors(row, mag, StoredMetadata(info).exposure_time_s)
-                tables.append(
-                    np.column_stack((np.full(len(x), row.detector), plane, mag, core_mag, error_mag, *field_deg))
-                )
-        table = np.concatenate(tables)
-        table[:, 3:5] -= 2.5 * math.log10(find_ratio(gain, read_gain(rows)))
-        table = table[np.argsort(table[:, 4], kind="stable")]
-        return cls(table[:, 0].astype(np.int64), table[:, 1:3], table[:, 3], table[:, 4], table[:, 5], table[:, 6:])
+    def from_rows(cls, rows: Sequence[DetectorLike], info: Mapping[str, Any], camera: Camera) -> "_Stars":
+        """Read the stars. Those of a reference exposure, which serves many later ones, are read only once."""
+        arguments = _read_pointing(info, camera), StoredMetadata(info).exposure_time_s
+        return _read_stars_once(_SameObjects(rows, camera), *arguments)
 
-    @property
+    @classmethod
+    def read(
+        cls, rows: Sequence[DetectorLike], camera: Camera, pointing: Pointing, exposure_time_s: float | None
+    ) -> "_Stars":
+        """Read the stars without the cache."""
+        tables = [np.zeros((5, 0))]
+        for index, row in enumerate(rows):
+            if row.areas.get("star_x") and row.detector in camera.by_id:
+                x, y, *magnitudes = np.array([row.areas[name] for name in STAR_COLUMNS], dtype=np.float64)
+                position_mm = detector_to_focal_plane(camera.by_id[row.detector], x, y)
+                tables.append(np.array((np.full(len(x), index), *position_mm, *magnitudes)))
+        table = np.concatenate(tables, axis=1)
+        indices, x_mm, y_mm, mag, core_mag = table[:, np.argsort(table[4], kind="stable")]
+        row_indices, field_deg = indices.astype(np.intp), focal_plane_to_field_angle(camera, x_mm, y_mm)
+        plane, error_mag = pointing.to_plane(*field_deg), _predict_errors(rows, row_indices, mag, exposure_time_s)
+        return cls(row_indices, plane, mag, core_mag, error_mag, np.column_stack(field_deg), read_gain(rows))
+
+    def at_gain(self, gain: float | None) -> "_Stars":
+        """Return the stars with the magnitudes that another gain would have given."""
+        offset_mag = 2.5 * math.log10(find_ratio(gain, self.gain))
+        return replace(self, mag=self.mag - offset_mag, core_mag=self.core_mag - offset_mag) if offset_mag else self
+
+    @cached_property
     def measured(self) -> NDArray[np.intp]:
         """The indices of the brightest sources whose flux was measured, which are certainly stars."""
         return np.flatnonzero(np.isfinite(self.mag))[:MAX_MATCHED_STARS]
+
+
+class _SameObjects:
+    """The results of an exposure and their camera, as a key that equals only one with the very same objects."""
+
+    def __init__(self, rows: Sequence[DetectorLike], camera: Camera) -> None:
+        self.rows, self.camera = tuple(rows), camera  # kept alive, so that no other object can get one of their ids
+        self._ids = tuple(map(id, (camera, *rows)))
+
+    def __hash__(self) -> int:
+        return hash(self._ids)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _SameObjects) and self._ids == other._ids
+
+
+@lru_cache(maxsize=4)
+def _read_stars_once(objects: _SameObjects, pointing: Pointing, exposure_time_s: float | None) -> _Stars:
+    return _Stars.read(objects.rows, objects.camera, pointing, exposure_time_s)
+
+
+@dataclass(frozen=True)
+class _Layout:
+    """A linear map from field angles to the pixels of each detector of a camera.
+
+    Attributes
+    ----------
+    size_px, centre_deg : ndarray of shape (n_detectors, 2)
+    to_pixels : ndarray of shape (n_detectors, 2, 2)
+        Converts a row vector from the centre [deg] to pixels.
+    reach_deg
+        Distance from the centre within which every detector ends.
+    """
+
+    index_by_id: dict[int, int]
+    size_px: Array
+    centre_deg: Array
+    to_pixels: Array
+    reach_deg: float
+
+
+@cache_by_identity
+def _lay_out_detectors(camera: Camera) -> _Layout:
+    size = np.array([(detector.width, detector.height) for detector in camera.detectors], dtype=np.float64)
+    points = np.array([[0.2, 0.2], [0.8, 0.2], [0.2, 0.8], [0.8, 0.8]]) * size[:, None]
+    points_mm = np.hstack([detector_to_focal_plane(d, *xy.T) for d, xy in zip(camera.detectors, points, strict=True)])
+    field_deg = np.column_stack(focal_plane_to_field_angle(camera, *points_mm)).reshape(-1, 4, 2)
+    centre = field_deg.mean(axis=1)
+    offsets = field_deg - centre[:, None]
+    reach_deg = float(np.linalg.norm(offsets, axis=2).max()) / 0.6  # the points are at 0.6 of the way to the corners
+    index_by_id = {detector.id: index for index, detector in enumerate(camera.detectors)}
+    return _Layout(index_by_id, size, centre, np.linalg.pinv(offsets) @ points, reach_deg)
 
 
 class StarComparison:
@@ -122,16 +189,15 @@ class StarComparison:
         self.rows, self.reference, self.camera = rows, reference, camera
         self.pointing, self.earlier_pointing = _read_pointing(info, camera), _read_pointing(reference.info, camera)
         self.current_stars = _Stars.from_rows(rows, info, camera)
-        gain = read_gain(rows)
-        self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera, gain=gain)
+        gain = self.current_stars.gain
+        self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera).at_gain(gain)
         self._exposure_time_s = StoredMetadata(info).exposure_time_s
         self._match_unit_arcsec = max(1.0, camera.pixel_scale_arcsec)
         match = self._match_by_voting() or self._match_without_headers() or self._match_brightest()
         if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
             # The camera may not have rotated: plate-solved and unsolved headers give different angles. Try the same angle.
-            self.reference_stars = _Stars.from_rows(
-                reference.rows, reference.info | {"rotator_angle_deg": angle}, camera, gain=gain
-            )
+            unrotated_info = reference.info | {"rotator_angle_deg": angle}
+            self.reference_stars = _Stars.from_rows(reference.rows, unrotated_info, camera).at_gain(gain)
             match = self._match_by_shift()
         self.expected_positions, reference_indices, current_indices = match or (
             np.zeros((0, 2)),
@@ -281,98 +347,131 @@ class StarComparison:
         is_near = np.linalg.norm(shift) <= MAX_DRIFT_PX * self.camera.pixel_scale_arcsec
         return (self.reference_stars.plane + shift, reference_indices[:1], current_indices[:1]) if is_near else None
 
-    def _find_expected(self, detector: Detector, measured_rows: Sequence[float]) -> tuple[NDArray[np.intp], Array]:
-        """Return the reference stars that fall on the measured rows of a detector, and their positions there [px]."""
-        corners = np.array([[0.2, 0.2], [0.8, 0.2], [0.2, 0.8], [0.8, 0.8]]) * (detector.width, detector.height)
-        plane = self.pointing.to_plane(*pixels_to_field_angle(self.camera, detector, *corners.T))
-        to_pixels = np.linalg.lstsq(np.column_stack((plane, np.ones(4))), corners, rcond=None)[0]
-        pixels = self.expected_positions @ to_pixels[:2] + to_pixels[2]
-        near = np.flatnonzero(np.abs(pixels[:, 0] - detector.width / 2) < detector.width / 2 - EDGE_MARGIN_PX)
-        first, last = np.reshape(measured_rows or (0, detector.height), (-1, 2)).T
-        y = pixels[near, 1:]
-        inside = near[((y > first + EDGE_MARGIN_PX) & (y < last - EDGE_MARGIN_PX)).any(axis=1)]
-        return inside, pixels[inside]
+    def _find_expected(self) -> tuple[NDArray[np.intp], NDArray[np.intp], NDArray[np.intp]]:
+        """Return the reference stars that fall on the measured rows of the detectors, by detector and brightest first.
+
+        For each, return the index of the detector's result, its own index, and its area on the detector.
+        """
+        layout = _lay_out_detectors(self.camera)
+        indices = np.array([layout.index_by_id[result.detector] for result in self.rows])
+        field_deg = self.expected_positions @ self.pointing.to_plane((1.0, 0.0), (0.0, 1.0)).T / 3600.0**2
+        centre = layout.centre_deg[indices]
+        low, high = (centre.T[:, :, None] + sign * layout.reach_deg for sign in (-1, 1))
+        x_deg, y_deg = field_deg.T.copy()
+        row, star = np.nonzero((x_deg > low[0]) & (x_deg < high[0]) & (y_deg > low[1]) & (y_deg < high[1]))
+        width, height = layout.size_px[indices[row]].T
+        dx, y = np.einsum("ni,nij->jn", field_deg[star] - centre[row], layout.to_pixels[indices[row]])
+        y += height / 2
+        is_measured = (y > EDGE_MARGIN_PX) & (y < height - EDGE_MARGIN_PX)
+        for index, result in enumerate(self.rows):
+            if limits := [value for value in result.areas.get("measured_rows", ()) if value is not None]:
+                (first, last), on_ccd = np.reshape(limits, (-1, 2)).T, slice(*np.searchsorted(row, (index, index + 1)))
+                is_in_strip = (y[on_ccd, None] > first + EDGE_MARGIN_PX) & (y[on_ccd, None] < last - EDGE_MARGIN_PX)
+                is_measured[on_ccd] = is_in_strip.any(axis=1)
+        area = area_grid.find_area(dx + width / 2, y, (height, width))
+        is_expected = is_measured & (np.abs(dx) < width / 2 - EDGE_MARGIN_PX) & (area >= 0)
+        return row[is_expected], star[is_expected], area[is_expected]
+
+    @cached_property
+    def _fwhm_arcsec(self) -> Array:
+        """The FWHM on each detector; 0 if it is unknown."""
+        return _read_or_zero(self.rows, "psf_fwhm_arcsec")
+
+    @cached_property
+    def _close_pairs(self) -> tuple[NDArray[np.intp], NDArray[np.intp], Array]:
+        """The indices of all present and reference stars that could be the same, and their squared distances."""
+        radius = max(area_grid.MATCH_RADIUS_ARCSEC, self.camera.pixel_scale_arcsec, float(self._fwhm_arcsec.max()))
+        return NeighbourSearch(self.expected_positions, radius).find_pairs(self.current_stars.plane)
 
     def compare_cores(self, dimming_mag: float) -> tuple[Array, Array]:
         """Return the change of the core magnitude of each reference star that is found again, and its error.
 
         ``dimming_mag`` is the change of the typical star.
         """
-        changes, errors = [np.zeros(0)], [np.zeros(0)]
-        reference_indices = self.reference_stars.measured
-        for row in self.rows:
-            on_ccd = np.flatnonzero(self.current_stars.detector == row.detector)
-            if not len(on_ccd):
-                continue
-            fwhm = as_finite_float(row.metrics.get("psf_fwhm_arcsec")) or 0.0
-            distance2 = area_grid.squared_distances(
-                self.current_stars.plane[on_ccd], self.expected_positions[reference_indices]
-            )
-            partner = reference_indices[distance2.argmin(axis=1)]
-            is_found = distance2.min(axis=1) <= max(self.camera.pixel_scale_arcsec, fwhm / 2) ** 2
-            change = self.current_stars.core_mag[on_ccd] - self.reference_stars.core_mag[partner]
-            is_compared = (
-                is_found & np.isfinite(change) & area_grid.is_isolated(self.current_stars.plane[on_ccd], width=fwhm)
-            )
-            error_now = _predict_errors(
-                row, self.reference_stars.core_mag[partner] + dimming_mag, self._exposure_time_s
-            )
-            noise_mag = CORE_NOISE_RATIO * np.hypot(error_now, self.reference_stars.error_mag[partner])
-            changes.append(change[is_compared])
-            errors.append(np.hypot(noise_mag, CORE_ERROR_MAG)[is_compared])
-        return np.concatenate(changes), np.concatenate(errors)
+        current, reference, (star, known, distance2) = self.current_stars, self.reference_stars, self._close_pairs
+        fwhm, is_measured = self._fwhm_arcsec[current.row], np.zeros(len(reference.mag), np.bool_)
+        is_measured[reference.measured] = True
+        is_near = is_measured[known] & (distance2 <= np.maximum(self.camera.pixel_scale_arcsec, fwhm[star] / 2) ** 2)
+        partner = _find_nearest(star[is_near], known[is_near], distance2[is_near], len(fwhm))
+        change = current.core_mag - reference.core_mag[partner]
+        is_compared = (partner >= 0) & np.isfinite(change) & _is_isolated(current.plane, current.row, fwhm)
+        expected_mag = reference.core_mag[partner] + dimming_mag
+        error_now = _predict_errors(self.rows, current.row, expected_mag, self._exposure_time_s)
+        noise_mag = CORE_NOISE_RATIO * np.hypot(error_now, reference.error_mag[partner])
+        return change[is_compared], np.hypot(noise_mag, CORE_ERROR_MAG)[is_compared]
 
-    def compare_by_area(self, row: DetectorLike, *, min_unchanged_flux: float = 1.0) -> DetectorRow:
-        """Return a detector's result with the relative flux and the missing stars of its areas.
+    def _find_partners(self, row: NDArray[np.intp], expected: NDArray[np.intp]) -> NDArray[np.intp]:
+        """Return the present star that each one of `_find_expected` is on its own detector; -1 for a missing one."""
+        star, known, distance2 = self._close_pairs
+        star_row, n_known = self.current_stars.row[star], len(self.expected_positions)
+        keys, pair_keys = np.append(row * n_known + expected, -1), star_row * n_known + known
+        place = np.searchsorted(keys[:-1], pair_keys)
+        radius = np.maximum(area_grid.MATCH_RADIUS_ARCSEC, self._fwhm_arcsec[star_row])
+        is_near = (keys[place] == pair_keys) & (distance2 <= radius**2)
+        return _find_nearest(place[is_near], star[is_near], distance2[is_near], len(row))
+
+    def compare_by_area(self, *, min_unchanged_flux: float = 1.0) -> list[DetectorRow]:
+        """Return the detectors' results with the relative flux and the missing stars of their areas.
 
         A star counts as unchanged if its relative flux is between ``min_unchanged_flux`` and the inverse of that.
         """
-        current_stars, reference_stars, detector = (
-            self.current_stars,
-            self.reference_stars,
-            self.camera.by_id[row.detector],
-        )
-        measured_rows = [value for value in row.areas.get("measured_rows", ()) if value is not None]
-        expected_indices, pixels = self._find_expected(detector, measured_rows)
-        on_ccd = np.flatnonzero(current_stars.detector == row.detector)
-        if not len(on_ccd) or not len(expected_indices):
-            return _with_flux(row, None, n_known=len(expected_indices))
-        fwhm = as_finite_float(row.metrics.get("psf_fwhm_arcsec")) or 0.0
-        distance2 = area_grid.squared_distances(self.expected_positions[expected_indices], current_stars.plane[on_ccd])
-        partner = on_ccd[distance2.argmin(axis=1)]
-        is_found = distance2.min(axis=1) <= max(area_grid.MATCH_RADIUS_ARCSEC, fwhm) ** 2
-        brightening_mag = np.where(is_found, reference_stars.mag[expected_indices] - current_stars.mag[partner], np.nan)
-        matched = brightening_mag[np.isfinite(brightening_mag)]
-        if len(matched) < MIN_STARS_PER_AREA:
-            # If the CCD has many unmatched stars, they are not hidden by cloud. It either overlaps the reference
-            # little, or the camera's geometry is inexact. No stars are then counted as expected.
-            has_other_stars = (
-                np.isfinite(current_stars.mag[on_ccd]).sum()
-                > np.isfinite(reference_stars.mag[expected_indices]).sum() / 2
-            )
-            return _with_flux(row, None, n_known=0 if has_other_stars else len(expected_indices))
-        median_brightening_mag = median(matched)
-        expected_mag = reference_stars.core_mag[expected_indices] - median_brightening_mag
-        brightest, faintest = np.array(row.areas["star_range_mag"], dtype=np.float64)
+        current, reference, n_rows = self.current_stars, self.reference_stars, len(self.rows)
+        row, expected, area = self._find_expected()
+        positions, reference_mag = self.expected_positions[expected], reference.mag[expected]
+        partner = self._find_partners(row, expected)
+        brightening_mag = np.where(partner >= 0, reference_mag - current.mag[partner], np.nan)
+        is_matched = np.isfinite(brightening_mag)
+        ccd_mag = median_by_group(brightening_mag[is_matched], row[is_matched], n_rows, min_size=MIN_STARS_PER_AREA)
+        expected_mag = reference.core_mag[expected] - ccd_mag[row]
+        ranges_mag = np.array([result.areas.get("star_range_mag", (None, None)) for result in self.rows], np.float64)
+        brightest, faintest = ranges_mag[row].T
         # A source without a total flux may have been a hot pixel or a fragment of a streak.
-        must_be_detectable = (
-            np.isfinite(reference_stars.mag[expected_indices]) & (expected_mag < faintest) & ~(expected_mag < brightest)
-        )
-        must_be_detectable &= area_grid.is_isolated(self.expected_positions[expected_indices], width=fwhm)
-        core = np.where(is_found, 10.0 ** (0.4 * (expected_mag - current_stars.core_mag[partner])), 0.0)
-        light = 10.0 ** (0.4 * (brightening_mag - median_brightening_mag))
+        must_be_detectable = np.isfinite(reference_mag) & (expected_mag < faintest) & ~(expected_mag < brightest)
+        must_be_detectable &= _is_isolated(positions, row, self._fwhm_arcsec[row])
+        core = np.where(partner >= 0, 10.0 ** (0.4 * (expected_mag - current.core_mag[partner])), 0.0)
+        light = 10.0 ** (0.4 * (brightening_mag - ccd_mag[row]))
         ignored_change = np.where((light > min_unchanged_flux) & (light < 1.0 / min_unchanged_flux), light, 1.0)
-        areas = area_grid.count_expected_stars(
-            area_grid.find_area(pixels[:, 0], pixels[:, 1], (detector.height, detector.width)),
+        columns = area_grid.count_expected_stars(
+            N_AREAS * row + area,
             light=light / ignored_change,
             core=np.where(must_be_detectable, core / ignored_change, np.nan),
+            n_detectors=n_rows,
         )
-        return _with_flux(row, 10.0 ** (0.4 * median_brightening_mag), n_known=len(expected_indices), areas=areas)
+        # If a CCD has few matched stars but many others, they are not hidden by cloud. It either overlaps the reference
+        # little, or the camera's geometry is inexact. No stars are then counted as expected.
+        n_measured = np.bincount(current.row, np.isfinite(current.mag), n_rows)
+        has_other_stars = n_measured > np.bincount(row, np.isfinite(reference_mag), n_rows) / 2
+        n_known = np.where(np.isnan(ccd_mag) & has_other_stars, 0, np.bincount(row, minlength=n_rows))
+        return [
+            _with_flux(result, float(ccd_mag[index]), int(n_known[index]), columns, first_area=N_AREAS * index)
+            for index, result in enumerate(self.rows)
+        ]
 
 
-def _predict_errors(row: DetectorLike, mag: Array, exposure_time_s: float | None) -> Array:
-    """Return the errors of aperture magnitudes, from the noise of the background."""
-    noise_e, sigma_px = (as_finite_float(row.metrics.get(name)) or 0.0 for name in ("sky_noise_e", "psf_sigma_px"))
+def _find_nearest(index: NDArray[np.intp], other: NDArray[np.intp], distance2: Array, n: int) -> NDArray[np.intp]:
+    """Return the nearest partner of each of ``n`` positions among some pairs; -1 for one without any."""
+    nearest, order = np.full(n, -1), np.argsort(-distance2)
+    nearest[index[order]] = other[order]  # the last assignment to an element stays
+    return nearest
+
+
+def _is_isolated(positions: Array, row: NDArray[np.intp], fwhm: Array) -> NDArray[np.bool_]:
+    """Return which stars have no earlier, and so brighter, one on the same detector to blend with."""
+    radius = area_grid.BLEND_RADIUS_FWHM * fwhm
+    index, other, distance2 = NeighbourSearch(positions, float(radius.max(initial=1.0))).find_pairs(positions)
+    is_blended = (other < index) & (row[other] == row[index]) & (distance2 <= radius[index] ** 2)
+    return np.asarray(np.bincount(index[is_blended], minlength=len(row)) == 0)
+
+
+def _read_or_zero(rows: Sequence[DetectorLike], metric: str) -> Array:
+    return np.array([as_finite_float(row.metrics.get(metric)) or 0.0 for row in rows])
+
+
+def _predict_errors(
+    rows: Sequence[DetectorLike], row: NDArray[np.intp], mag: Array, exposure_time_s: float | None
+) -> Array:
+    """Return the errors of aperture magnitudes, from the background noise in the result with each one's index ``row``."""
+    noise_e, sigma_px = (_read_or_zero(rows, name)[row] for name in ("sky_noise_e", "psf_sigma_px"))
     flux_e = 10.0 ** (-0.4 * mag) * (exposure_time_s or 1.0)
     return np.asarray(
         np.hypot(1.3 * noise_e * math.sqrt(math.pi) * APERTURE_SIGMAS * sigma_px / flux_e, SINGLE_STAR_ERROR_MAG)
@@ -392,7 +491,17 @@ def _read_pointing(info: Mapping[str, Any], camera: Camera) -> Pointing:
 
 
 def _with_flux(
-    row: DetectorLike, flux: float | None, *, n_known: int, areas: Mapping[str, list[float | None]] | None = None
+    row: DetectorLike,
+    brightening_mag: float,
+    n_known: int,
+    columns: Mapping[str, list[float | None]],
+    *,
+    first_area: int,
 ) -> DetectorRow:
-    metrics = {"transparency": flux, "n_catalogue_stars": n_known}
-    return DetectorRow(row.detector, {**row.metrics, **metrics}, row.amps, {**row.areas, **(areas or {})})
+    """Return a result with its relative flux and its part of the columns of all areas, unless the former is NaN."""
+    metrics = {**row.metrics, "transparency": None, "n_catalogue_stars": n_known}
+    if math.isnan(brightening_mag):
+        return DetectorRow(row.detector, metrics, row.amps, row.areas)
+    metrics["transparency"] = 10.0 ** (0.4 * brightening_mag)
+    areas = {name: values[first_area : first_area + N_AREAS] for name, values in columns.items()}
+    return DetectorRow(row.detector, metrics, row.amps, {**row.areas, **areas})

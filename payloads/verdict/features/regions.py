@@ -36,6 +36,9 @@ def find_regions(
         The fraction of a CCD that is faulty amplifiers or the empty margin of an aligned frame, the fraction that is
         saturated, and whether many of its sources are trails or doubles.
     """
+    loss = 1.0 - factors.depth
+    if not loss.any():
+        return {}
     is_masked, masked_fraction = factors.good_pixel_fraction < 1.0, 1.0 - factors.good_pixel_fraction.mean(axis=1)
     n_missing = (areas.n_expected - areas.n_found).sum(axis=1)
     has_smears = has_trails_or_doubles | (areas.n_smeared.sum(axis=1) > 0.7 * n_missing + 0.5)
@@ -58,21 +61,20 @@ def find_regions(
         (RegionKind.DIMMED, factors.flux_ratio**2 < factors.found_fraction),
         (RegionKind.STARLESS, factors.found_fraction < 1.0),
     ]
-    loss = 1.0 - factors.depth
     star_loss = 1.0 - factors.found_fraction * factors.flux_ratio**2 * factors.sharpness
     is_unassigned = np.ones_like(is_masked)
     mask_by_kind: dict[RegionKind, Mask] = {}
     adjacent_kinds = [(kind, _dilate(mask)) for kind, mask in pixel_and_sky_kinds if kind is not RegionKind.STREAK]
     for kind, mask in (*pixel_and_sky_kinds, *adjacent_kinds, *star_based_kinds):
         if kind is not None:
-            mask_by_kind[kind] = mask_by_kind.get(kind, np.zeros_like(mask)) | (mask & is_unassigned)
+            mask_by_kind[kind] = mask_by_kind.get(kind, False) | (mask & is_unassigned)
         is_unassigned &= ~mask
     return {
         kind: _make_region(kind, loss * mask, float(((1.0 - factors.usable) * mask).mean()), areas, camera).model_copy(
             update={"star_loss": round(float((star_loss * mask).mean()), 4)}
         )
         for kind, mask in mask_by_kind.items()
-        if (loss * mask).mean() > (0.0 if kind is RegionKind.STREAK else MIN_LOSS)
+        if mask.any() and (loss * mask).mean() > (0.0 if kind is RegionKind.STREAK else MIN_LOSS)
     }
 
 
