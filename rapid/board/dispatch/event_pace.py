@@ -14,7 +14,7 @@ MAX_UNTHROTTLED_EVENTS = 40
 N_EVENTS_WHEN_BEHIND = 200
 """Number of events in one read at which a reader counts as behind and must not pause."""
 PAUSE_S = 0.25
-"""The pause between reads [s]. Summarizing a whole focal plane takes longer, so the pause delays no summary."""
+"""The pause between reads [s]. Summarizing a whole focal plane takes about as long, so it hardly delays a summary."""
 
 
 class EventThrottle:
