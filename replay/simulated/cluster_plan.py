@@ -37,6 +37,7 @@ class JobCosts(FrozenModel):
         description="Scatter of the logarithm that all jobs of an exposure share, as from a crowded field or a busy machine.",
     )
     memory_gb: float = Field(default=0.6, gt=0, description="Peak memory of a payload process [GB].")
+    head_s: float = Field(default=0.0, ge=0, description="The head's time for each raw, which it takes in turn [s].")
     gather_s: float = Field(default=0.8, ge=0, description="Time from the last result to the summary [s].")
     source: str = Field(default="", description="Source of these values.")
 
@@ -170,7 +171,7 @@ def simulate_latency(
     rng = np.random.default_rng(seed)
     shape = (n_exposures, demand.detectors)
     begins = np.arange(n_exposures) * demand.cadence_s
-    arrivals = begins[:, None] + rng.uniform(0.0, demand.arrival_s, shape)
+    arrivals = _pass_through_head(begins[:, None] + rng.uniform(0.0, demand.arrival_s, shape), costs.head_s)
     service = costs.core_s * np.exp(costs.spread * rng.standard_normal(shape)) + costs.fixed_s
     # Scale by a log-normal factor with a mean of one, because the measured mean job time already includes this scatter.
     service *= np.exp(costs.common * rng.standard_normal((n_exposures, 1)) - costs.common**2 / 2)
@@ -192,6 +193,19 @@ def simulate_latency(
         int(np.sum(is_late)),
         min(float(service.sum()) / (workers * n_exposures * demand.cadence_s), 1.0),
     )
+
+
+def _pass_through_head(arrivals: NDArray[np.float64], head_s: float) -> NDArray[np.float64]:
+    """Return when the head has enqueued the raws that arrive at these times, of shape (exposures, detectors) [s].
+
+    Examples
+    --------
+    >>> _pass_through_head(np.array([[5.0, 0.0, 0.5]]), 1.0).tolist()
+    [[6.0, 1.0, 2.0]]
+    """
+    order, earlier_work_s = np.argsort(arrivals), head_s * np.arange(arrivals.shape[1])
+    in_order = np.maximum.accumulate(np.sort(arrivals) - earlier_work_s, axis=1) + earlier_work_s + head_s
+    return np.take_along_axis(in_order, np.argsort(order), axis=1)
 
 
 @dataclass(frozen=True)

@@ -294,6 +294,13 @@ def test_one_worker_per_job_finishes_after_the_last_arrival_and_one_job():
     assert three.busy == pytest.approx(0.1)
 
 
+def test_raws_wait_for_the_head_only_if_they_arrive_faster_than_it_works():
+    costs = JobCosts(core_s=1.0, spread=0, fixed_s=0, head_s=0.01, gather_s=0.5)
+    at_once, slowly = (ClusterLoad(detectors=100, cadence_s=30, arrival_s=seconds) for seconds in (0, 10))
+    assert simulate_latency(at_once, costs, 100).p50_s == pytest.approx(1.0 + 1.0 + 0.5)
+    assert simulate_latency(slowly, costs, 100).p50_s == pytest.approx(10.0 + 1.0 + 0.5, abs=0.1)
+
+
 def test_the_plan_has_the_fewest_sufficient_workers():
     demand, costs = ClusterLoad(detectors=189, cadence_s=34), JobCosts(core_s=0.31)
     plan = plan_cluster(demand, costs, Nodes(), latency_s=6.0)
