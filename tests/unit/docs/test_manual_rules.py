@@ -1,0 +1,62 @@
+"""The manual stays a short guide to today's product."""
+
+import re
+
+import pytest
+from docs.generate import MARKER
+
+from tests.support.paths import ROOT
+
+DOCS = ROOT / "docs"
+TEXT_BY_PAGE = {
+    page: page.read_text(encoding="utf-8").partition(MARKER)[0] for page in (*DOCS.rglob("*.md"), *ROOT.glob("*.md"))
+}
+"""The hand-written part of each page."""
+
+MAX_WORDS_OF_A_GUIDE = 1000
+
+
+def test_every_picture_is_shown_and_exists():
+    shown = {
+        (page.parent / target).resolve()
+        for page, text in TEXT_BY_PAGE.items()
+        for target in re.findall(r"!\[[^\]]*\]\(([^)]+)\)", text)
+    }
+    stored = {path.resolve() for path in DOCS.rglob("*") if path.suffix in {".png", ".jpg", ".svg", ".webp", ".gif"}}
+    assert shown == stored
+
+
+def test_the_index_lists_every_page():
+    listed = {DOCS / target for target in re.findall(r"\]\(([\w/]+\.md)\)", TEXT_BY_PAGE[DOCS / "index.md"])}
+    assert set(DOCS.rglob("*.md")) - listed == {DOCS / "index.md"}
+
+
+def find_history(text: str) -> list[str]:
+    """Return the commit hashes and issue numbers in a text, outside the table of stored formats and commands."""
+    text = re.sub(r"^\| Format \| Location .*\n(\|.*\n)+", "", text, flags=re.MULTILINE)
+    text = re.sub(r"--beside \w+", "", text)  # the version with which a benchmark compares
+    hashes = re.findall(r"(?<![\w.-])(?!\d+e\d+\b)(?=\d*[a-f])(?=[a-f]*\d)(?:[0-9a-f]{7,12}|[0-9a-f]{40})\b", text)
+    return hashes + re.findall(r"(?i)\b(?:issues?|pull request) #?\d+|\(#\d+\)", text)
+
+
+def test_no_page_names_a_commit_or_an_issue():
+    assert {page.name: found for page, text in TEXT_BY_PAGE.items() if (found := find_history(text))} == {}
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("Since `2dc2454f`, see issue 12.", ["2dc2454f", "issue 12"]), ("2026112000012 was defaced in 1234567e8 s.", [])],
+)
+def test_history_is_told_from_numbers_and_words(text, expected):
+    assert find_history(text) == expected
+
+
+def test_a_guide_leaves_the_exceptions_to_the_reference():
+    n_words = {page.name: len(re.findall(r"\S*\w\S*", TEXT_BY_PAGE[page])) for page in (DOCS / "howto").glob("*.md")}
+    assert {name: n for name, n in n_words.items() if n > MAX_WORDS_OF_A_GUIDE} == {}
+
+
+def test_the_architecture_names_folders_that_exist():
+    paths = re.findall(r"`((?:rapid|payloads|replay|k8s)/[\w/.]*)`", TEXT_BY_PAGE[DOCS / "explanation/architecture.md"])
+    assert len(paths) > 50
+    assert [path for path in paths if not (ROOT / path).exists()] == []
