@@ -103,6 +103,7 @@ class ForkedProcess(ProcessHandle):
         stdin: int = subprocess.DEVNULL,
         text: bool = True,
         start_new_session: bool = True,
+        n_standbys: int | None = None,
     ) -> None:
         self.args = [str(word) for word in args]
         _, option, module, *arguments = self.args
@@ -118,7 +119,8 @@ class ForkedProcess(ProcessHandle):
                 if stream is not None:
                     descriptors[number] = (null if stream == subprocess.DEVNULL else stream).fileno()
             environment, folder = dict(os.environ if env is None else env), str(Path(cwd or ".").absolute())
-            n_standbys = N_STANDBYS.get(arguments[0] if module == "rapid" else module, 0)
+            if n_standbys is None:
+                n_standbys = N_STANDBYS.get(arguments[0] if module == "rapid" else module, 0)
             if Supervisor.start_process is subprocess.Popen:  # The test wants children that start as in production.
                 n_standbys = 0
             command = Command(module, arguments, environment, folder, n_standbys, has_own_session=True)
@@ -141,10 +143,6 @@ class ForkedProcess(ProcessHandle):
 
 class ForkedChild(ProcessHandle):
     """The part of `asyncio.subprocess.Process` that `LineProcess` uses."""
-
-    def __init__(self, process: BaseProcess, stdin: asyncio.WriteTransport) -> None:
-        super().__init__(process)
-        self.stdin = self._transport = stdin
 
     async def wait(self) -> int:
         await async_wait_until(lambda: self.returncode is not None, "the end of a child", interval_s=0.005)
@@ -220,14 +218,8 @@ async def _start_child(*args: str, stdin: int, pass_fds: Sequence[int], env: dic
     if not _standbys:  # The event loop must go on during the server's imports.
         await asyncio.to_thread(get_fork_context)
     _, _, module, *arguments = args
-    read_end, write_end = os.pipe()
-    with os.fdopen(read_end), contextlib.ExitStack() as on_failure:
-        pipe = on_failure.enter_context(os.fdopen(write_end, "wb"))
-        descriptors = {0: read_end} | {number: number for number in (1, 2, *pass_fds)}
-        process = _start_command(Command(module, arguments, env, str(Path.cwd())), descriptors)
-        transport, _ = await asyncio.get_running_loop().connect_write_pipe(asyncio.Protocol, pipe)
-        on_failure.pop_all()
-    return ForkedChild(process, transport)
+    descriptors = {0: stdin} | {number: number for number in (1, 2, *pass_fds)}
+    return ForkedChild(_start_command(Command(module, arguments, env, str(Path.cwd())), descriptors))
 
 
 def _start_command(command: Command, descriptors: dict[int, int]) -> BaseProcess:

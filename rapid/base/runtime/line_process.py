@@ -33,9 +33,13 @@ SECRET_VARIABLES = (
 KEEP_ALIVE_LINE = b"\n"
 """An empty line by which the child restarts the timeout, for example while numba compiles a function."""
 
+KEEP_ALIVE_INTERVAL_S = 1.0
+MAX_DELAY_S = 1800.0
+"""Time after which a single delay counts towards the timeout after all, because it will probably never end."""
+
 DelayWatcher = Callable[[Callable[[object], None]], AbstractContextManager[None]]
 """A function that takes a callback and returns a context manager. Within it, the callback is called whenever work is
-delayed by something that must not count towards the timeout."""
+delayed by something that must not count towards the timeout, and with None when that has ended."""
 
 MAX_LINE_BYTES = 1 << 26
 """Maximum length of a reply, 64 MiB, which is far more than any document needs. Pixels are passed in files."""
@@ -56,20 +60,9 @@ def has_secrets(environment: Mapping[str, str]) -> bool:
 class _ForkedChild:
     """A standby with the part of the interface of `asyncio.subprocess.Process` that `LineProcess` uses."""
 
-    def __init__(self, standby: Standby, stdin: asyncio.WriteTransport) -> None:
+    def __init__(self, standby: Standby) -> None:
         self._standby = standby
         self.pid, self.kill = standby.pid, standby.kill
-        self.stdin = self._transport = stdin
-
-    @classmethod
-    async def start(cls, standby: Standby, command: Command, reply_pipe: int) -> "_ForkedChild":
-        read_end, write_end = os.pipe()
-        with os.fdopen(read_end), contextlib.ExitStack() as on_failure:
-            pipe = on_failure.enter_context(os.fdopen(write_end, "wb"))
-            standby.start(command, {0: read_end, 2: 2, reply_pipe: reply_pipe})
-            stdin, _ = await asyncio.get_running_loop().connect_write_pipe(asyncio.Protocol, pipe)
-            on_failure.pop_all()
-        return cls(standby, stdin)
 
     @property
     def returncode(self) -> int | None:
@@ -122,6 +115,7 @@ class LineProcess:
         self._process: asyncio.subprocess.Process | _ForkedChild | None = None
         self._replies: asyncio.StreamReader
         self._reply_pipe: asyncio.ReadTransport | None = None
+        self._request_pipe: asyncio.WriteTransport | None = None
 
     @property
     def pid(self) -> int | None:
@@ -139,8 +133,8 @@ class LineProcess:
         """
         try:
             process = self._process if self._process and self.pid else await self._start()
-            assert process.stdin is not None  # noqa: S101 - it is a pipe
-            process.stdin.write(line.encode() + b"\n")
+            assert self._request_pipe is not None  # noqa: S101 - a running process has one
+            self._request_pipe.write(line.encode() + b"\n")
             reply = KEEP_ALIVE_LINE
             while reply == KEEP_ALIVE_LINE:
                 reply = await self._read_line(process.pid)
@@ -174,7 +168,6 @@ class LineProcess:
         process, self._process = self._process, None
         if process is not None:
             await process.wait()
-            process._transport.close()  # type: ignore[union-attr]  # otherwise its pipe stays open if the loop ends now
 
     def _kill(self) -> None:
         if self._process is not None and self._process.returncode is None:
@@ -183,6 +176,9 @@ class LineProcess:
         reply_pipe, self._reply_pipe = self._reply_pipe, None
         if reply_pipe is not None:
             reply_pipe.close()
+        request_pipe, self._request_pipe = self._request_pipe, None
+        if request_pipe is not None and not request_pipe.is_closing():
+            request_pipe.abort()
 
     async def _start(self) -> asyncio.subprocess.Process | _ForkedChild:
         await self.end()
@@ -190,24 +186,24 @@ class LineProcess:
             name: value for name, value in os.environ.items() if not name.upper().startswith(SECRET_VARIABLES)
         }
         self._replies = asyncio.StreamReader(limit=MAX_LINE_BYTES)
-        read_end, write_end = os.pipe()
-        try:
-            self._reply_pipe, _ = await asyncio.get_running_loop().connect_read_pipe(
-                lambda: asyncio.StreamReaderProtocol(self._replies), os.fdopen(read_end, "rb")
+        env, loop = {**self._default_env, **inherited_env, **SINGLE_THREAD_ENV}, asyncio.get_running_loop()
+        with contextlib.ExitStack() as childs_ends:
+            our_end, reply_end = os.pipe()
+            childs_ends.callback(os.close, reply_end)
+            self._reply_pipe, _ = await loop.connect_read_pipe(
+                lambda: asyncio.StreamReaderProtocol(self._replies), os.fdopen(our_end, "rb")
             )
-            env = {**self._default_env, **inherited_env, **SINGLE_THREAD_ENV}
+            request_end, our_end = os.pipe()
+            childs_ends.callback(os.close, request_end)
+            self._request_pipe, _ = await loop.connect_write_pipe(asyncio.Protocol, os.fdopen(our_end, "wb"))
             if (standby := take_standby()) is not None:
-                command = Command(self._module, [str(write_end)], env)
-                self._process = await _ForkedChild.start(standby, command, write_end)
-            else:
-                self._process = await self.start_process(
-                    *(sys.executable, "-m", self._module, str(write_end)),
-                    stdin=asyncio.subprocess.PIPE,
-                    pass_fds=(write_end,),
-                    env=env,
+                standby.start(
+                    Command(self._module, [str(reply_end)], env), {0: request_end, 2: 2, reply_end: reply_end}
                 )
-        finally:
-            os.close(write_end)
+                self._process = _ForkedChild(standby)
+            else:
+                command = (sys.executable, "-m", self._module, str(reply_end))
+                self._process = await self.start_process(*command, stdin=request_end, pass_fds=(reply_end,), env=env)
         return self._process
 
 
@@ -220,13 +216,36 @@ async def request_once(module: str, line: str, *, timeout_s: float) -> bytes:
         await process.end()
 
 
+class _KeepAlive:
+    """The callback of a `DelayWatcher`. It sends keep-alive lines until a delay ends, which may take minutes on a slow machine."""
+
+    def __init__(self, send: Callable[[str], None]) -> None:
+        self._send = send
+        self._has_ended = threading.Event()
+
+    def __call__(self, delay: object) -> None:
+        self._has_ended.set()
+        self._send("")
+        if delay is not None:
+            self._has_ended = threading.Event()
+            threading.Thread(target=self._repeat, args=(self._has_ended,), name="keep-alive", daemon=True).start()
+
+    def _repeat(self, has_ended: threading.Event) -> None:
+        with contextlib.suppress(OSError, ValueError):  # the pipe is closed
+            for _ in range(round(MAX_DELAY_S / KEEP_ALIVE_INTERVAL_S)):
+                if has_ended.wait(KEEP_ALIVE_INTERVAL_S):
+                    return
+                self._send("")
+
+
 @contextlib.contextmanager
 def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[str], None]]:
     """In the child process, yield the function that sends a reply. For ``delays``, see `serve_lines`."""
 
     def send(line: str) -> None:
-        replies.write(line + "\n")
-        replies.flush()
+        with write_lock:
+            replies.write(line + "\n")
+            replies.flush()
 
     def end_with_parent() -> None:
         poller = select.poll()
@@ -234,7 +253,7 @@ def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[st
         poller.poll()
         os._exit(0)
 
-    reply_pipe = int(sys.argv[1])
+    reply_pipe, write_lock = int(sys.argv[1]), threading.Lock()
     os.set_inheritable(reply_pipe, False)  # so that the parent sees EOF when this process dies
     os.dup2(2, 1)  # printed output goes to the log
     # Ctrl-C reaches the whole process group. Ignore it here, because the parent ends this process.
@@ -243,7 +262,7 @@ def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[st
     with (
         contextlib.suppress(BrokenPipeError),
         os.fdopen(reply_pipe, "w", encoding="utf-8", closefd=False) as replies,
-        delays(lambda _: send("")) if delays is not None else contextlib.nullcontext(),
+        delays(_KeepAlive(send)) if delays is not None else contextlib.nullcontext(),
     ):
         yield send
 

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.usefixtures("cold_start")
 
 PROGRAM = """
 import contextlib, os, threading
-from rapid.base.runtime.line_process import serve_lines
+from rapid.base.runtime import line_process
 
 @contextlib.contextmanager
 def delays(tell):
@@ -34,8 +34,8 @@ def answer(line):
     if word == "token":
         return os.environ.get("RAPID_TOKEN", "none")
     if word == "compile":
-        for _ in range(30):
-            delay(threading.Event().wait(0.1))
+        line_process.KEEP_ALIVE_INTERVAL_S = 0.1
+        delay("one long compilation"), threading.Event().wait(3.0), delay(None)
     if word == "long":
         return "x" * (2 << 20)
     if word == "delayed":
@@ -43,7 +43,7 @@ def answer(line):
     print("a library says something")
     return f"{word} {os.getpid()} {os.environ['OMP_NUM_THREADS']} {os.nice(0)}"
 
-serve_lines(answer, niceness=3, delays=delays)
+line_process.serve_lines(answer, niceness=3, delays=delays)
 """
 
 
