@@ -21,8 +21,12 @@ from rapid.definitions.exposure import fits_cards
 SOLVER_PROGRAM = "solve-field"
 MIN_STARS = 10
 MAX_STARS = 100
+SEARCH_DEPTHS = (8, 12, 16, 20, 30, 40)
+"""Numbers of the brightest stars with which all index files are tried in turn. With many stars at once, the first files
+that cannot solve an image would use up the time."""
 CPU_LIMIT_S = 2
-TIMEOUT_S = 15.0
+TIMEOUT_S = 60.0
+"""Timeout for a solver that waits for a busy processor or a slow disk [s]. `CPU_LIMIT_S` ends an ordinary search."""
 LOW_PRIORITY_TIMEOUT_S = 120.0
 PIXEL_SCALE_TOLERANCE_FACTOR = 1.15
 """The true pixel scale is searched within this factor of the camera's."""
@@ -86,7 +90,7 @@ def _make_command(program: str, folder: Path, detector: Detector, pixel_arcsec: 
         "--width": detector.width,
         "--height": detector.height,
         "--cpulimit": CPU_LIMIT_S,
-        "--depth": 40,
+        "--depth": ",".join(map(str, SEARCH_DEPTHS)),
         "--uniformize": 0,
         "--temp-dir": folder,
     }

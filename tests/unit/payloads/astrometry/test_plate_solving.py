@@ -2,12 +2,9 @@
 
 import queue
 import re
-import shutil
-import subprocess
 import threading
 from datetime import date
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from threading import Thread
 from types import SimpleNamespace
 from urllib.parse import parse_qs
@@ -15,8 +12,6 @@ from urllib.parse import parse_qs
 import numpy as np
 import pytest
 from astropy.coordinates import FK5, SkyCoord
-from astropy.io import fits
-from astropy.wcs import WCS
 
 from payloads.astrometry.astrometry_net import IdentifiedStars
 from payloads.astrometry.catalogue import ReferenceCatalogue, write_catalogue
@@ -30,23 +25,20 @@ from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.outside.gaia.cache import GaiaCache
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.run import PipelineRunner, RawInput
+from tests.support.wide_field import (
+    DEC_DEG,
+    RA_DEG,
+    STARS,
+    ZERO_POINT_MAG,
+    make_wcs,
+    needs_astrometry_net,
+    read_tycho_stars,
+    write_image,
+)
 
 pytestmark = pytest.mark.slow("simulates star fields, and runs astrometry.net")
 
-RA_DEG, DEC_DEG, SHAPE, TODAY = 100.3, 20.4, (500, 700), date(2026, 11, 20)
-ZERO_POINT_MAG = 20.0
-TYCHO_INDEX = Path("/usr/share/astrometry/index-tycho2-10.littleendian.fits")
-
-_rng = np.random.default_rng(3)
-STARS = RA_DEG + _rng.uniform(-0.6, 0.6, 800), DEC_DEG + _rng.uniform(-0.6, 0.6, 800), _rng.uniform(7.5, 11.5, 800)
-
-
-def make_wcs(pixel_arcsec=2.0, angle_deg=0.0, *, is_mirrored=False, **cards):
-    cos, sin, x = np.cos(np.radians(angle_deg)), np.sin(np.radians(angle_deg)), -1 if is_mirrored else 1
-    matrix = pixel_arcsec / 3600 * np.array([[x * cos, sin], [-x * sin, cos]])
-    header = {"CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN", "CRVAL1": RA_DEG, "CRVAL2": DEC_DEG}
-    header |= {"CRPIX1": 350.5, "CRPIX2": 250.5} | {f"CD{i + 1}_{j + 1}": matrix[i, j] for i, j in np.ndindex(2, 2)}
-    return header | cards
+TODAY = date(2026, 11, 20)
 
 
 class Telescope:
@@ -58,19 +50,8 @@ class Telescope:
         self.pipeline = Pipeline(name="quicklook", version="1", description="For a test.", steps=steps)
 
     def take(self, true_wcs, stars=STARS, **keys):
-        self.wcs = WCS(fits.Header(true_wcs), fix=False)
-        image, (grid_y, grid_x) = np.full(SHAPE, 300.0), np.mgrid[-7:8, -7:8]
-        for x, y, mag in zip(*self.wcs.all_world2pix(stars[0], stars[1], 0, quiet=True), stars[2], strict=True):
-            if 8 < x < SHAPE[1] - 8 and 8 < y < SHAPE[0] - 8:
-                star = np.exp(-((grid_x + int(x) - x) ** 2 + (grid_y + int(y) - y) ** 2) / (2 * 1.3**2))
-                flux_e = 3.0 * 10 ** (0.4 * (ZERO_POINT_MAG - mag))
-                image[int(y) - 7 : int(y) + 8, int(x) - 7 : int(x) + 8] += flux_e * star / star.sum()
-        header = {"INSTRUME": "Wide", "IMAGETYP": "LIGHT", "EXPTIME": 3.0, "DATE-OBS": "2026-11-21T03:00:00"}
-        header |= {"FILTER": "L", "EGAIN": 1.0, "SECPIX": 2.0, "XPIXSZ": 9.0, "RA": RA_DEG, "DEC": DEC_DEG} | keys
         path = self.folder / "light.fits"
-        pixels = np.random.default_rng(1).poisson(image).clip(0, 65535).astype(np.uint16)
-        cards = {key: value for key, value in header.items() if value is not None}
-        fits.PrimaryHDU(pixels, fits.Header(cards)).writeto(path, overwrite=True)
+        self.wcs = write_image(path, true_wcs, stars, **keys)
         self.camera = self.camera or infer_camera([path], self.folder / "cameras").camera
         self.frame = self.runner.run(
             RawInput(str(path), path.read_bytes()), pipeline=self.pipeline, camera=self.camera
@@ -182,19 +163,13 @@ def test_stars_and_sky_maps_follow_the_distortion_of_the_header(tmp_path, cards)
         np.testing.assert_allclose(detector_wcs.to_px(ours.ra.deg, ours.dec.deg), (x, y), atol=0.01)
 
 
-@pytest.mark.skipif(
-    not (shutil.which("solve-field") and TYCHO_INDEX.exists()), reason="needs Debian's astrometry.net and Tycho-2 index"
-)
+@needs_astrometry_net
 @pytest.mark.parametrize("pointing", [{"RA": None, "DEC": None}, {"DEC": DEC_DEG - 30.0}], ids=["missing", "wrong"])
 def test_astrometry_net_solves_the_star_list(tmp_path, monkeypatch, pointing):
     # The limits of a quick look are too short for a busy machine that must first read the index files from disk.
     monkeypatch.setattr("payloads.astrometry.astrometry_net.CPU_LIMIT_S", 120)
     monkeypatch.setattr("payloads.astrometry.astrometry_net.TIMEOUT_S", 240.0)
-    cone = ["-r", str(RA_DEG), "-d", str(DEC_DEG), "-R", "2.5", "-T", "-o", tmp_path / "tycho.fits", TYCHO_INDEX]
-    subprocess.run(["query-starkd", *cone], check=True, capture_output=True)
-    tycho = fits.getdata(tmp_path / "tycho.fits", memmap=False)
-    telescope = Telescope(tmp_path, use_astrometry_net=True)
-    stars = tycho["RA"], tycho["DEC"], np.maximum(tycho["MAG_VT"] + 1.0, 7.5)
+    telescope, stars = Telescope(tmp_path, use_astrometry_net=True), read_tycho_stars(tmp_path)
     metrics = telescope.take(make_wcs(20.0, 37.0, is_mirrored=True), stars, SECPIX=20.0, **pointing)
     assert (metrics["solved_ra_deg"], metrics["solved_dec_deg"]) == pytest.approx((RA_DEG, DEC_DEG), abs=1e-3)
     assert telescope.error_arcsec() < 3.0
