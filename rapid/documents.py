@@ -1,12 +1,18 @@
 """Base classes for the pydantic models of stored, sent and configured data. All of them reject unknown fields."""
 
-from pydantic import BaseModel, ConfigDict
+import os
+
+from pydantic import VERSION, BaseModel, ConfigDict
+
+DEFERS_BUILD = "_RAPID_DEFER_BUILD" in os.environ and tuple(map(int, VERSION.split(".")[:2])) >= (2, 14)
+"""Whether a model's validator is built at its first use; see `rapid.base.runtime.process_start.with_startup`. Earlier
+versions of pydantic cannot be trusted to build one that several threads need at once."""
 
 
 class NoExtraFieldsModel(BaseModel):
     """A model that rejects unknown fields."""
 
-    model_config = ConfigDict(extra="forbid")
+    model_config = ConfigDict(extra="forbid", defer_build=DEFERS_BUILD)
 
 
 class FrozenModel(NoExtraFieldsModel):

@@ -11,7 +11,7 @@ import cmath
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -19,15 +19,10 @@ from numpy.typing import ArrayLike, NDArray
 from payloads import quantiles
 from payloads.astrometry.catalogue import CatalogueStars
 from payloads.astrometry.distortion import Distortion, fit_distortion
-from rapid.base.runtime.lazy_modules import lazy_module
+from payloads.astrometry.neighbours import NeighbourSearch, poisson_tail
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import RawWcs
-
-if TYPE_CHECKING:
-    from scipy import spatial, special
-else:  # every worker loads this module, and few have a catalogue
-    spatial, special = lazy_module("scipy.spatial"), lazy_module("scipy.special")
 
 CoordinateArray = NDArray[np.float64]
 """An array of coordinates: shape (n,) for one coordinate of n points, or (n, 2) for both."""
@@ -217,25 +212,14 @@ def _find_most_voted_offset(
     offsets = all_offsets[all_offsets.real**2 + all_offsets.imag**2 <= radius_arcsec**2]
     if not len(offsets):
         return None
-    agreeing = spatial.cKDTree(_from_complex(offsets)).query_pairs(vote_radius_arcsec, output_type="ndarray")
-    n_others = np.bincount(agreeing.ravel(), minlength=len(offsets))
-    best = int(n_others.argmax())
+    votes = NeighbourSearch(_from_complex(offsets), vote_radius_arcsec).count(_from_complex(offsets))
+    best = int(votes.argmax())
     expected_votes = len(offsets) * min(1.0, (vote_radius_arcsec / radius_arcsec) ** 2)
-    false_match_probability = float(special.pdtrc(n_others[best], expected_votes)) * len(offsets)
+    false_match_probability = poisson_tail(int(votes[best]), expected_votes) * len(offsets)
     if false_match_probability > MAX_FALSE_MATCH_PROBABILITY:
         return None
     voters = _from_complex(offsets[np.abs(offsets - offsets[best]) <= vote_radius_arcsec])
     return _Vote(quantiles.medians(voters.T), len(voters), false_match_probability)
-
-
-def _pair_nearest_neighbours(
-    points: CoordinateArray, references: "spatial.cKDTree", radius_arcsec: float
-) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-    """Pair points with their nearest references within a radius. Of several points at one reference, the nearest counts."""
-    distance, nearest = map(np.asarray, references.query(points, distance_upper_bound=radius_arcsec))
-    nearest_first = np.argsort(distance, kind="stable")[: np.count_nonzero(np.isfinite(distance))]
-    point_indices = np.sort(nearest_first[np.unique(nearest[nearest_first], return_index=True)[1]])
-    return point_indices, nearest[point_indices]
 
 
 def match_points(
@@ -269,10 +253,10 @@ def match_points(
         vote = _find_most_voted_offset(points[:N_VOTING_STARS], references[:N_VOTING_CATALOGUE_STARS], *radii)
     if vote is None:
         return None
-    pairs, tree = (np.zeros(0, np.intp), np.zeros(0, np.intp)), spatial.cKDTree(references)
+    pairs, search = (np.zeros(0, np.intp), np.zeros(0, np.intp)), NeighbourSearch(references, max(MATCH_RADIUS_ARCSEC))
     match = PointMatch(vote.offset, 0.0, 1.0, math.nan, *pairs, vote.false_match_probability, points.mean(axis=0))
     for radius in MATCH_RADIUS_ARCSEC:
-        earlier_pairs, pairs = pairs, _pair_nearest_neighbours(match.apply(points), tree, radius)
+        earlier_pairs, pairs = pairs, search.pair_nearest(match.apply(points), radius)
         if len(pairs[0]) < MIN_MATCHES:
             return None
         if not all(map(np.array_equal, pairs, earlier_pairs)):  # The same pairs would give the same fit.
@@ -489,9 +473,8 @@ def solve_from_pairs(
     )
     residuals = scale * pointing.to_plane(*paired_angles_deg.T) - references[paired_indices]
     rms_arcsec = float(np.sqrt(np.mean(residuals**2)))
-    pairs = _pair_nearest_neighbours(
-        points, spatial.cKDTree(references), max(3.0 * rms_arcsec, MATCH_RADIUS_ARCSEC[-1])
-    )
+    radius_arcsec = max(3.0 * rms_arcsec, MATCH_RADIUS_ARCSEC[-1])
+    pairs = NeighbourSearch(references, radius_arcsec).pair_nearest(points, radius_arcsec)
     match = PointMatch(np.zeros(2), 0.0, scale, rms_arcsec, *pairs, MAX_FALSE_MATCH_PROBABILITY, np.zeros(2))
     n_unmeasured_stars = len(np.setdiff1d(paired_indices, pairs[1]))
     return AstrometricSolution(*unproject(points, **centre), catalogue, match, pointing, "", n_unmeasured_stars)

@@ -19,20 +19,24 @@ class NeighbourSearch:
     """Finds the references within a radius of some points.
 
     The references are sorted into rows that are one radius high, and by x within a row. The neighbours of a point then
-    lie in three ranges of that order. A key has the row as its real part and x as its imaginary part, which is the order in
-    which numpy sorts complex numbers.
+    lie in three ranges of that order.
 
     Parameters
     ----------
     references : ndarray of shape (m, 2)
+        Finite, and within about a million radii of the origin, so that the keys of the order are precise.
     radius
         A positive distance, in the unit of the coordinates.
     """
 
     def __init__(self, references: NDArray[np.float64], radius: float) -> None:
-        keys = np.floor(references[:, 1] / radius) + 1j * references[:, 0]
-        self._order = np.argsort(keys, kind="stable")
-        self._keys, self._y, self._radius = keys[self._order], references[self._order, 1], radius
+        self._radius, self._row_width = radius, 2 * np.abs(references[:, 0]).max(initial=0.0) + 4 * radius
+        keys = self._make_keys(references)
+        self._order = np.argsort(keys)
+        self._keys, (self._x, self._y) = keys[self._order], references[self._order].T.copy()
+
+    def _make_keys(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
+        return np.floor(points[:, 1] / self._radius) * self._row_width + points[:, 0]
 
     def find_pairs(self, points: NDArray[np.float64]) -> tuple[Indices, Indices, NDArray[np.float64]]:
         """Return the index of the point, the index of the reference and their squared distance, for each pair.
@@ -43,12 +47,12 @@ class NeighbourSearch:
         (array([0, 0]), array([1, 2]), array([0.25, 2.25]))
         """
         x, y = points.T
-        keys = ((np.floor(y / self._radius) + 1j * x)[:, np.newaxis] + (-1, 0, 1)).ravel()
-        begins = np.searchsorted(self._keys, keys - 1j * self._radius, side="left")
-        lengths = np.searchsorted(self._keys, keys + 1j * self._radius, side="right") - begins
+        keys = (self._make_keys(points) + self._row_width * np.array([[-1.0], [0.0], [1.0]])).T.ravel()
+        begins = self._keys.searchsorted(keys - self._radius, side="left")
+        lengths = self._keys.searchsorted(keys + self._radius, side="right") - begins
         point_indices = np.repeat(np.arange(len(keys)) // 3, lengths)
         places = np.arange(len(point_indices)) + np.repeat(begins + lengths - np.cumsum(lengths), lengths)
-        squares = (self._keys.imag[places] - x[point_indices]) ** 2 + (self._y[places] - y[point_indices]) ** 2
+        squares = (self._x[places] - x[point_indices]) ** 2 + (self._y[places] - y[point_indices]) ** 2
         is_near = squares <= self._radius**2
         return point_indices[is_near], self._order[places[is_near]], squares[is_near]
 
@@ -57,19 +61,18 @@ class NeighbourSearch:
         chunks = (points[first : first + N_POINTS_AT_A_TIME] for first in range(0, len(points), N_POINTS_AT_A_TIME))
         return np.concatenate([np.bincount(self.find_pairs(chunk)[0], minlength=len(chunk)) for chunk in chunks])
 
+    def pair_nearest(self, points: NDArray[np.float64], radius: float) -> tuple[Indices, Indices]:
+        """Pair points with their nearest references within a radius, which is at most that of the search.
 
-def pair_nearest_neighbours(
-    points: NDArray[np.float64], references: NDArray[np.float64], radius: float
-) -> tuple[Indices, Indices]:
-    """Return the indices of the points and of the references that are each other's nearest neighbours within a radius."""
-    point_indices, reference_indices, squares = NeighbourSearch(references, radius).find_pairs(points)
-    order = np.argsort(squares, kind="stable")
-    point_indices, reference_indices = point_indices[order], reference_indices[order]
-    closest_of_points = np.unique(point_indices, return_index=True)[1]
-    is_closest_of_reference = np.zeros(len(order), np.bool_)
-    is_closest_of_reference[np.unique(reference_indices, return_index=True)[1]] = True
-    mutual = closest_of_points[is_closest_of_reference[closest_of_points]]
-    return point_indices[mutual], reference_indices[mutual]
+        Of several points at one reference, the nearest counts. The indices of the points are in ascending order.
+        """
+        point_indices, reference_indices, squares = self.find_pairs(points)
+        pairs = np.flatnonzero(squares <= radius**2)
+        for indices in (point_indices, reference_indices):
+            if np.bincount(indices[pairs]).max(initial=0) > 1:
+                pairs = pairs[np.argsort(squares[pairs])]
+                pairs = np.sort(pairs[np.unique(indices[pairs], return_index=True)[1]])
+        return point_indices[pairs], reference_indices[pairs]
 
 
 def poisson_tail(count: int, mean: float) -> float:

@@ -3,14 +3,11 @@
 ECSV, because astropy, pandas and people can read it. It is made after the summary, from the rows of the results store.
 """
 
-import io
 import math
 from collections.abc import Iterable
 from typing import Any
 
-import numpy as np
-from astropy.table import MaskedColumn, Table
-
+from payloads.focal_plane.ecsv import Column, format_ecsv
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import MeasuredDetector, MeasuredExposure, Metric
 from rapid.definitions.camera.models import Camera
@@ -51,21 +48,18 @@ def make_visit_summary(camera: Camera, summary: MeasuredExposure, results: Itera
     rows = sorted(summary.detectors.items())
     metrics = [by_detector.get(detector_id, {}) if status.state == "finished" else {} for detector_id, status in rows]
     detectors = [camera.by_id.get(detector_id) for detector_id, _ in rows]
-    table = Table(meta=_make_table_metadata(camera, summary))
-    table["detector"] = np.array([detector_id for detector_id, _ in rows], dtype=np.int64)
-    table["detector_name"] = [detector.name if detector else "" for detector in detectors]
-    table["detector_type"] = [detector.purpose.value if detector else "" for detector in detectors]
-    for axis in ("x_mm", "y_mm"):
-        table[axis] = _make_masked_column(
-            axis, [getattr(detector, axis) if detector else None for detector in detectors]
-        )
-    table["state"] = [status.state.value for _, status in rows]
-    table["reason"] = [_single_line(status.reason or "") for _, status in rows]
-    for key in sorted({key for row_metrics in metrics for key in row_metrics} - set(table.colnames)):
-        table[key] = _make_masked_column(key, [row_metrics.get(key) for row_metrics in metrics])
-    out = io.StringIO()
-    table.write(out, format="ascii.ecsv")
-    return out.getvalue().encode()
+    columns = {
+        "detector": Column("int64", [detector_id for detector_id, _ in rows]),
+        "detector_name": Column("string", [detector.name if detector else "" for detector in detectors]),
+        "detector_type": Column("string", [detector.purpose.value if detector else "" for detector in detectors]),
+        "x_mm": _make_masked_column("x_mm", [detector.x_mm if detector else None for detector in detectors]),
+        "y_mm": _make_masked_column("y_mm", [detector.y_mm if detector else None for detector in detectors]),
+        "state": Column("string", [status.state.value for _, status in rows]),
+        "reason": Column("string", [_single_line(status.reason or "") for _, status in rows]),
+    }
+    for key in sorted({key for row_metrics in metrics for key in row_metrics} - columns.keys()):
+        columns[key] = _make_masked_column(key, [row_metrics.get(key) for row_metrics in metrics])
+    return format_ecsv(columns, _make_table_metadata(camera, summary)).encode()
 
 
 def _make_table_metadata(camera: Camera, summary: MeasuredExposure) -> dict[str, Any]:
@@ -86,28 +80,19 @@ def _make_table_metadata(camera: Camera, summary: MeasuredExposure) -> dict[str,
             key: value if isinstance(value, int | float) else _single_line(str(value))
             for key, value in metadata.items()
         },
-        **({} if zenith is None else {"zenith_deg": zenith}),
+        **({} if zenith is None else {"zenith_deg": float(zenith)}),
     }
 
 
-def _make_masked_column(name: str, values: list[Metric]) -> MaskedColumn:
+def _make_masked_column(name: str, values: list[Metric]) -> Column:
     """Return values as a column of the narrowest type that holds them. Missing and non-finite values are masked."""
-    mask = [value is None or (isinstance(value, float) and not math.isfinite(value)) for value in values]
-    types = {type(value) for value, is_missing in zip(values, mask, strict=True) if not is_missing}
-    fill_value: Metric
-    dtype: np.dtype[Any]
+    values = [None if isinstance(value, float) and not math.isfinite(value) else value for value in values]
+    types = {type(value) for value in values if value is not None}
     if types == {bool}:
-        fill_value, dtype, unit = False, np.dtype(bool), None
-    elif types == {int}:
-        fill_value, dtype, unit = 0, np.dtype(np.int64), find_unit(name) or None
-    elif types <= {int, float}:
-        fill_value, dtype, unit = 0.0, np.dtype(np.float64), find_unit(name) or None
-    else:
-        fill_value, unit = "", None
-        values = [value if value is None else _single_line(str(value)) for value in values]
-        dtype = np.dtype(f"U{max(len(str(value or '')) for value in values) or 1}")
-    filled = [fill_value if is_missing else value for value, is_missing in zip(values, mask, strict=True)]
-    return MaskedColumn(np.array(filled, dtype=dtype), name=name, mask=mask, unit=unit)
+        return Column("bool", values)
+    if types <= {int, float}:
+        return Column("int64" if types == {int} else "float64", values, find_unit(name))
+    return Column("string", [value if value is None else _single_line(str(value)) for value in values])
 
 
 def _single_line(text: str) -> str:

@@ -85,11 +85,14 @@ class Isr:
         self._inputs_builder = IsrInputsBuilder(config)
 
     def warm_up(self) -> None:
-        """Load or compile the kernels with a tiny detector, before the first image arrives."""
+        """Load or compile the kernels with a tiny detector, before the first image arrives.
+
+        It has no overscan, because many cameras never need those kernels.
+        """
         stack = np.zeros((1, 8, 16), dtype=np.int32)
         amp = Amp(
             name="C00", hdu=1, raw_width=16, raw_height=8, data=Box(x0=0, y0=0, width=8, height=4),
-            serial_overscan=Box(x0=8, y0=0, width=8, height=4), parallel_overscan=Box(x0=0, y0=4, width=8, height=4),
+            serial_overscan=None, parallel_overscan=None,
             flip_x=False, flip_y=False, trimmed=Box(x0=0, y0=0, width=8, height=4), gain=1.0, read_noise=1.0, saturation=1e5,
         )  # fmt: skip
         layout = make_amp_layout((amp,), height=4, width=8)

@@ -7,7 +7,6 @@ It uses three of numba's extension points: ``numba.extending.overload`` for call
 import contextlib
 import functools
 import importlib
-import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -24,6 +23,7 @@ from payloads.kernel import store
 from payloads.kernel.digest import compute_digest
 from payloads.kernel.locator import njit_cached
 from payloads.kernel.progress import report_compiling, report_waiting
+from rapid.base.runtime.process_start import hide_modules
 
 # LLVM does not vectorise a loop that needs more overlap checks than this. The default of 8 suits only short loops.
 llvmlite.binding.set_option("rapid", "-runtime-memory-check-threshold=64")
@@ -63,14 +63,8 @@ def _import_array_math() -> None:
 
     Numba imports it only to learn whether ``np.convolve`` and ``np.correlate`` can use BLAS.
     """
-    name = "scipy.linalg.cython_blas"
-    if name not in sys.modules and threading.active_count() == 1:  # another thread might import it meanwhile
-        sys.modules[name] = None  # type: ignore[assignment]  # as if it were not installed
-        try:
-            with contextlib.suppress(ImportError):
-                importlib.import_module("numba.np.arraymath")
-        finally:
-            del sys.modules[name]
+    with hide_modules("scipy.linalg.cython_blas"), contextlib.suppress(ImportError):
+        importlib.import_module("numba.np.arraymath")
 
 
 class Kernel:

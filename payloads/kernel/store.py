@@ -139,6 +139,11 @@ def _delete_unused(cache_folder: Path) -> None:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
-def count_kernels() -> int:
-    """Return the number of cached kernels. It grows while any process compiles."""
-    return len({index.parent.name for folder in cache_folders() for index in folder.glob("*/*.nbi")})
+def count_kernels(*, limit: int | None = None) -> int:
+    """Return the number of cached kernels, which grows while any process compiles. Counting stops at ``limit``."""
+    names: set[str] = set()
+    for index in (index for folder in cache_folders() for index in folder.glob("*/*.nbi")):
+        names.add(index.parent.name)
+        if len(names) == limit:
+            break
+    return len(names)

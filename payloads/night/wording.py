@@ -37,6 +37,11 @@ def format_day(day_obs: int) -> str:
     return f"{day_obs // 10_000:04d}-{day_obs // 100 % 100:02d}-{day_obs % 100:02d}"
 
 
+def format_night_title(camera: str, day_obs: int) -> str:
+    """Return the heading of a camera's night."""
+    return f"{camera}, night of {format_day(day_obs)}"
+
+
 def format_fwhm(fwhm: float, unit: str) -> str:
     """Return a FWHM with its unit, which is ``″`` or ``px``."""
     return f"{fwhm:.2f}″" if unit == "″" else f"{fwhm:.1f} px"

@@ -40,7 +40,9 @@ class InstrumentPreset(FrozenModel):
 
 @cache
 def _load_instruments() -> tuple[InstrumentPreset, ...]:
-    return tuple(map(InstrumentPreset.model_validate, yaml.safe_load(PRESETS_FILE.read_text(encoding="utf-8"))))
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # the former is ten times as fast
+    presets = yaml.load(PRESETS_FILE.read_text(encoding="utf-8"), loader)  # noqa: S506 - both loaders are safe
+    return tuple(map(InstrumentPreset.model_validate, presets))
 
 
 def find_instrument(instrument: str, telescope: str = "") -> InstrumentPreset | None:

@@ -5,7 +5,7 @@ import os
 import signal
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -78,9 +78,8 @@ def judge(
     Biases, darks and flats among the files are combined and applied. Your files are not changed. The exit status
     is 1 if a file could not be judged, whatever the grades are.
     """
-    from rich.console import Console
-
     from rapid.cli.judge_cameras import sort_by_camera
+    from rapid.cli.judge_nights import describe_nights
     from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
     from rapid.system.limit_files import check_fwhm_limit, check_requirements
     from rapid.system.logs import configure_logs
@@ -97,7 +96,7 @@ def judge(
     register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
-        with Console(stderr=True).status("Reading headers") if sys.stderr.isatty() else contextlib.nullcontext():
+        with _show_status("Reading headers"):
             cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
         check_requirements(settings)  # only now, because they may name the filters of an inferred camera
         for camera_files in cameras:
@@ -119,11 +118,11 @@ def judge(
             n_workers=workers or os.cpu_count() or 1,
             solves=solve,
         )
-        nights = (
-            _report_nights(judged, settings, with_pictures=report) if report or isinstance(output, TableOutput) else []
-        )
-    output.finish([night.report for night in nights])
-    if report and nights:
+        is_described = report or isinstance(output, TableOutput)
+        descriptions = [lines for of_camera in judged if is_described for lines in describe_nights(*of_camera)]
+        nights = _report_nights(judged, settings) if report else []
+    output.finish(descriptions)
+    if nights:
         from rapid.cli.judge_report import write_report
 
         print_note(f"the report is in {write_report(nights, output.problems, report_path)}")
@@ -133,18 +132,41 @@ def judge(
         raise typer.Exit(1)
 
 
-def _report_nights(
-    judged: "Sequence[JudgedCamera]", settings: "RoleSettings", *, with_pictures: bool
-) -> "list[IllustratedReport]":
-    if not judged:
-        return []
+def _report_nights(judged: "Sequence[JudgedCamera]", settings: "RoleSettings") -> "list[IllustratedReport]":
     from rapid.cli.judge_report import report_nights
 
-    return [
-        night
-        for of_camera in judged
-        for night in report_nights(*of_camera, with_pictures=with_pictures, requirements=settings.requirements)
-    ]
+    return [night for of_camera in judged for night in report_nights(*of_camera, requirements=settings.requirements)]
+
+
+def _show_status(text: str) -> contextlib.AbstractContextManager[object]:
+    """Show a text with a spinner if standard error is a terminal."""
+    if not sys.stderr.isatty():
+        return contextlib.nullcontext()
+    from rich.console import Console
+
+    return Console(stderr=True).status(text)
+
+
+@contextlib.contextmanager
+def _show_progress(n_exposures: int) -> Iterator[Callable[[], None]]:
+    """Show a progress bar if standard error is a terminal, and yield the function that advances it."""
+    if not sys.stderr.isatty():
+        yield lambda: None
+        return
+    from rich.console import Console
+    from rich.progress import MofNCompleteColumn, Progress
+
+    progress = Progress(
+        *Progress.get_default_columns(),
+        MofNCompleteColumn(),
+        console=Console(stderr=True, soft_wrap=True),
+        transient=True,
+        auto_refresh=False,  # with its thread, the payload processes could not be forked
+        redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
+    )
+    task = progress.add_task("Judging", total=n_exposures)
+    with progress:
+        yield partial(progress.update, task, advance=1, refresh=True)
 
 
 def _judge_cameras(
@@ -159,9 +181,6 @@ def _judge_cameras(
     """Judge the exposures of each camera in turn, with a progress bar if standard error is a terminal."""
     import asyncio
 
-    from rich.console import Console
-    from rich.progress import MofNCompleteColumn, Progress
-
     from payloads.kernel import store
     from rapid.cli.judge_notes import describe_missing_metadata
     from rapid.cli.judge_output import print_note
@@ -169,24 +188,13 @@ def _judge_cameras(
 
     for note in describe_missing_metadata(cameras):
         print_note(note)
-    if cameras and store.count_kernels() == 0:
+    if cameras and not store.count_kernels(limit=1):
         print_note("Kernels are compiled once on this machine, which takes a minute or so.")
-    progress = Progress(
-        *Progress.get_default_columns(),
-        MofNCompleteColumn(),
-        console=Console(stderr=True, soft_wrap=True),
-        transient=True,
-        auto_refresh=False,  # with its thread, the payload processes could not be forked
-        redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
-    )
-    task = progress.add_task("Judging", total=sum(len(camera_files.exposures) for camera_files in cameras))
     judged: list[JudgedCamera] = []
-    with progress if sys.stderr.isatty() else contextlib.nullcontext():
+    with _show_progress(sum(len(camera_files.exposures) for camera_files in cameras)) as advance:
         for camera_files in cameras:
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
-            callbacks = ResultCallbacks(
-                add_exposure, output.add_problem, partial(progress.update, task, advance=1, refresh=True), print_note
-            )
+            callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, print_note)
             data_folder, n_earlier = Path(tempfile.mkdtemp(dir=folder)), len(output.exposures)
             asyncio.run(
                 judge_exposures(

@@ -8,7 +8,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
@@ -22,11 +22,9 @@ from rapid.cli.file_choice import ChosenFileList, Grade, describe_choice, descri
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.output import print_json
+from rapid.stores.nightlog.text import wrap_sentences
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
-
-if TYPE_CHECKING:
-    from rapid.stores.nightlog.report_models import NightReport
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
@@ -168,13 +166,13 @@ class GradeOutput(ABC):
         else:
             self._leave_out(describe_problem(problem))
 
-    def finish(self, reports: "Sequence[NightReport]") -> None:
-        """Print how each night went, and the totals."""
+    def finish(self, nights: Sequence[Sequence[str]]) -> None:
+        """Print the sentences on each night, and the totals."""
         sys.stdout.flush()
-        if told := [report for report in reports if report.exposures]:
-            from rapid.stores.nightlog.text import wrap_sentences
-
-            print(*(f"\n{wrap_sentences([one.title, *one.sentences])}\n" for one in told), sep="", file=sys.stderr)
+        for sentences in nights:
+            print(f"\n{wrap_sentences(sentences)}", file=sys.stderr)
+        if nights:
+            print(file=sys.stderr)
         sky, calibrations = (
             [one.verdict.judgement.value for one in self.exposures if one.summary.is_sky is is_sky]
             for is_sky in (True, False)
@@ -273,10 +271,10 @@ class JsonOutput(GradeOutput):
     def _print(self, row: Row, _verdict: Verdict | None) -> None:
         self._rows.append(row)
 
-    def finish(self, reports: "Sequence[NightReport]") -> None:
+    def finish(self, nights: Sequence[Sequence[str]]) -> None:
         """Print the list and the totals."""
         print_json(self._rows)
-        super().finish(reports)
+        super().finish(nights)
 
 
 class FileListOutput(GradeOutput):

@@ -3,17 +3,15 @@
 import contextlib
 import os
 import re
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from payloads.night.contact_sheet import list_pictured
+from rapid.cli.judge_nights import read_nights
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.errors import RefusedError
 from rapid.gather.mosaics import add_mosaics
-from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.nightlog.page import IllustratedReport, render_reports
 from rapid.stores.nightlog.report import night_report
 from rapid.stores.nightlog.report_models import NightReport
@@ -26,7 +24,7 @@ from rapid.system.standalone.judge import JudgedExposure
 
 
 def report_nights(
-    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, with_pictures: bool, requirements: Path | None
+    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, requirements: Path | None
 ) -> Iterator[IllustratedReport]:
     """Yield the report of each night, with the verdicts that the command has printed.
 
@@ -37,30 +35,12 @@ def report_nights(
     """
     products = open_products(str(folder / "products"))
     with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
-        for day_obs in sorted({exposure.summary.day_obs for exposure in judged}):
-            named = _name_files([exposure for exposure in judged if exposure.summary.day_obs == day_obs], camera)
-            stored = load_compact_exposure_summaries(results, camera.name, day_obs, run="prompt")
-            summaries = [named.get((summary.exposure, summary.pipeline), summary) for summary in stored]
+        printed = {(exposure.summary.exposure, exposure.summary.pipeline) for exposure in judged}
+        for day_obs, summaries in read_nights(camera, judged, results):
             report = night_report(camera, results, day_obs, stored_summaries=summaries, requirements=requirements)
-            if with_pictures:
-                _draw_mosaics(report, list(named.values()), results, products)
+            pictured = [summary for summary in summaries if (summary.exposure, summary.pipeline) in printed]
+            _draw_mosaics(report, pictured, results, products)
             yield IllustratedReport(report, make_thumbnails(report, products))
-
-
-def _name_files(night: Sequence[JudgedExposure], camera: Camera) -> dict[tuple[int, str], ExposureSummary]:
-    """Return the summaries with their file names, by exposure and pipeline. Names that repeat keep their subfolders."""
-    n_uses = Counter(exposure.files[0].name for exposure in night)
-    root = os.path.commonpath([exposure.files[0].absolute().parent for exposure in night])
-    summaries = {}
-    for exposure in night:
-        summary, path = exposure.summary, exposure.files[0]
-        name = path.name if n_uses[path.name] == 1 else str(path.absolute().relative_to(root))
-        if len(exposure.files) > 1:
-            detector_name = next((one.name for one in camera.detectors if one.name in path.name), "*")
-            name = name_exposure_files(path.name, detector_name, camera)
-        info = summary.info | {"file_name": name}
-        summaries[summary.exposure, summary.pipeline] = summary.model_copy(update={"info": info})
-    return summaries
 
 
 def _draw_mosaics(

@@ -14,15 +14,16 @@ from rapid.base.runtime.process_start import SINGLE_THREAD_ENV
 from rapid.base.runtime.tasks import background_tasks
 
 MAX_KERNELS_AT_FIRST_RUN = 4
-"""Number of kernels that the inference of a camera may have compiled before the payloads start."""
-N_QUICK_LOOK_KERNELS = 20
+"""Number of kernels that the start of a command may have compiled before the payloads start."""
+N_QUICK_LOOK_KERNELS = 14
 """Approximate number of kernels that an exposure of the sky needs."""
 REPORT_INTERVAL_S = 10.0
 
 
 def is_first_run() -> bool:
     """Return whether the payloads' kernels have not been compiled on this machine yet."""
-    return bool(store.cache_folders()) and store.count_kernels() <= MAX_KERNELS_AT_FIRST_RUN
+    n_kernels = store.count_kernels(limit=MAX_KERNELS_AT_FIRST_RUN + 1)
+    return bool(store.cache_folders()) and n_kernels <= MAX_KERNELS_AT_FIRST_RUN
 
 
 @contextlib.contextmanager

@@ -1,7 +1,6 @@
 """Configure structured logging: a constant message with details as fields, written as JSON or as text."""
 
 import contextlib
-import importlib
 import io
 import logging
 import sys
@@ -66,6 +65,15 @@ class _NonBlockingStream(io.StringIO):
                 self._stream.flush()
 
 
+def _write_traceback(stream: TextIO, exc_info: structlog.typing.ExcInfo) -> None:
+    """Write a traceback with its source lines, but without local variables, which may hold secrets."""
+    from rich.console import Console  # imported late: this takes a tenth of a second
+    from rich.traceback import Traceback
+
+    stream.write("\n")
+    Console(file=stream, color_system=None).print(Traceback.from_exception(*exc_info, show_locals=False))
+
+
 def configure_logs(*, format_: str = "json", level: str = "INFO") -> None:
     """Send logs to standard error, without the secrets of the settings.
 
@@ -78,10 +86,7 @@ def configure_logs(*, format_: str = "json", level: str = "INFO") -> None:
     """
     renderer: structlog.typing.Processor = structlog.processors.JSONRenderer()
     if format_ != "json":
-        importlib.reload(structlog.dev)  # enables rich tracebacks; see `rapid.base.runtime.process_start`
-        # Older versions of structlog colour tracebacks in spite of ``colors``. Local variables may hold secrets.
-        tracebacks = structlog.dev.RichTracebackFormatter(color_system=None, show_locals=False)
-        renderer = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=tracebacks)
+        renderer = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=_write_traceback)
     processors: list[structlog.typing.Processor] = [
         structlog.contextvars.merge_contextvars,
         structlog.processors.add_log_level,

@@ -41,10 +41,13 @@ def list_general_pools(pools: str, dedicated: dict[str, int]) -> list[str]:
 def select_pipelines_to_preload(
     pipeline_registry: PipelineRegistry, *, camera: str, pools: Collection[str]
 ) -> Iterable[str]:
-    """Yield pipelines that together contain every payload that the workers of these pools may need."""
+    """Yield pipelines that together contain every payload that the workers of these pools need for the sky.
+
+    The payloads for calibration exposures are loaded at their first use. Nobody waits for them, and many nights have none.
+    """
     seen_payloads: set[str] = set()
     for pipeline in pipeline_registry.for_camera(camera):
         payloads = {step.payload for step in pipeline.steps}
-        if pipeline.pool in pools and not payloads <= seen_payloads:
+        if pipeline.pool in pools and not (pipeline.builds or pipeline.verifies) and not payloads <= seen_payloads:
             seen_payloads |= payloads
             yield pipeline.name

@@ -3,18 +3,12 @@
 import threading
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
-from rapid.base.runtime.lazy_modules import lazy_module
+from payloads.kernel import progress, store
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import JobQueueStatus
 from rapid.errors import StoreError
-
-if TYPE_CHECKING:
-    from payloads.kernel import progress, store
-else:
-    progress = lazy_module("payloads.kernel.progress")
-    store = lazy_module("payloads.kernel.store")
+from rapid.system.first_compilation import MAX_KERNELS_AT_FIRST_RUN, run_second_compiler
 
 POLL_S = 1.0
 """Polling interval of the job queue's status [s]. It is short because a user is waiting."""
@@ -65,7 +59,7 @@ class WorkerStartup:
         if self.elapsed_s() > TYPICAL_STARTUP_S and n_cached > self._n_kernels_at_start:
             # The total is known only at the first start. After an upgrade, an unknown number of kernels must be compiled.
             text += f"; compiling kernels, once on this machine: {n_cached - self._n_kernels_at_start}"
-            if self._n_kernels_at_start == 0 and n_cached <= TYPICAL_KERNEL_COUNT:
+            if self._n_kernels_at_start <= MAX_KERNELS_AT_FIRST_RUN and n_cached <= TYPICAL_KERNEL_COUNT:
                 time_left = progress.format_time_left(n_cached, TYPICAL_KERNEL_COUNT, self.elapsed_s())
                 return f"{text} of about {TYPICAL_KERNEL_COUNT} done{time_left}"
             text += " done"
@@ -94,8 +88,6 @@ def report_worker_startup(
     redis_url: str, camera: str, *, n_workers: int, report: Callable[[str], None], stop: threading.Event
 ) -> None:
     """Report the workers' progress at every change, until all are ready or ``stop`` is set."""
-    from rapid.system.first_compilation import run_second_compiler
-
     with run_second_compiler():
         _follow_startup(redis_url, camera, n_workers=n_workers, report=report, stop=stop)
 

@@ -305,8 +305,6 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
 def _preload_summary_libraries() -> None:
     """Preload what summaries of sky exposures need. Otherwise the first one would take a second or two longer."""
     import cv2
-    import scipy.spatial
-    import scipy.special  # noqa: F401 - to match stars with an earlier exposure
 
     from payloads.focal_plane.kernels import load_kernels
 

@@ -22,13 +22,14 @@ from pydantic import SecretStr
 
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
-from rapid.base.runtime.standby import Command, Standby, fork_standbys, release_standbys, take_standby
+from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.system.pools import find_dedicated_pools, list_general_pools
 from rapid.system.running_system import remember_requirements
 from rapid.system.settings import RoleSettings, has_destinations, needs_ingest
+from rapid.system.shared_modules import PAYLOAD_MODULES, ROLE_MODULES, load_shared_modules
 from rapid.system.supervisor_pipe import SupervisorPipe
 
 INITIAL_BACKOFF_S = 0.5
@@ -300,7 +301,8 @@ class Supervisor:
         (self.data / "logs").mkdir(parents=True, exist_ok=True)
         remember_requirements(self.data, self.settings.requirements)
         # A process that has only just started is a good template, unless it has checked a Butler's database.
-        if is_starting() and not needs_ingest(self.settings):
+        if is_starting() and not needs_ingest(self.settings) and can_fork():
+            load_shared_modules((*ROLE_MODULES, *PAYLOAD_MODULES))
             fork_standbys(len(self._roles))
         self._supervisor_pipe = SupervisorPipe()
         if self._valkey:

@@ -2,19 +2,13 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.astrometry.neighbours import NeighbourSearch
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure
-from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Camera
-
-if TYPE_CHECKING:
-    from scipy import spatial
-else:  # The first exposure of a field needs none.
-    spatial = lazy_module("scipy.spatial")
 
 N_STARS, MIN_STARS_PER_PART, TOLERANCE_PX = 24, 3, 2.5
 """Number of brightest stars that give the main shift, how many stars each part must have, and their position error."""
@@ -54,10 +48,8 @@ def _have_parts_changed_places(
     shifts = (stars[:N_STARS, None] - reference[:N_STARS]).ravel()
     if len(shifts) < (2 * MIN_STARS_PER_PART) ** 2:
         return False
-    pairs = spatial.cKDTree(np.column_stack((shifts.real, shifts.imag))).query_pairs(
-        TOLERANCE_PX, output_type="ndarray"
-    )
-    votes = np.bincount(pairs.ravel(), minlength=len(shifts))
+    points = np.column_stack((shifts.real, shifts.imag))
+    votes = NeighbourSearch(points, TOLERANCE_PX).count(points)
     most_voted = shifts[votes.argmax()]
     main_shift = shifts[np.abs(shifts - most_voted) < TOLERANCE_PX].mean()
     # The smaller part may have only faint stars, so all are moved back. Few of them land on the detector.
@@ -70,5 +62,4 @@ def _have_parts_changed_places(
         for positions, inside in zip(moved, is_inside, strict=True)
     )
     chance = len(stars) * len(reference) * np.pi * TOLERANCE_PX**2 / (2 * width * height)
-    n_agreeing = votes.max() + 1  # a shift agrees with itself too
-    return bool(n_agreeing >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)
+    return bool(votes.max() >= MIN_STARS_PER_PART and n_pairs >= MIN_STARS_PER_PART + 4.0 * chance)

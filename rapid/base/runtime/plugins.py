@@ -5,6 +5,7 @@ folders ``cameras``, ``metrics`` and ``pipelines`` are then read like those that
 only at their first use.
 """
 
+import sys
 from functools import lru_cache
 from importlib.metadata import EntryPoint, distributions
 from importlib.util import find_spec
@@ -34,17 +35,20 @@ DESTINATIONS = "rapid.destinations"  # external systems to which results are pub
 GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
 
 
+@lru_cache(maxsize=1)
+def _read_entry_points(_search_path: tuple[Path, ...]) -> tuple[EntryPoint, ...]:
+    """Return the entry points of all installed packages. ``_search_path`` is only the cache key."""
+    # Read all distributions. importlib.metadata.entry_points reads only the first of each name, so that metadata left
+    # by a build in the working directory would hide the installed package.
+    return tuple(entry for distribution in distributions() for entry in distribution.entry_points)
+
+
 @lru_cache(maxsize=16)
 def list_entry_points(group: str) -> dict[str, EntryPoint]:
     """Return a group's entry points by name, in order of name."""
-    # Read all distributions. importlib.metadata.entry_points reads only the first of each name, so that metadata left
-    # by a build in the working directory would hide the installed package. The first entry on the path wins.
-    entries: dict[str, EntryPoint] = {}
-    for distribution in distributions():
-        for entry in distribution.entry_points:
-            if entry.group == group:
-                entries.setdefault(entry.name, entry)
-    return dict(sorted(entries.items()))
+    entries = _read_entry_points(tuple(Path(folder).absolute() for folder in sys.path))
+    # Of two entries with one name, the first on the path wins.
+    return dict(sorted({entry.name: entry for entry in reversed(entries) if entry.group == group}.items()))
 
 
 def load_entry(group: str, name: str) -> Any:

@@ -5,6 +5,7 @@ import gc
 import importlib
 import os
 import sys
+import threading
 from collections.abc import Iterator
 
 SINGLE_THREAD_ENV = dict.fromkeys(
@@ -12,21 +13,38 @@ SINGLE_THREAD_ENV = dict.fromkeys(
 )
 """Environment that limits numerical libraries to one thread, because many processes share the cores."""
 
+DEFER_BUILD_VARIABLE = "_RAPID_DEFER_BUILD"
+"""Variable that `rapid.documents` reads when it is imported. It is not a user setting."""
+
+
+@contextlib.contextmanager
+def hide_modules(*names: str) -> Iterator[None]:
+    """Make modules appear not to be installed, so that a library does not import them for a feature that we do not use.
+
+    This has no effect on modules that are imported already, or if another thread might need them meanwhile.
+    """
+    hidden = [name for name in names if name not in sys.modules] if threading.active_count() == 1 else []
+    sys.modules.update(dict.fromkeys(hidden))  # type: ignore[arg-type]  # None makes an import fail
+    try:
+        yield
+    finally:
+        for name in hidden:
+            del sys.modules[name]
+
 
 def begin_startup() -> None:
     """Skip unnecessary work that would take a quarter of the startup time.
 
     Startup creates hundreds of thousands of long-lived objects, so garbage collection is disabled. structlog is also
-    kept from importing rich, which takes longer than structlog itself; `rapid.system.logs` imports it for text logs.
+    kept from importing rich, which takes longer than structlog itself; `rapid.system.logs` imports it for tracebacks.
     Numerical libraries start no threads, unless the user has asked for some.
     """
     gc.disable()
     if "numpy" not in sys.modules:
         os.environ.update({name: value for name, value in SINGLE_THREAD_ENV.items() if name not in os.environ})
     if not {"structlog", "rich"} & set(sys.modules):
-        sys.modules["rich"] = None  # type: ignore[assignment]  # as if it were not installed
-        importlib.import_module("structlog")
-        del sys.modules["rich"]
+        with hide_modules("rich"):
+            importlib.import_module("structlog")
 
 
 def end_startup() -> None:
@@ -37,11 +55,17 @@ def end_startup() -> None:
 
 @contextlib.contextmanager
 def with_startup() -> Iterator[None]:
-    """Decorate a command that calls `end_startup` when it is ready, but may fail or return before that."""
+    """Decorate a command that calls `end_startup` when it is ready, but may fail or return before that.
+
+    A command uses few of the models that it imports, so their validators are built only when needed (`rapid.documents`).
+    It must not serve HTTP, because FastAPI warns about such models.
+    """
     begin_startup()
+    os.environ[DEFER_BUILD_VARIABLE] = "1"
     try:
         yield
     finally:
+        os.environ.pop(DEFER_BUILD_VARIABLE, None)
         end_startup()
 
 

@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import copy
 import csv
 import os
 from functools import lru_cache
@@ -45,8 +46,14 @@ def _search_folders() -> list[Path]:
     ]
 
 
+@lru_cache(maxsize=16)
+def _read_packaged_yaml(path: Path) -> Any:
+    """Return a definition of this package. The search for an unknown name reads each of them several times."""
+    return read_yaml(path)
+
+
 def _read_yaml(path: Path, model: Any = Any) -> dict[str, Any]:
-    document = read_yaml(path, model=model)
+    document = copy.deepcopy(_read_packaged_yaml(path)) if path.parent == PACKAGED else read_yaml(path, model=model)
     if not isinstance(document, dict):
         raise ConfigurationError(str(path), "a camera definition must be a mapping")
     return document

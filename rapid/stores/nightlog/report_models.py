@@ -7,7 +7,7 @@ from pydantic import Field
 from payloads.night.digest import NightDigest
 from payloads.night.models import CalibVerdict, Count, Efficiency, ReportModel, Series, Spread
 from payloads.night.story import Chapter
-from payloads.night.wording import format_day, join_with_and
+from payloads.night.wording import format_night_title, join_with_and
 from payloads.verdict.verdict import Judgement
 from rapid.base.text.plurals import pluralize
 from rapid.stores.alerts.models import Alert, Severity
@@ -94,7 +94,7 @@ class NightReport(NightDigest):
     @property
     def title(self) -> str:
         """The camera and the night."""
-        return f"{self.camera}, night of {format_day(self.day_obs)}"
+        return format_night_title(self.camera, self.day_obs)
 
     @property
     def import_note(self) -> str:

@@ -2,11 +2,14 @@
 
 import textwrap
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from payloads.night.wording import bind_units, format_duration, format_minutes
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.stores.nightlog.report_models import NightReport
+
+if TYPE_CHECKING:  # `rapid judge` wraps sentences without a report
+    from rapid.stores.nightlog.report_models import NightReport
 
 WIDTH = 100
 
@@ -19,7 +22,7 @@ def wrap_sentences(sentences: Sequence[str]) -> str:
     return "\n".join(lines).replace("\N{NO-BREAK SPACE}", " ")
 
 
-def describe_report(report: NightReport) -> str:
+def describe_report(report: "NightReport") -> str:
     """Return the main sections of the HTML report, in the same order and with the same numbers."""
     heading = f"{report.camera} {report.day_obs}: {pluralize(report.n_exposures, 'exposure')}"
     heading += f", {report.efficiency.n_sky} of the sky" if report.n_exposures else ""
@@ -46,7 +49,7 @@ def _align(rows: Sequence[Sequence[str]], *, n_text_columns: int) -> Iterator[st
         yield "  ".join(aligned).rstrip()
 
 
-def _describe_targets(report: NightReport) -> Iterator[str]:
+def _describe_targets(report: "NightReport") -> Iterator[str]:
     header = (*(("Program", "Band") if report.is_survey else ("Target", "Filter")), "Good [min]", "Usable", "Bad")
     largest = max((row.minutes for row in report.targets), default=0.0)
     rows = [
@@ -60,7 +63,7 @@ def _describe_targets(report: NightReport) -> Iterator[str]:
     return _align([header, *rows], n_text_columns=2)
 
 
-def _describe_losses(report: NightReport) -> Iterator[str]:
+def _describe_losses(report: "NightReport") -> Iterator[str]:
     rows = [
         (
             loss.text,
@@ -73,7 +76,7 @@ def _describe_losses(report: NightReport) -> Iterator[str]:
     return _align([("Cause", "Lost", "Bad exposures", "Only Usable"), *rows], n_text_columns=1)
 
 
-def _describe_periods(report: NightReport) -> Iterator[str]:
+def _describe_periods(report: "NightReport") -> Iterator[str]:
     periods = report.main_periods
     title = (
         "Periods with problems" if len(periods) == len(report.story) else f"The worst of {len(report.story)} periods"
@@ -82,7 +85,7 @@ def _describe_periods(report: NightReport) -> Iterator[str]:
     return _align([(title, "Exposures", "Bad"), *rows], n_text_columns=2)
 
 
-def _describe_regraded(report: NightReport) -> Iterator[str]:
+def _describe_regraded(report: "NightReport") -> Iterator[str]:
     for one in report.regraded[:MAX_REGRADED]:
         name = report.names[one.exposure_id]
         yield f"{name} is {one.grade.word} with hindsight, and was {one.grade_at_the_time.word} at the time."

@@ -1,7 +1,6 @@
 """Run the jobs of a batch (one pipeline on all detectors of an exposure) in child processes, without the job queue."""
 
 import asyncio
-import importlib
 import os
 from collections.abc import Mapping
 
@@ -11,6 +10,7 @@ from rapid.board.dispatch.models import BatchSpec, GatherJob, Job
 from rapid.errors import RapidError
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
+from rapid.system.shared_modules import PAYLOAD_MODULES, load_shared_modules
 from rapid.worker.messages import ChildSettings
 from rapid.worker.process import PayloadChild
 
@@ -30,13 +30,7 @@ def fork_payload_processes(n_processes: int) -> None:
     """Load once what all payload processes need, and fork them for a `JobPool`. Call this before a store is opened."""
     if not can_fork() or has_secrets(os.environ):
         return
-    import numpy as np
-
-    from payloads.isr.statistics import clipped_statistics
-
-    for module in ("rapid.worker.child", "payloads.isr.payload", "payloads.quality.payload"):
-        importlib.import_module(module)
-    clipped_statistics(np.zeros(2, np.float32))  # numba imports most of itself at the first call of a kernel
+    load_shared_modules(PAYLOAD_MODULES)
     fork_standbys(n_processes)
 
 

@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from bench.ordinary_frames import write_frames
 
 from tests.support.valkey import serve_valkey
 
@@ -75,6 +76,7 @@ HEAD = "rapid.system.run, rapid.head.role, rapid.outside.arrival.bucket, rapid.b
             {"numpy"},
             id="gather",
         ),
+        pytest.param("rapid.gather.plot_process", {"numpy", "cv2", "matplotlib"}, id="plots"),
         pytest.param("rapid.system.run, rapid.display.app", {"numpy"}, id="display"),
     ],
 )
@@ -105,6 +107,18 @@ def test_a_payload_process_starts_without_libraries_for_files_plots_and_fits() -
     """Numba itself imports scipy.linalg, for its BLAS routines."""
     process = subprocess.run([sys.executable, "-c", WARM_PAYLOADS], capture_output=True, text=True, check=True)
     assert process.stdout.split() == []
+
+
+@pytest.mark.slow("judges in a new interpreter")
+def test_judging_a_series_loads_nothing_for_reports_terminals_or_trees(tmp_path: Path) -> None:
+    write_frames(tmp_path, (300, 400), 2)
+    code = RUN.format(words=f"'judge', {str(tmp_path)!r}")
+    program = f"import atexit, sys; atexit.register(lambda: print(*sys.modules)); {code}"
+    process = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert "2 sky exposures" in process.stderr
+    assert not {"astropy", "jinja2", "matplotlib", "rich", "scipy.linalg", "scipy.spatial"} & set(
+        process.stdout.split()
+    )
 
 
 def test_a_supervisor_counts_compiled_kernels_without_their_compiler() -> None:

@@ -17,7 +17,7 @@ from tests.support.records import make_result, make_summary
 
 LSSTCAM = load_camera("LSSTCam")
 FINISHED = DetectorStatus(state=DetectorState.FINISHED)
-FAILED = DetectorStatus(state=DetectorState.FAILED, reason="no stars, in “R22”\n# not a comment")
+FAILED = DetectorStatus(state=DetectorState.FAILED, reason='no "stars", in “R22”\n# not a comment')
 
 
 def read_ecsv(data: bytes) -> Table:
@@ -44,7 +44,7 @@ def test_every_expected_detector_is_a_row_with_units_and_its_reason():
     assert list(table["detector"]) == [0, 94, 95]
     assert list(table["detector_name"]) == ["R01_S00", "R22_S11", "R22_S12"]
     assert list(table["state"]) == ["finished", "finished", "failed"]
-    assert table["reason"][2] == "no stars, in “R22” # not a comment"
+    assert table["reason"][2] == 'no "stars", in “R22” # not a comment'
     assert list(table["psf_fwhm_arcsec"].mask) == [True, False, True]
     assert table["psf_fwhm_arcsec"][1] == 0.8
     units = [table[name].unit for name in ("psf_fwhm_arcsec", "sky_level_e", "psf_e", "n_stars", "x_mm")]
@@ -52,6 +52,7 @@ def test_every_expected_detector_is_a_row_with_units_and_its_reason():
     assert table["n_stars"].dtype.kind == "i"
     assert table["x_mm"][1] == pytest.approx(LSSTCAM.by_id[94].x_mm)
     assert table["note"][0] == "a, b"
+    assert table["is_good"].tolist() == [None, True, None]
     assert (table.meta["exposure_id"], table.meta["version"], table.meta["n_finished"]) == (2026112000001, 2, 2)
     assert table.meta["physical_filter"] == "r_57"
     assert -180 <= table.meta["zenith_deg"] < 180

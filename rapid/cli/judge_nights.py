@@ -1,0 +1,56 @@
+"""Read the nights that `rapid judge` has judged from its temporary store, and say how each of them went."""
+
+import contextlib
+import os
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from payloads.night.digest import digest_night
+from payloads.night.wording import format_night_title
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import name_exposure_files
+from rapid.stores.nightlog.night import Night, load_compact_exposure_summaries
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.standalone.judge import JudgedExposure
+
+
+def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Path) -> Iterator[list[str]]:
+    """Yield the title and the sentences of each night that has exposures of the sky.
+
+    Parameters
+    ----------
+    folder
+        The folder in which `rapid.system.standalone.judge.judge_exposures` has left its results and products.
+    """
+    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+        for day_obs, summaries in read_nights(camera, judged, results):
+            if (digest := digest_night(Night.of(summaries), camera)).exposures:
+                yield [format_night_title(camera.name, day_obs), *digest.sentences]
+
+
+def read_nights(
+    camera: Camera, judged: Sequence[JudgedExposure], results: ResultsStore
+) -> Iterator[tuple[int, list[ExposureSummary]]]:
+    """Yield each night with its summaries, which have the verdicts that the command has printed."""
+    for day_obs in sorted({exposure.summary.day_obs for exposure in judged}):
+        named = _name_files([exposure for exposure in judged if exposure.summary.day_obs == day_obs], camera)
+        stored = load_compact_exposure_summaries(results, camera.name, day_obs, run="prompt")
+        yield day_obs, [named.get((summary.exposure, summary.pipeline), summary) for summary in stored]
+
+
+def _name_files(night: Sequence[JudgedExposure], camera: Camera) -> dict[tuple[int, str], ExposureSummary]:
+    """Return the summaries with their file names, by exposure and pipeline. Names that repeat keep their subfolders."""
+    n_uses = Counter(exposure.files[0].name for exposure in night)
+    root = os.path.commonpath([exposure.files[0].absolute().parent for exposure in night])
+    summaries = {}
+    for exposure in night:
+        summary, path = exposure.summary, exposure.files[0]
+        name = path.name if n_uses[path.name] == 1 else str(path.absolute().relative_to(root))
+        if len(exposure.files) > 1:
+            detector_name = next((one.name for one in camera.detectors if one.name in path.name), "*")
+            name = name_exposure_files(path.name, detector_name, camera)
+        info = summary.info | {"file_name": name}
+        summaries[summary.exposure, summary.pipeline] = summary.model_copy(update={"info": info})
+    return summaries
