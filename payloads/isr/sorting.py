@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from payloads.aligned import empty_aligned_array
 from payloads.kernel import kernel
-from payloads.vectors import N_LANES, broadcast, convert, load, maximum, minimum, store, where
+from payloads.vectors import N_LANES, broadcast, convert, load, maximum, minimum, prefetch, store
 
 
 @lru_cache(maxsize=64)
@@ -80,7 +80,8 @@ def _average_ranks(
     values: NDArray[Any],
     network: NDArray[np.int64],
     ranks: tuple[int, int],
-    columns: NDArray[np.float32],
+    largest: Any,
+    columns: NDArray[Any],
     means: NDArray[np.float32],
     spreads: NDArray[np.float32],
 ) -> None:
@@ -89,8 +90,9 @@ def _average_ranks(
         for start in range(0, width, N_LANES):
             x = min(start, width - N_LANES)
             for rank in range(n):
-                group = convert(load(values[index, rank], x), np.float32)
-                store(columns, rank * N_LANES, where(group == group, group, np.float32(np.inf)))
+                row = values[index, rank]
+                prefetch(row, x + 4 * N_LANES)
+                store(columns, rank * N_LANES, minimum(load(row, x), largest))  # which replaces NaN
             for pair in range(network.shape[0]):
                 low, high = network[pair, 0] * N_LANES, network[pair, 1] * N_LANES
                 first, second = load(columns, low), load(columns, high)
@@ -98,9 +100,10 @@ def _average_ranks(
                 store(columns, high, maximum(first, second))
             total = broadcast(np.float32(0))
             for rank in range(ranks[0], ranks[1]):
-                total += load(columns, rank * N_LANES)
+                total += convert(load(columns, rank * N_LANES), np.float32)
             store(means[index], x, total / (ranks[1] - ranks[0]))
-            store(spreads[index], x, load(columns, (n - 1) * N_LANES) - load(columns, 0))
+            lowest, highest = load(columns, 0), load(columns, (n - 1) * N_LANES)
+            store(spreads[index], x, convert(highest, np.float32) - convert(lowest, np.float32))
 
 
 def average_ranks(values: NDArray[Any], first: int, last: int) -> tuple[NDArray[np.float32], NDArray[np.bool_]]:
@@ -120,6 +123,7 @@ def average_ranks(values: NDArray[Any], first: int, last: int) -> tuple[NDArray[
     if width < N_LANES:
         raise ValueError(f"rows must have at least {N_LANES} values, not {width}")
     means, spreads = np.empty((2, n_sets, width), np.float32)
-    columns = empty_aligned_array((n, N_LANES), np.float32)
-    _average_ranks(values, sorting_network(n), (first, last), columns, means, spreads)
+    columns = empty_aligned_array((n, N_LANES), values.dtype.type)
+    largest = values.dtype.type(np.inf if values.dtype.kind == "f" else np.iinfo(values.dtype).max)
+    _average_ranks(values, sorting_network(n), (first, last), largest, columns, means, spreads)
     return means, (spreads > 0) & np.isfinite(spreads)

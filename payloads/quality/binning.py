@@ -1,5 +1,7 @@
 """Compiled binning of an image that leaves out bad pixels. The tests compare it with a pure Python version."""
 
+from collections.abc import Sequence
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -203,26 +205,41 @@ def flag_pixels(
 
 @kernel(allocates=False)
 def _average_blocks(
-    plane: NDArray[np.float32], factor: int, column_sums: NDArray[np.float32], means: NDArray[np.float32]
+    plane: NDArray[np.float32],
+    factor: int,
+    boxes: NDArray[np.int64],
+    column_sums: NDArray[np.float32],
+    means: NDArray[np.float32],
 ) -> None:
     scale = np.float32(1) / np.float32(factor * factor)
-    for row in range(means.shape[0]):
-        column_sums[:] = np.float32(0)
-        for y in range(row * factor, (row + 1) * factor):
-            line = plane[y]
-            for x in range(column_sums.shape[0]):
-                column_sums[x] += line[x]
-        for column in range(means.shape[1]):
-            block_sum = np.float32(0)
-            for offset in range(factor):
-                block_sum += column_sums[np.uint64(column * factor + offset)]
-            means[row, column] = block_sum * scale
+    for box in range(boxes.shape[0]):
+        first, last = max(boxes[box, 0], 0), min(boxes[box, 2], means.shape[1])
+        for row in range(max(boxes[box, 1], 0), min(boxes[box, 3], means.shape[0]) if first < last else 0):
+            sums, row_means = column_sums[: (last - first) * factor], means[row, first:last]
+            sums[:] = np.float32(0)
+            for y in range(row * factor, (row + 1) * factor):
+                line = plane[y, first * factor :]
+                for x in range(sums.shape[0]):
+                    sums[x] += line[x]
+            for column in range(row_means.shape[0]):
+                block_sum = np.float32(0)
+                for offset in range(factor):
+                    block_sum += sums[np.uint64(column * factor + offset)]
+                row_means[column] = block_sum * scale
 
 
-def average_blocks(plane: NDArray[np.float32], factor: int) -> NDArray[np.float32]:
-    """Return the means of all complete blocks with the side ``factor``, for a plane that has no bad pixels."""
-    means = np.empty((plane.shape[0] // factor, plane.shape[1] // factor), np.float32)
-    _average_blocks(np.ascontiguousarray(plane), factor, np.empty(means.shape[1] * factor, np.float32), means)
+def average_blocks(
+    plane: NDArray[np.float32], factor: int, *, needed: Sequence[tuple[int, int, int, int]] = ()
+) -> NDArray[np.float32]:
+    """Return the means of all complete blocks with the side ``factor``, for a plane that has no bad pixels.
+
+    If only some boxes of the result are ``needed``, as (x0, y0, x1, y1), the other blocks may be left zero.
+    """
+    height, width = plane.shape[0] // factor, plane.shape[1] // factor
+    is_quicker = 0 < sum((x1 - x0) * (y1 - y0) for x0, y0, x1, y1 in needed) < height * width
+    boxes = np.array(needed if is_quicker else [(0, 0, width, height)], np.int64)
+    means = np.zeros((height, width), np.float32)
+    _average_blocks(np.ascontiguousarray(plane), factor, boxes, np.empty(width * factor, np.float32), means)
     return means
 
 

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
-from payloads.vectors import N_LANES, is_any, load
+from payloads.vectors import N_LANES, is_any, load, prefetch
 
 SMOOTHING_FILTER = np.array([1.0, 2.0, 1.0]) / 4.0
 """Smoothing filter along each axis: about the width of a star in the binned image, as in SExtractor's default."""
@@ -70,6 +70,8 @@ def _search(
         else:
             upper[:] = np.float32(0)
         for start in range(0, width if y >= 0 else 0, N_LANES):
+            prefetch(image, (y + 2) * width + start)  # so that loading overlaps with computing
+            prefetch(unusable, (y + 2) * width + start)
             if not is_any(
                 load(middle, start) * _CENTRE + (load(lower, start) + load(upper, start)) * _SIDE > threshold
             ):

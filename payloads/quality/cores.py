@@ -42,7 +42,8 @@ class Cores:
     mask_bits: NDArray[np.int32]
 
 
-def _replace_non_finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
+def replace_non_finite(pixels: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return the same as `numpy.nan_to_num`, which takes long even if all pixels are finite."""
     return pixels if np.isfinite(pixels).all() else np.nan_to_num(pixels)
 
 
@@ -57,14 +58,12 @@ def measure_cores(
     columns, rows = np.rint(x).astype(np.intp) + offsets, np.rint(y).astype(np.intp) + offsets
     height, width = image.shape
     flat_indices = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
-    stamps = _replace_non_finite(image.take(flat_indices)) - sky_level_at(sky, x[:, 0], y[:, 0])[:, None, None]
+    stamps = replace_non_finite(image.take(flat_indices)) - sky_level_at(sky, x[:, 0], y[:, 0])[:, None, None]
     flux = np.zeros(len(positions))
     for _ in range(2):  # the first round finds the centre
         weight_x, weight_y = (np.exp(-0.5 * (offset / sigma_px) ** 2) for offset in (columns - x, rows - y))
-        by_column, by_row = (
-            np.einsum("nr,nrc->nc", weight_y, stamps) * weight_x,
-            np.einsum("nc,nrc->nr", weight_x, stamps) * weight_y,
-        )
+        by_column = (weight_y[:, None] @ stamps)[:, 0] * weight_x
+        by_row = (stamps @ weight_x[..., None])[..., 0] * weight_y
         flux = by_column.sum(axis=1)
         # The weighted centroid lies half way between the star and the weight's centre, so its offset is doubled.
         centroid_scale = 2.0 / np.maximum(flux, 1e-9)[:, None]
@@ -73,7 +72,7 @@ def measure_cores(
     weight_x, weight_y = (
         np.exp(-0.5 * (offset / (WIDE_WEIGHT_RATIO * sigma_px)) ** 2) for offset in (columns - x, rows - y)
     )
-    width_ratio = np.einsum("nr,nc,nrc->n", weight_y, weight_x, stamps) / np.maximum(flux, 1e-9)
+    width_ratio = (weight_y[:, None] @ stamps @ weight_x[..., None])[:, 0, 0] / np.maximum(flux, 1e-9)
     if mask is None:
         return Cores(2.0 * flux, width_ratio, np.zeros(len(positions), np.int32))
     core_slice = slice(half_side_px // 2, -(half_side_px // 2))
@@ -105,7 +104,7 @@ def measure_halo(
         np.rint(positions[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
         for axis, offset in enumerate((ring_offsets.real, ring_offsets.imag))
     )
-    levels = np.sort(_replace_non_finite(image[rows, columns]), axis=2)[
+    levels = np.sort(replace_non_finite(image[rows, columns]), axis=2)[
         :, :, N_RING_SAMPLES // 2
     ]  # a median ignores neighbours
     n_rings, area_px = len(HALO_RINGS), 2.0 * math.pi * fwhm_px**2 * np.array(HALO_RINGS)

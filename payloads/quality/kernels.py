@@ -15,6 +15,8 @@ from payloads.quality.binning import BAD_BLOCK
 from payloads.ranks import mean_of_ranks, median, sort
 from payloads.vectors import N_LANES, load, prefetch, store, where
 
+PREFETCH_PIXELS = 512
+"""Distance by which a plane is loaded ahead. The processor's own prefetching stops at the end of each page."""
 MIN_BACKGROUND_PIXELS = 20
 """Minimum number of pixels in the annulus (ring) around a star for a local background."""
 N_RING_SAMPLE = 64
@@ -113,6 +115,8 @@ def subtract_level(
                 targets[column] = row[column]
         for y in range(first, min(first + level_binning, height)):
             for x in range(0, n_in_vectors, N_LANES):
+                prefetch(blocks, y * width + x + PREFETCH_PIXELS)
+                prefetch(out, y * width + x + PREFETCH_PIXELS)
                 values = load(blocks, y * width + x)
                 if has_status:
                     values = where(load(status, y * width + x) == BAD_BLOCK, np.float32(0), values)

@@ -66,13 +66,14 @@ def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None) -> CoarseI
         return None
     factor = max(min(sky.subtracted_image.shape) // MIN_SIDE_CELLS, 1)
     height, width = (side // factor for side in sky.subtracted_image.shape)
-    cropped = sky.subtracted_image[: height * factor, : width * factor]
     pixels = average_blocks(sky.subtracted_image, factor)
-    # Masked binned pixels must count as sky. Subtracting them from their cells is faster than copying the whole image.
-    rows, columns = np.divmod(np.flatnonzero(sky.unusable), sky.unusable.shape[1])
-    is_used = (rows < height * factor) & (columns < width * factor)
-    rows, columns = rows[is_used], columns[is_used]
-    np.subtract.at(pixels.ravel(), rows // factor * width + columns // factor, cropped[rows, columns] / factor**2)
+    if sky.n_bad_px:
+        # Masked binned pixels must count as sky. Subtracting them from their cells is faster than copying the image.
+        rows, columns = np.divmod(np.flatnonzero(sky.unusable), sky.unusable.shape[1])
+        is_used = (rows < height * factor) & (columns < width * factor)
+        rows, columns = rows[is_used], columns[is_used]
+        values = sky.subtracted_image[rows, columns] / factor**2
+        np.subtract.at(pixels.ravel(), rows // factor * width + columns // factor, values)
     square = np.ones((DIFFUSE_CELLS, DIFFUSE_CELLS), dtype=np.uint8)
     diffuse = np.asarray(cv2.morphologyEx(cv2.blur(pixels, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
     level = min(sky.level, MAX_PLAUSIBLE_GAIN * (sky.noise or math.inf) ** 2)

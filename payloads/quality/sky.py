@@ -185,8 +185,8 @@ def measure_sky(
         n_bad, n_saturated = bin_image(
             image, mask_bits, UNDETECTABLE_PLANES, SAT, factor, binned, status, is_prebinned=is_prebinned
         )
-    n_not_sky = int(np.count_nonzero(status)) if n_bad or n_saturated else 0
-    if status.size == 0 or status.size - n_not_sky < MIN_USABLE_FRACTION * status.size:
+    max_not_sky = (1.0 - MIN_USABLE_FRACTION) * status.size
+    if status.size == 0 or (n_bad + n_saturated > max_not_sky and np.count_nonzero(status) > max_not_sky):
         binned[:] = 0.0
         unusable = status == BAD_BLOCK
         return SkyBackground(None, None, None, binned, binned, unusable, 0.0, factor, factor, n_bad, n_saturated)

@@ -12,8 +12,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.isr.sorting import average_ranks
 from payloads.mask import SAT, SUSPECT
 from payloads.quality.binning import average_blocks
+from payloads.quality.cores import replace_non_finite
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quantiles import medians
 
@@ -99,9 +101,8 @@ def _cut_near(image: Cells, level: float, peak: complex, fwhm_px: float, half_ce
     """Return the exact position of a peak, and its fine cutout."""
     region = _around(peak, (NEAR_FWHM + 1.0) * fwhm_px)
     corner, step = complex(region[1].start, region[0].start), NEAR_FWHM * fwhm_px / half_cells
-    window = np.asarray(
-        cv2.GaussianBlur(np.nan_to_num(image[region] - np.float32(level)), (0, 0), 0.5 * step), np.float32
-    )
+    pixels = replace_non_finite(image[region] - np.float32(level))
+    window = np.asarray(cv2.GaussianBlur(pixels, (0, 0), 0.5 * step), np.float32)
     core = _resample(window, peak - corner, 0.1 * fwhm_px, 10)
     moments = cv2.moments(np.maximum(core - 0.5 * core.max(), 0.0))
     if moments["m00"] > 0.0:
@@ -131,18 +132,21 @@ def cut_out_stars(
         *(_cut_near(image, level, peak, fwhm_px, half_cells) for peak, level in zip(peaks, levels, strict=True)),
         strict=True,
     )
-    binned = average_blocks(sky.subtracted_image, factor)
-    binned -= medians(np.asarray(binned[:: max(height // 64, 1)].T, np.float32)).astype(np.float32)  # bad columns
-    plane, cell_px = (
-        np.asarray(cv2.sepFilter2D(binned, -1, _SMOOTHING, _SMOOTHING), np.float32),
-        factor * sky.bin_factor,
-    )
-    far = [_fold(_resample(plane, (at + 0.5 + 0.5j) / cell_px - (0.5 + 0.5j), 1.0, FAR_HALF_CELLS)) for at in positions]
+    cell_px, row_step = factor * sky.bin_factor, max(height // 64, 1)
+    centres = [(at + 0.5 + 0.5j) / cell_px - (0.5 + 0.5j) for at in positions]
+    regions = (_around(centre, FAR_HALF_CELLS + 3) for centre in centres)  # smoothing and interpolation need a margin
+    needed = [(columns.start, rows.start, columns.stop, rows.stop) for rows, columns in regions]
+    needed += [(0, row, width, row + 1) for row in range(0, height, row_step)]
+    binned = average_blocks(sky.subtracted_image, factor, needed=needed)
+    binned -= medians(np.ascontiguousarray(binned[::row_step].T)).astype(np.float32)  # bad columns
+    plane = np.asarray(cv2.sepFilter2D(binned, -1, _SMOOTHING, _SMOOTHING), np.float32)
+    far = [_fold(_resample(plane, centre, 1.0, FAR_HALF_CELLS)) for centre in centres]
     return StarCutouts(list(positions), list(near), far, NEAR_FWHM * fwhm_px / half_cells, cell_px)
 
 
 def stack(cutouts: Sequence[Cells]) -> Cells:
     """Return the lower quartile of folded cutouts, which is the light that three quarters of them have."""
-    n_rows = len(cutouts[0]) // 2 + 1
-    half = np.sort(np.stack([cutout[:n_rows] for cutout in cutouts], axis=-1))[..., (len(cutouts) - 1) // 4]
+    n_rows, rank = len(cutouts[0]) // 2 + 1, (len(cutouts) - 1) // 4
+    halves = np.array([cutout[:n_rows] for cutout in cutouts], np.float32).reshape(1, len(cutouts), -1)
+    half = average_ranks(halves, rank, rank + 1)[0].reshape(n_rows, -1)
     return np.concatenate((half, half[-2::-1, ::-1]))

@@ -26,13 +26,18 @@ MIN_SEAM_RATIO = 2.5
 """Minimum height of a seam relative to every other step. Intact real frames reach 1.5 to 2."""
 
 
+def _find_medians(values: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return the medians along the middle one of three axes, whose length is odd."""
+    return average_ranks(values, values.shape[1] // 2, values.shape[1] // 2 + 1)[0]
+
+
 def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float32]:
     """Return the step before each row. The first row is compared with the last."""
     padded = np.concatenate((levels, levels[:, : n_rows - 1]), axis=1)
-    windows = sliding_window_view(padded, levels.shape[1], axis=1).copy()
-    after, _ = average_ranks(windows, n_rows // 2, n_rows // 2 + 1)
+    windows = sliding_window_view(padded, levels.shape[1], axis=1)
+    after = _find_medians(windows)
     steps = after - np.roll(after, n_rows, axis=1)
-    return average_ranks(np.abs(steps)[None], N_SEGMENTS // 2, N_SEGMENTS // 2 + 1)[0][0]
+    return _find_medians(np.abs(steps)[None])[0]
 
 
 def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[Any]:

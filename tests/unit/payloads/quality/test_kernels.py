@@ -95,6 +95,9 @@ def test_complete_blocks_are_averaged(factor):
     height, width = 23 // factor, 47 // factor
     expected = plane[: height * factor, : width * factor].reshape(height, factor, width, factor).mean(axis=(1, 3))
     np.testing.assert_allclose(average_blocks(plane, factor), expected, rtol=1e-5)
+    expected[:, 2:-1] = expected[2:, :2] = expected[:-1, -1] = 0
+    needed = [(-1, -1, 2, 2), (width - 1, height - 1, width + 1, height + 1), (width + 1, 0, width + 2, 1)]
+    np.testing.assert_allclose(average_blocks(plane, factor, needed=needed), expected, rtol=1e-5)
 
 
 @pytest.mark.parametrize("shape", [(12, 16), (13, 18), (15, 17)])
