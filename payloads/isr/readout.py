@@ -200,10 +200,8 @@ def _decode_words(
         _store_rows(chunk, first, geometry, bzero, counts, serial, parallel)
 
 
-def _read_stored(
-    stored: StoredCounts, layout: AmpLayout, amp: int, out: Readout, rows: NDArray[np.intp] | None
-) -> None:
-    """Copy an uncompressed segment. Floats keep their bits."""
+def read_stored(stored: StoredCounts, layout: AmpLayout, amp: int, out: Readout, rows: NDArray[np.intp] | None) -> None:
+    """Copy an uncompressed segment that is at least `N_LANES` wide, as `read_segments` does. Floats keep their bits."""
     words = stored.values.view(np.int32 if stored.is_float else stored.values.dtype.newbyteorder("="))
     row_indices = np.arange(len(words)) if rows is None else rows
     geometry, bzero = _geometry(layout, amp), np.int32(stored.offset)
@@ -219,7 +217,7 @@ def read_float_segments(
     views = [stored for amp in range(len(segments)) if (stored := segments.view(amp)) and stored.is_float]
     out.is_float = len(views) == len(segments)
     for amp, stored in enumerate(views if out.is_float else ()):
-        _read_stored(stored, layout, amp, out, rows)
+        read_stored(stored, layout, amp, out, rows)
     return out.is_float
 
 
@@ -282,7 +280,7 @@ def read_segments(
             tiles.check(status, int(row if rows is None else rows.take(row, mode="clip")))
             continue
         if (stored := segments.view(amp)) and not stored.is_float and segments.shape[1] >= N_LANES:
-            _read_stored(stored, layout, amp, out, rows)
+            read_stored(stored, layout, amp, out, rows)
             continue
         pixels = scratch.get(segments.shape)
         if segments.decode(amp, pixels) is not None:

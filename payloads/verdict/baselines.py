@@ -21,13 +21,13 @@ from typing import NamedTuple
 
 from pydantic import Field
 
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, StoredRecord, Units
 from payloads.verdict.features.units import convert_features, find_factors
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.star_shapes import is_out_of_focus
 from rapid.definitions.camera.readout import Optics
 
-MAD_TO_SIGMA = 1.4826
 PRIOR_DECAY = 2.0
 """Number of exposures over which the weight of the prior scatter falls by a factor of e."""
 SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0

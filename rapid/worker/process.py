@@ -11,8 +11,10 @@ from rapid.board.dispatch.models import Job
 from rapid.errors import PayloadRetryError
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
 
-MALLOC_SETTINGS = {"MALLOC_MMAP_THRESHOLD_": str(1 << 26), "MALLOC_TRIM_THRESHOLD_": str(1 << 28)}
-"""Settings that make malloc keep freed memory for the next job. Page faults for new memory would cost 10 ms per job."""
+MALLOC_SETTINGS = {"MALLOC_MMAP_THRESHOLD_": str(1 << 27), "MALLOC_TRIM_THRESHOLD_": str(1 << 28)}
+"""Settings that make malloc keep freed memory for the next job. Page faults for new memory would cost 10 ms per job,
+and more for a raw of 61 Mpx, which is just below the first threshold.
+"""
 START_TIMEOUT_S = 300.0
 """Timeout for the start [s], which usually takes two seconds. The timer is reset whenever numba compiles a function."""
 

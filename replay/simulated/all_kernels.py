@@ -3,8 +3,19 @@
 import time
 from collections.abc import Callable
 
+import numpy as np
+
 from payloads.focal_plane import kernels
+from payloads.isr.colours import equalise_colour_levels
+from payloads.isr.fused import PlanePool
+from payloads.isr.inputs import make_amp_layout
+from payloads.isr.readout import read_stored
+from payloads.quality.kernels import average_in_fours
+from payloads.quality.sky import measure_sky
 from payloads.raw import rice
+from payloads.raw.seams import find_seam
+from payloads.raw.segments import StoredCounts
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
 from rapid.worker.registry import make_payloads
@@ -57,7 +68,7 @@ def compile_in_reverse_order() -> None:
 
 
 def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
-    """Return the ``warm_up`` method of each payload that has one, and that of the decoder of guider stamps."""
+    """Return the ``warm_up`` method of each payload that has one, and those of kernels that no simulated raw needs."""
     methods: dict[type, Callable[[], None]] = {}
     for pipeline in default_pipeline_registry().pipelines:
         try:
@@ -66,7 +77,26 @@ def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
             }
         except RapidError as error:  # The payload needs an optional dependency that is not installed.
             report(f"{pipeline.name}: left out, {error.message}")
-    return [*methods.values(), rice.warm_up]
+    return [*methods.values(), rice.warm_up, _run_kernels_of_other_cameras]
+
+
+def _run_kernels_of_other_cameras() -> None:
+    """Run the kernels for large images, for uncompressed ones, and for colour cameras."""
+    image = np.random.default_rng(0).random((256, 256), np.float32)
+    measure_sky(image, None, factor=4)
+    average_in_fours(
+        image, np.zeros(image.shape, np.uint8), np.empty((64, 64), np.float32), np.empty((64, 64), np.uint8)
+    )
+    equalise_colour_levels(image)
+    find_seam((1000 * image).astype(np.int16))
+    detector = load_camera("TestCam205").by_id[94]
+    layout = make_amp_layout(detector.amps, height=detector.height, width=detector.width)
+    shape = detector.amps[0].raw_height, detector.amps[0].raw_width
+    _, readout = PlanePool().acquire(layout, *shape)
+    for dtype in (">i2", ">f4"):
+        values = np.zeros(shape, dtype)
+        values.flags.writeable = False  # as in a file
+        read_stored(StoredCounts(values, 0), layout, 0, readout, None)
 
 
 def run_pipelines_on_raws() -> dict[str, float]:

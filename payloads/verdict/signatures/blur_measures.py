@@ -6,7 +6,8 @@ from dataclasses import replace
 from functools import lru_cache
 from operator import attrgetter
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, Baseline, BaselineQuantity, summarise_tonight_alone
+from payloads.gaussian import MAD_TO_SIGMA
+from payloads.verdict.baselines import Baseline, BaselineQuantity, summarise_tonight_alone
 from payloads.verdict.comparison import BaselineComparison, Deviation
 from payloads.verdict.contributions import MONITOR_ERROR
 from payloads.verdict.features.models import BlurBudget, Estimate

@@ -7,7 +7,8 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from payloads.verdict.baselines import MAD_TO_SIGMA, MAX_GOOD_FWHM_RATIO, BaselineQuantity
+from payloads.gaussian import MAD_TO_SIGMA
+from payloads.verdict.baselines import MAX_GOOD_FWHM_RATIO, BaselineQuantity
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import CATALOGUE_SYSTEM
