@@ -3,8 +3,8 @@
 import math
 from dataclasses import dataclass
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quality.area_grid import Array
-from payloads.verdict import optics
 
 MONITOR_ERROR = 0.15
 """Relative error of a seeing monitor, which looks along another line of sight than the telescope."""
@@ -52,7 +52,7 @@ class GuideStar:
 
         The atmosphere alone moves a star slightly; that is part of the seeing.
         """
-        jitter_fwhm_squared = optics.SIGMA_TO_FWHM**2 * jitter_arcsec**2 / 2
+        jitter_fwhm_squared = SIGMA_TO_FWHM**2 * jitter_arcsec**2 / 2
         drift = math.sqrt(max(motion_fwhm_arcsec**2 - jitter_fwhm_squared, 0.0))
         return cls(drift, math.sqrt(max(jitter_fwhm_squared - ATMOSPHERIC_MOTION_ARCSEC**2, 0.0)))
 

@@ -19,6 +19,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict import optics
 from payloads.verdict.contributions import (
     MONITOR_ERROR,
@@ -181,7 +182,7 @@ class _Problem:
         sine, cosine = MIRROR_ASTIGMATISM * sine, MIRROR_ASTIGMATISM * cosine
         zernikes[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
         zernikes[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
-        x, y = (parameters[:, index, None] / optics.SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
+        x, y = (parameters[:, index, None] / SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
         moments = optics.star_moments(
             (zernikes.swapaxes(0, 1) @ telescope.slopes).swapaxes(1, 2),
             telescope.light,

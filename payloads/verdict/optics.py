@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from rapid.base.text.yaml_text import parse_yaml
 
 Array = NDArray[np.float64]
@@ -25,7 +26,6 @@ trefoil of the next order."""
 ODD_PARTNERS = {6: (5, 2), 8: (7, 1), 10: (9, 3)}
 """For each even term, its odd partner and their azimuthal order."""
 R_OUTER_M, R_INNER_M = 4.18, 2.5498
-SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 N_RADII, N_ANGLES = 3, 16
 """Number of rays per direction, at Gauss points of the illuminated pupil, and number of directions."""
 ANGLES = (np.arange(N_ANGLES) + 0.5) * 2 * math.pi / N_ANGLES

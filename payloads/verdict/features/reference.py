@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from payloads.astrometry.matching import Pointing, match_points, project, unproject
 from payloads.astrometry.neighbours import NeighbourSearch
+from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import as_finite_float
 from payloads.quality import area_grid
 from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_AREAS, Array
@@ -241,7 +242,7 @@ class StarComparison:
         order = np.argsort(self.dimming_mag)
         values, errors = self.dimming_mag[order], self._error_mag[order]
         middle = values[np.searchsorted(np.cumsum(1.0 / errors), 0.5 * np.sum(1.0 / errors))]
-        errors = errors * max(1.4826 * median(np.abs(values - middle) / errors), 1.0)
+        errors = errors * max(MAD_TO_SIGMA * median(np.abs(values - middle) / errors), 1.0)
         weights = (np.abs(values - middle) < 2.5 * errors) / errors**2
         error = math.hypot(1.1 / math.sqrt(weights.sum()), VARIABLE_STAR_ERROR_MAG * (len(values) < MIN_STARS_PER_AREA))
         return Estimate(value=float(np.average(values, weights=weights)), error=error)

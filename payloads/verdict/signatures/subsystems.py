@@ -3,13 +3,13 @@
 import math
 from dataclasses import replace
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.effective_time import measure_time_factors
 from payloads.verdict.features.models import ActiveOptics, Estimate, TelescopeState
 from payloads.verdict.formatting import format_arcsec
 from payloads.verdict.models import Evidence
-from payloads.verdict.optics import SIGMA_TO_FWHM
 from payloads.verdict.signatures.finding import Finding, make_evidence, register_signature_test
 from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
 
