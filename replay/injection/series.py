@@ -155,7 +155,8 @@ class FaultySeries:
                 if not effects.is_repeated:
                     apply_effects(effects, scene, pixels, rng)
                 elif earlier := self._read_like(pixels, previous, is_copy=True):
-                    pixels.segments = earlier.segments
+                    # The copy must be exact, also where the earlier raw exceeds the converter's nominal range.
+                    pixels.segments, pixels.max_adu = earlier.segments, math.inf
                 else:
                     continue
                 remaining.append(
