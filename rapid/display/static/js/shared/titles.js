@@ -162,7 +162,8 @@ export const fieldTitle = makeLookup({
 });
 
 /** What a verification test measures, with the name by which thresholds know it. */
-export const testTitle = (/** @type {string} */ name) => (Object.hasOwn(TESTS, name) ? `${TESTS[name]} (${name})` : name);
+export const testTitle = (/** @type {string} */ name) =>
+  Object.hasOwn(TESTS, name) ? `${TESTS[name]} (${name})` : name;
 
 /** @type {Record<string, string>} */
 const TESTS = {
