@@ -104,7 +104,9 @@ class ZernikeTables:
         self._run.prepend_to_chain(chain)
         self._chain, placeholder_run = chain, f"{chain}/no_wavefront"
         self.butler.collections.register(placeholder_run)
-        self._placeholders = OutputRun(self.butler.clone(run=placeholder_run))
+        self._placeholder_butler = self.butler.clone(run=placeholder_run)
+        self._placeholders = OutputRun(self._placeholder_butler)
+        self._known_filters: set[str] = set()
         if self.butler.collections.get_info(chain).children[-1] != placeholder_run:
             self.butler.collections.extend_chain(chain, placeholder_run)
 
@@ -112,9 +114,15 @@ class ZernikeTables:
         """Whether the observatory's ingest has defined a visit yet."""
         data_id = {"instrument": instrument, "visit": visit}
         try:
-            return bool(self.butler.query_dimension_records("visit", data_id=data_id, explain=False))
+            records = self.butler.query_dimension_records("visit", data_id=data_id, explain=False)
         except daf_butler().DataIdValueError:
             return False
+        # The Butler reads the list of filters only once, and would never know one that is registered later.
+        if new_filters := {record.physical_filter for record in records} - self._known_filters:
+            for butler in (self.butler, self._placeholder_butler):
+                butler.registry.refresh()
+            self._known_filters |= new_filters
+        return bool(records)
 
     def put(self, instrument: str, visit: int, tables: Mapping[int, QTable], *, keep_existing: bool) -> None:
         """Store the measured tables of a visit, by detector."""

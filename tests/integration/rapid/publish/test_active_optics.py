@@ -137,3 +137,11 @@ def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
         refs = butler.query_datasets("zernikes", CHAIN)
         assert [butler.get(ref).meta["noll_indices"] for ref in refs] == 4 * [terms]
         assert [ref.dataId["detector"] for ref in refs if ref.run == "ts_wep"] == [191]
+
+
+def test_a_filter_that_is_registered_during_the_night_gets_its_tables(repository):
+    for visit, physical_filter in ((VISIT - 1, "r_57"), (VISIT, "i_39")):
+        repository.define_visit(visit, physical_filter=physical_filter)
+        report = make_report(sites={"R00": CORNERS["R00"]})
+        repository.send(repository.summary_with(report, visit % 100_000, detectors=corner_states()))
+    assert sorted(read_um(repository)) == [191, 195, 199, 203]
