@@ -17,6 +17,7 @@ from pathlib import Path
 import fitsio
 import numpy as np
 from astropy.io import fits
+from sky_raws import CAMERA_NAME
 
 from payloads.raw.segments import SegmentReader
 from rapid.definitions.camera.store import load_camera
@@ -26,7 +27,7 @@ from rapid.definitions.exposure.fits_header import scan
 def make_raw(*, compressed: bool) -> bytes:
     """Return a full-size E2V raw."""
     rng = np.random.default_rng(1)
-    amps = load_camera("LSSTCam").by_id[94].amps
+    amps = load_camera(CAMERA_NAME).by_id[94].amps
     hdus = [fits.PrimaryHDU()]
     hdu_class = fits.CompImageHDU if compressed else fits.ImageHDU
     for amp in amps:
@@ -53,9 +54,9 @@ def measure_cpu_ms(action, n):
 
 
 def compare_readers(label: str, data: bytes, n: int) -> None:
-    amps = load_camera("LSSTCam").by_id[94].amps
+    amps = load_camera(CAMERA_NAME).by_id[94].amps
     names = [f"Segment{amp.name[1:]}" for amp in amps]
-    detector = load_camera("LSSTCam").by_id[94]
+    detector = load_camera(CAMERA_NAME).by_id[94]
     reader = SegmentReader()
     with tempfile.NamedTemporaryFile(suffix=".fits") as file:
         file.write(data)
@@ -84,7 +85,7 @@ def compare_readers(label: str, data: bytes, n: int) -> None:
         median, low, high = measure_cpu_ms(lambda: np.copyto(copy, reference), n)
         print(f"  the pixels copied {median:7.1f} ms [{low:.1f}-{high:.1f}]")
         for name, action in (("astropy", read_with_astropy), ("fitsio", read_with_fitsio)):
-            median, low, high = measure_cpu_ms(action, max(3, n // 3))
+            median, low, high = measure_cpu_ms(action, min(n, 3))
             print(f"  {name:8} {median:7.1f} ms [{low:.1f}-{high:.1f}]  {median / rapid_ms:.1f} x")
 
 

@@ -59,7 +59,7 @@ def make_batch(number: int, detectors: range) -> BatchSpec:
 def rapid_worker(url: str, name: str) -> None:
     """Complete every job at once, as many at a time as `ClaimSizer` allows, and report the start time of ping jobs."""
     worker, claim_sizer = WorkerSpec(worker_id=name), ClaimSizer()
-    with JobQueue(url, "LSSTCam") as job_queue, redis.Redis.from_url(url) as client:
+    with JobQueue(url, "LSSTCam") as job_queue, redis.Redis.from_url(url, socket_timeout=None) as client:
         while True:
             jobs = job_queue.claim_many(worker, claim_sizer.limit, timeout_s=60)
             if jobs and jobs[0].image_type == "ping":
@@ -76,7 +76,7 @@ def no_op(_job: Job) -> dict[str, float]:
 
 
 def bare_worker(url: str) -> None:
-    with redis.Redis.from_url(url) as client:
+    with redis.Redis.from_url(url, socket_timeout=None) as client:
         while True:
             popped = client.blpop(["bare:queue"], 60)
             job = popped[1] if popped else None
@@ -124,7 +124,7 @@ class BareSystem:
     """Plain Redis commands, without any bookkeeping."""
 
     def __init__(self, url: str) -> None:
-        self.client = redis.Redis.from_url(url)
+        self.client = redis.Redis.from_url(url, socket_timeout=None)
 
     def run_round(self, number: int) -> float:
         self.client.delete("bare:finished", "bare:metrics", "bare:gather")
@@ -177,7 +177,7 @@ def main() -> None:
     rounds = parser.parse_args().rounds
     medians: dict[str, float] = {}
     with tempfile.TemporaryDirectory() as folder, EmbeddedValkey(Path(folder)) as server:
-        client = redis.Redis.from_url(server.url)
+        client = redis.Redis.from_url(server.url, socket_timeout=None)
         if not selected or "bare" in selected:
             with run_processes(bare_worker, *[(server.url,)] * N_WORKERS):
                 medians["bare"] = statistics.median(measure("bare commands", BareSystem(server.url), rounds))

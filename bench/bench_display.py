@@ -204,7 +204,7 @@ def main() -> None:
                 night_thread.start()
                 other = browser.new_page(viewport={"width": 1600, "height": 900})
                 paints: dict[str, list[float]] = {path: [] for path in PAGES}
-                while night_thread.is_alive():
+                while night_thread.is_alive() or not paints[PAGES[0]]:
                     for path in PAGES:
                         other.goto(address + path, wait_until="load")
                         paint_ms = other.evaluate(

@@ -36,7 +36,7 @@ PAGES = {
     "Now": "/now",
     "running night": f"/api/nights/{NIGHT}",
     "past night": f"/api/nights/{NIGHT - 1}",
-    "exposure": f"/api/exposures/{NIGHT - 1}00500",
+    "exposure": f"/api/exposures/{NIGHT - 1}00001",
     "night report": f"/api/nights/{NIGHT - 1}/report",
     "Calibrations": f"/api/calibrations/nights/{NIGHT - 1}",
     "Cluster": "/api/cluster",
@@ -87,11 +87,13 @@ def start_role(role: str, environment: dict[str, str]) -> Iterator[tuple[psutil.
         process.wait(120)
 
 
-def measure_season(folder: Path, url: str, n_nights: int, servers: list[psutil.Process]) -> dict[str, float]:
+def measure_season(
+    folder: Path, url: str, n_nights: int, servers: list[psutil.Process], *, n_exposures: int
+) -> dict[str, float]:
     """Fill a results store with some nights; return the CPU times and memory of queries, roles, pages and commands."""
     costs = {}
     with contextlib.closing(open_results(url)) as store:
-        fill_season(store, n_nights=n_nights)
+        fill_season(store, n_nights=n_nights, n_exposures=n_exposures)
         write = {
             "store an exposure": lambda results: (
                 results.put_result(make_result(1001)),
@@ -130,17 +132,21 @@ def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nights", type=int, nargs="+", default=[30, 300])
+    parser.add_argument("--exposures", type=int, default=1000, help="number of exposures in a night, at most 1000")
     parser.add_argument("--raws", type=int, nargs="*", default=[1000, 1_000_000])
+    parser.add_argument("--without-postgresql", action="store_true")
     arguments = parser.parse_args()
     columns = {}
     for n_nights in arguments.nights:
         with tempfile.TemporaryDirectory() as folder:
             columns[f"SQLite, {n_nights} nights"] = measure_season(
-                Path(folder), f"{folder}/results.sqlite", n_nights, []
+                Path(folder), f"{folder}/results.sqlite", n_nights, [], n_exposures=arguments.exposures
             )
-    for n_nights in arguments.nights:
+    for n_nights in () if arguments.without_postgresql else arguments.nights:
         with tempfile.TemporaryDirectory() as folder, serve_postgres() as url:
-            columns[f"PostgreSQL, {n_nights}"] = measure_season(Path(folder), url, n_nights, [server_process(url)])
+            columns[f"PostgreSQL, {n_nights}"] = measure_season(
+                Path(folder), url, n_nights, [server_process(url)], n_exposures=arguments.exposures
+            )
     print(f"| | {' | '.join(columns)} |\n|---{'|---' * len(columns)}|")
     for name in next(iter(columns.values())):
         print(f"| {name} | {' | '.join(f'{column[name]:.0f}' for column in columns.values())} |", flush=True)

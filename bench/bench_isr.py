@@ -25,15 +25,19 @@ from astropy.io import fits
 from astropy.nddata import CCDData
 from bench_decode import make_raw
 from scipy.interpolate import Akima1DInterpolator
+from sky_raws import CAMERA_NAME
 
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, Frame, NoCalibs
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 
-CAMERA = load_camera("LSSTCam")
+CAMERA = load_camera(CAMERA_NAME)
 DETECTOR = CAMERA.by_id[94]
 SIZE = (DETECTOR.height, DETECTOR.width)
+MAX_DIFFERENCE_E = 2.0 * 54 / DETECTOR.amps[0].serial_overscan.width
+"""Allowed difference from the peers, which do not clip the overscan. An outlier counts more in one that is
+narrower than the 54 columns of LSSTCam."""
 
 
 class Calibs:
@@ -56,7 +60,7 @@ class Calibs:
             self.planes["linearity"] = CalibPlane("linearity", empty, table=table)
         if defects:
             bad = rng.random(SIZE, dtype=np.float32) < 2e-4
-            bad[:, 300] = bad[: SIZE[0] // 2, 3000:3003] = True
+            bad[:, 300 % SIZE[1]] = bad[: SIZE[0] // 2, 3000:3003] = True
             self.planes["defects"] = CalibPlane("defects", bad.astype(np.float32))
 
     def get(self, kind: str) -> CalibPlane | None:
@@ -65,7 +69,7 @@ class Calibs:
 
 def make_frame(raw: bytes, calibs: Calibs) -> Frame:
     info = ExposureInfo(
-        camera="LSSTCam", exposure_id=2026112000001, obs_id="MC_O_20261120_000001", controller="O", day_obs=20261120,
+        camera=CAMERA_NAME, exposure_id=2026112000001, obs_id="MC_O_20261120_000001", controller="O", day_obs=20261120,
         seq_num=1, detector=94, detector_name="R22_S11", image_type=ImageType.SCIENCE, exposure_time_s=30.0,
         dark_time_s=30.0,
     )  # fmt: skip
@@ -181,7 +185,7 @@ def main() -> None:
         mine = frame.image[amp.trimmed.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
         difference = np.abs(mine - theirs[amp.name])
         # Rows with an outlier in the overscan differ, because only we clip it.
-        if np.median(difference) > 0.01 or difference.max() > 2.0:
+        if np.median(difference) > 0.01 or difference.max() > MAX_DIFFERENCE_E:
             sys.exit(
                 f"{amp.name}: differs from ccdproc by {np.median(difference):.3f} (median), {difference.max():.3f} electron"
             )
@@ -199,7 +203,7 @@ def main() -> None:
         file.flush()
         calibrate_with_fitsio(file.name, calibs, planes)
         difference = np.abs(planes["image"] - frame.image)
-        if np.median(difference) > 0.01 or difference.max() > 2.0:
+        if np.median(difference) > 0.01 or difference.max() > MAX_DIFFERENCE_E:
             sys.exit(
                 f"differs from fitsio + numpy by {np.median(difference):.3f} (median), {difference.max():.3f} electron"
             )
@@ -213,7 +217,7 @@ def main() -> None:
                     lambda e=electronics: calibrate_with_fitsio(file.name, calibs, planes, electronics=e),
                 ),
             ):
-                median, low, high = measure_cpu_ms(action, 5)
+                median, low, high = measure_cpu_ms(action, min(arguments.repeats, 5))
                 print(f"  {name + label_suffix:42} {median:7.1f} ms [{low:.1f}-{high:.1f}]")
                 times.append(median)
             peers[electronics] = times[0], times[1]

@@ -7,6 +7,7 @@ also fills the caches that are filled once per night, and is left out of the med
 """
 
 import argparse
+import math
 import statistics
 import tempfile
 from pathlib import Path
@@ -44,7 +45,7 @@ def write_exposures(folder: Path, n: int) -> dict[int, list[Path]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--n", type=int, default=6, help="exposures, at least 2")
+    parser.add_argument("--n", type=int, default=6, help="number of exposures")
     parser.add_argument("--spread-s", type=float, default=0.0, help="time from the first raw to the last")
     parser.add_argument("--workers", type=int, default=2)
     options = parser.parse_args()
@@ -75,9 +76,8 @@ def main() -> None:
                     print(f"  {measure_cpu_s(supervisor).total() - cpu_before_s:.1f} core-s", flush=True)
         finally:
             supervisor.stop()
-    print(
-        f"last raw to final verdict: median {statistics.median(final_verdict_delays_s[1:]):.2f} s, first {final_verdict_delays_s[0]:.2f} s"
-    )
+    first_s, *later_s = final_verdict_delays_s
+    print(f"last raw to final verdict: median {statistics.median(later_s or [math.nan]):.2f} s, first {first_s:.2f} s")
 
 
 if __name__ == "__main__":

@@ -22,6 +22,7 @@ import numpy as np  # noqa: E402
 from astropy.io import fits  # noqa: E402
 from astropy.visualization import AsinhStretch, ImageNormalize, ZScaleInterval  # noqa: E402
 from PIL import Image  # noqa: E402
+from sky_raws import CAMERA_NAME  # noqa: E402
 
 from payloads.focal_plane.binned_images import read_binned, subtract_sky  # noqa: E402
 from payloads.focal_plane.mosaic import draw_mosaic  # noqa: E402
@@ -30,7 +31,7 @@ from payloads.focal_plane.stretch import choose_stretch  # noqa: E402
 from rapid.definitions.camera.geometry import extent_mm, rotate_to_focal_plane  # noqa: E402
 from rapid.definitions.camera.store import load_camera  # noqa: E402
 
-CAMERA = load_camera("LSSTCam")
+CAMERA = load_camera(CAMERA_NAME)
 
 
 def make_binned_files() -> dict[int, bytes]:

@@ -34,13 +34,14 @@ TIMEOUT_S = 300.0
 N_NIGHTS = 50
 
 
-def stage_raws(folder: Path, n_exposures: int, camera: str = CAMERA) -> list[list[tuple[Path, Path]]]:
+def stage_raws(folder: Path, n_exposures: int, camera: str, n_detectors: int | None) -> list[list[tuple[Path, Path]]]:
     """Render all raws; return, for each exposure, their present paths and their destinations."""
     filters = load_camera(camera).filters
     r_filter = next((name for name in filters if name.startswith(("r_", "SDSSr"))), filters[0])
     plan = NightPlan.model_validate(
         {
             "camera": camera, "day_obs": 20261120, "seed": 3, "stars_per_detector": 20,
+            "detectors": sorted(load_camera(camera).science_ids)[:n_detectors] if n_detectors else (),
             "blocks": [{"kind": "science", "n": n_exposures, "physical_filter": r_filter}],
         }
     )  # fmt: skip
@@ -104,12 +105,13 @@ def main() -> None:
     parser.add_argument("--workers", type=int, default=2)
     parser.add_argument("--exposures", type=int, default=12)
     parser.add_argument("--cadence", type=float, default=20.0)
+    parser.add_argument("--detectors", type=int, help="number of detectors that are read out; all by default")
     arguments = parser.parse_args()
     warnings.simplefilter("ignore")
     camera = load_and_register_camera(CAMERA)
     with tempfile.TemporaryDirectory(prefix="rapid-plan-") as name:
         folder = Path(name)
-        moves = stage_raws(folder, arguments.exposures)
+        moves = stage_raws(folder, arguments.exposures, CAMERA, arguments.detectors)
         (folder / "raws").mkdir()
         settings = make_settings(camera=CAMERA, raws=str(folder / "raws"), data=folder / "data", build_calibs=False)
         supervisor = Supervisor(settings, n_workers=arguments.workers, pool_workers={}, with_display=False)

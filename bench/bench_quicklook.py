@@ -26,7 +26,7 @@ import numba
 import numpy as np
 from bench_isr import DETECTOR, Calibs, calibrate_amps_with_ccdproc, make_frame
 from peer_quick_look import measure_with_peers
-from sky_raws import make_sky_raw
+from sky_raws import CAMERA_NAME, make_sky_raw
 
 from payloads.isr import amp_metrics, fused
 from payloads.quality import sky as sky_payload
@@ -48,7 +48,7 @@ for payload in runner.get_payloads(load_pipeline("quicklook")):
     getattr(payload, "warm_up", lambda: None)()
 ready = time.monotonic()
 raw = RawInput(uri=sys.argv[1], data=open(sys.argv[1], "rb").read())
-run = runner.run(raw, pipeline=load_pipeline("quicklook"), camera=load_camera("LSSTCam"))
+run = runner.run(raw, pipeline=load_pipeline("quicklook"), camera=load_camera(sys.argv[3]))
 done = time.monotonic()
 print(ready - begin, done - ready, run.result.timings["total_s"], run.result.resources["max_rss_mb"])
 """
@@ -110,6 +110,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--repeats", type=int, default=9)
     parser.add_argument("--stars", type=int, default=2000)
+    parser.add_argument("--without-stack", action="store_true", help="leave out the Science Pipelines")
     arguments = parser.parse_args()
     warnings.simplefilter("ignore")
     cv2.setNumThreads(1)
@@ -129,7 +130,7 @@ def main() -> None:
 
     frame, _ = run()
     sky, sigma, n_sources = run_peers(raw, calibs)
-    ours, theirs = frame.metrics, run_science_pipelines(arguments.stars)
+    ours, theirs = frame.metrics, {} if arguments.without_stack else run_science_pipelines(arguments.stars)
     their_sky, their_sigma = (theirs.get(name, float("nan")) for name in ("sky_level_e", "psf_sigma_px"))
     print(f"{len(raw) / 1e6:.1f} MB, {arguments.stars} stars       rapid    peers  observatory")
     print(f"  sky [electron]            {ours['sky_level_e']:8.1f} {sky:8.1f} {their_sky:12.1f}")
@@ -148,7 +149,7 @@ def main() -> None:
     costs = {name: total / arguments.repeats for name, total in spent.items()}
     details = ", ".join(f"{name} {cost:.1f}" for name, cost in costs.items())
     print(f"of which for faulty images    {sum(costs.values()):6.1f} core-ms  ({details} ms)")
-    peer_ms, peer_minimum = measure_cpu_ms(lambda: run_peers(raw, calibs), max(3, arguments.repeats // 3))
+    peer_ms, peer_minimum = measure_cpu_ms(lambda: run_peers(raw, calibs), min(arguments.repeats, 3))
     print(
         f"rapid                         {rapid_ms / 1e3:6.3f} core-s [minimum {minimum / 1e3:.3f}]  ({payload_times_text} ms)"
     )
@@ -164,7 +165,7 @@ def main() -> None:
         path.write_bytes(raw)
         for label in ("first process", "second process"):
             done = subprocess.run(
-                [sys.executable, "-c", FIRST_JOB_SCRIPT, str(path), str(time.monotonic())],
+                [sys.executable, "-c", FIRST_JOB_SCRIPT, str(path), str(time.monotonic()), CAMERA_NAME],
                 capture_output=True, text=True, check=True,
             )  # fmt: skip
             start, job, total, memory = (float(field) for field in done.stdout.split())

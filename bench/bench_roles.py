@@ -86,12 +86,13 @@ def main() -> None:
     parser.add_argument("--workers", type=int, default=2)
     parser.add_argument("--exposures", type=int, default=4)
     parser.add_argument("--cadence", type=float, default=30.0)
+    parser.add_argument("--detectors", type=int, help="number of detectors that are read out; all by default")
     arguments = parser.parse_args()
     warnings.simplefilter("ignore")
     usage_at_start: dict[str, Usage] = {}
     with tempfile.TemporaryDirectory(prefix="rapid-roles-") as name:
         folder = Path(name)
-        moves = stage_raws(folder, arguments.exposures, arguments.camera)
+        moves = stage_raws(folder, arguments.exposures, arguments.camera, arguments.detectors)
         for subfolder in ("raws", "bucket"):
             (folder / subfolder).mkdir()
         settings = make_settings(

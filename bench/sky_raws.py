@@ -1,5 +1,6 @@
 """Simulate full-size raws of LSSTCam for the benchmarks, with the renderer of `replay`."""
 
+import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -10,7 +11,8 @@ from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer
 
-CAMERA_NAME = "LSSTCam"
+CAMERA_NAME = os.environ.get("BENCH_CAMERA", "LSSTCam")
+"""The camera. ``BENCH_CAMERA=TestCam205`` gives small CCDs, for a quick check that a benchmark works."""
 DAY_OBS = 20261120
 FILTER = "r_57"
 

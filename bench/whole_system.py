@@ -2,7 +2,6 @@
 
 import math
 import os
-import subprocess
 import sys
 import time
 from collections import Counter
@@ -24,6 +23,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from replay.simulated.all_kernels import compile_all_kernels
 from replay.simulated.night import expected_sensors
 from replay.simulated.plan import PlannedExposure
 
@@ -168,7 +168,7 @@ class System:
 @contextmanager
 def start_system(folder: Path, *, n_workers: int, calibs: Path | None = None) -> Iterator[System]:
     """Start a new installation in a folder, and wait for its workers. No kernel is left to compile."""
-    subprocess.run([sys.executable, "-m", "rapid", "warm-up"], check=True, stdout=subprocess.DEVNULL)
+    compile_all_kernels(report=lambda _text: None)
     raws = folder / "raws"
     raws.mkdir(parents=True)
     settings = make_settings(camera=CAMERA_NAME, raws=str(raws), data=folder / "data", calibs_path=calibs, port=0)

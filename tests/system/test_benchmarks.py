@@ -1,47 +1,110 @@
 """The benchmarks still work. The sizes are tiny, so the figures mean nothing and are not checked."""
 
+import importlib.util
 import os
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
+from bench.ordinary_frames import write_frames
+
+from tests.support.fork_server import run_module
 
 ROOT = Path(__file__).parents[2]
+TIMEOUT_S = 900
 
-TINY_ARGUMENTS = {
-    "affected": "--days 3 --per-day 1 --busy 2",
-    "combine": "--frames 5 --rows 32",
-    "first_verdict": "judge up --runs 1",
-    "ordinary": "small --frames 2",
-    "season": "--exposures 40 --detectors 1",
-    "start": "--names 400",
-    "summit_delay": "--ccds 8 --exposures 1 --stars 100",
-    "trends": "--metrics 1 --days 12 --only sqlite",
-    "trend_alarms": "--days 60 --metrics 1 --rafts R22 --only quiet",
+
+class TinyRun(NamedTuple):
+    """The arguments of a benchmark, the optional packages that it needs, and the number of roles that it starts.
+
+    A forked benchmark and its roles come from the fork server, which saves their imports.
+    ``{frames}`` is a folder of a small camera's raws.
+    """
+
+    arguments: str
+    needs: str = ""
+    n_roles: int = 0
+    is_forked: bool = True
+    camera: str = "TestCam205"
+
+
+PEERS = "ccdproc fitsio galsim"
+TINY_RUNS = {
+    "affected": TinyRun("--days 3 --per-day 1 --busy 2", is_forked=False),
+    "calibs": TinyRun("--ccds 1 --frames 3 3 3 --workers 1", n_roles=5),
+    "ccdproc": TinyRun("{frames}", needs="ccdproc"),
+    "combine": TinyRun("--frames 5 --rows 32", needs="ccdproc", is_forked=False),
+    "crowd": TinyRun("--pages 2 --scripts 2 --exposures 3", n_roles=1),
+    "decode": TinyRun("--repeats 1", needs="fitsio"),
+    "dispatch": TinyRun("--rounds 1 --only rapid,bare"),
+    "display": TinyRun("--viewers 1 --exposures 1 --camera LSSTComCam"),
+    "faults": TinyRun("{frames} --fault tail"),
+    "first_verdict": TinyRun("judge up --runs 1", is_forked=False),
+    "focal_plane": TinyRun("--ccds 1 --workers 1 --distinct 1 --stars 30 --sample 1 --rows 1", PEERS, n_roles=5),
+    "growth": TinyRun("--nights 2 --exposures 10 --raws 10 --without-postgresql"),
+    "import": TinyRun("--visits 20"),
+    "ingest": TinyRun("2 1 1", needs="lsst"),
+    "isr": TinyRun("--repeats 1", needs=PEERS),
+    "last_word": TinyRun("--n 1 --workers 1", n_roles=4),
+    "latency": TinyRun("--rounds 2 --idle 0.1"),
+    "long_night": TinyRun("--exposures 3 --detectors 2 --workers 1 --out night", n_roles=5),
+    "mosaic": TinyRun("--repeat 1 --without-matplotlib"),
+    "next_visit": TinyRun("1"),
+    "ordinary": TinyRun("small --frames 2", is_forked=False),
+    "plan": TinyRun("--workers 1 --exposures 2 --cadence 1 --detectors 3", n_roles=3),
+    "quicklook": TinyRun("--repeats 1 --stars 30 --without-stack", needs=PEERS),
+    "requests": TinyRun("3"),
+    "roles": TinyRun("--workers 1 --exposures 1 --cadence 1 --detectors 2"),
+    "rows": TinyRun("--n 0 --changed 1 --max-ccds 1"),
+    "scroll": TinyRun("--exposures 30 --frames 5 --camera LSSTComCam"),
+    "season": TinyRun("--exposures 40 --detectors 1", is_forked=False),
+    "start": TinyRun("--names 400", is_forked=False),
+    "summit_delay": TinyRun("--ccds 8 --exposures 1 --stars 100", camera="LSSTCam", is_forked=False),
+    "survey": TinyRun("--nights 1 --exposures 1"),
+    "trend_alarms": TinyRun("--days 60 --metrics 1 --rafts R22 --only quiet", is_forked=False),
+    "trends": TinyRun("--metrics 1 --days 12 --only sqlite", is_forked=False),
+    "verdict": TinyRun("--n 1 --changed 1 --nights 0"),
 }
-"""The arguments of the benchmarks that are run. The others are only imported."""
 
 
-def run_python(*arguments: str, folder: Path) -> str:
-    """Run Python with the benchmarks on its path, and return what it prints."""
-    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), str(ROOT / "bench")])}
-    command = [sys.executable, *arguments]
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-5000:]
-    return done.stdout
+def make_environment() -> dict[str, str]:
+    return os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), str(ROOT / "bench")])}
 
 
 @pytest.mark.slow("imports most of the project and its peers")
-def test_every_benchmark_can_be_imported(tmp_path):
-    names = sorted(path.stem for path in (ROOT / "bench").glob("bench_*.py"))
-    names.remove("bench_stack")  # It needs the Science Pipelines.
-    run_python("-c", f"import {', '.join(names)}", folder=tmp_path)
+def test_every_other_benchmark_can_be_imported(tmp_path):
+    names = {path.stem.removeprefix("bench_") for path in (ROOT / "bench").glob("bench_*.py")}
+    modules = ", ".join(f"bench_{name}" for name in sorted(names - {*TINY_RUNS, "stack"}))
+    subprocess.run([sys.executable, "-c", f"import {modules}"], cwd=tmp_path, env=make_environment(), check=True)
 
 
 @pytest.mark.slow("a benchmark starts its own processes")
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize("name", TINY_ARGUMENTS)
+@pytest.mark.timeout(TIMEOUT_S + 60)
+@pytest.mark.parametrize("name", TINY_RUNS)
 def test_a_benchmark_runs_to_its_end(name, tmp_path):
-    arguments = TINY_ARGUMENTS[name].format(folder=tmp_path).split()
-    assert run_python(str(ROOT / f"bench/bench_{name}.py"), *arguments, folder=tmp_path).strip()
+    run = TINY_RUNS[name]
+    if missing := [package for package in run.needs.split() if importlib.util.find_spec(package) is None]:
+        pytest.skip(f"needs {', '.join(missing)}")
+    if "{frames}" in run.arguments:
+        write_frames(tmp_path / "frames", (400, 400), 2, with_calibs=True)
+    arguments = [argument.format(frames=tmp_path / "frames") for argument in run.arguments.split()]
+    options = {"cwd": tmp_path, "env": make_environment() | {"BENCH_CAMERA": run.camera}, "timeout": TIMEOUT_S}
+    if run.is_forked:
+        done = run_module(f"bench_{name}", *arguments, n_standbys=run.n_roles, **options)
+    else:
+        command = [sys.executable, ROOT / f"bench/bench_{name}.py", *arguments]
+        done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-5000:]
+    assert done.stdout.strip()
+
+
+@pytest.mark.slow("runs the Science Pipelines' tasks")
+@pytest.mark.timeout(TIMEOUT_S)
+def test_the_benchmark_of_the_science_pipelines_runs_to_its_end(tmp_path):
+    python = ROOT / "tests/stack/python"
+    if subprocess.call([python, "--is-installed"]):
+        pytest.skip("needs the Science Pipelines, which `make stack-test` installs")
+    command = [python, ROOT / "bench/bench_stack.py", "--json"]
+    assert "tasks_s" in subprocess.check_output(command, cwd=tmp_path, text=True)
