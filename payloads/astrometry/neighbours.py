@@ -36,7 +36,7 @@ class NeighbourSearch:
         self._keys, (self._x, self._y) = keys[self._order], references[self._order].T.copy()
 
     def _make_keys(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
-        return np.floor(points[:, 1] / self._radius) * self._row_width + points[:, 0]
+        return np.asarray(np.floor(points[:, 1] / self._radius) * self._row_width + points[:, 0])
 
     def find_pairs(self, points: NDArray[np.float64]) -> tuple[Indices, Indices, NDArray[np.float64]]:
         """Return the index of the point, the index of the reference and their squared distance, for each pair.

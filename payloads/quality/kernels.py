@@ -170,8 +170,8 @@ def _median_within(values: NDArray[np.float32], low: float, high: float, sorted_
             if low <= values[i] <= high:
                 near_median[n] = values[i]
                 n += 1
-        return median(near_median[:n])
-    return mean_of_ranks(near_median[:n_near], first, second)
+        return float(median(near_median[:n]))
+    return float(mean_of_ranks(near_median[:n_near], first, second))
 
 
 @kernel(allocates=False)
@@ -281,7 +281,7 @@ def cut_stamp(
     for i in range(sorted_sample.shape[0]):
         sorted_sample[i] = ring[i * stride]
     sort(sorted_sample)
-    level = 0.5 * (
+    level: float = 0.5 * (
         np.float64(sorted_sample[(sorted_sample.shape[0] - 1) // 2])
         + np.float64(sorted_sample[sorted_sample.shape[0] // 2])
     )

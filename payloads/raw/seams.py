@@ -37,7 +37,7 @@ def _measure_steps(levels: NDArray[np.float32], n_rows: int) -> NDArray[np.float
     windows = sliding_window_view(padded, levels.shape[1], axis=1)
     after = _find_medians(windows)
     steps = after - np.roll(after, n_rows, axis=1)
-    return _find_medians(np.abs(steps)[None])[0]
+    return np.asarray(_find_medians(np.abs(steps)[None])[0])
 
 
 def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[Any]:

@@ -25,6 +25,7 @@ ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for fr
 ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
 ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
 ACTION_REPORT_AMPS = "Continue, and report {names} to camera support."
+ACTION_CHECK_CAMERA = "Check the camera's power supply and cables, and restart it if the next exposure is the same."
 ACTION_FOCUS_SWEEP = "Run a focus sweep."
 
 
@@ -401,17 +402,20 @@ class CauseKind(StrEnum):
     DEAD_AMPS = "dead_amps", CauseSpec(
         "Dead amplifier", "An amplifier gives no signal.",
         {"one": Message("Dead amplifier: {names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} dead amplifiers: {names}", ACTION_REPORT_AMPS)},
+         "several": Message("{n} dead amplifiers: {names}", ACTION_REPORT_AMPS),
+         "most": Message("Dead amplifiers: more than half of the camera gives no signal", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     NOISY_AMPS = "noisy_amps", CauseSpec(
         "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
         {"one": Message("Noisy amplifier: {names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} noisy amplifiers: {names}", ACTION_REPORT_AMPS)},
+         "several": Message("{n} noisy amplifiers: {names}", ACTION_REPORT_AMPS),
+         "most": Message("The camera's read noise is several times its usual value", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     UNSTABLE_BIAS = "unstable_bias", CauseSpec(
         "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
         {"one": Message("Unstable bias in amplifier {names}", ACTION_REPORT_AMPS),
-         "several": Message("Unstable bias in {n} amplifiers: {names}", ACTION_REPORT_AMPS)},
+         "several": Message("Unstable bias in {n} amplifiers: {names}", ACTION_REPORT_AMPS),
+         "most": Message("The camera's bias level jumps during the readout", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     EXCESS_NOISE = "excess_noise", CauseSpec(
         "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",

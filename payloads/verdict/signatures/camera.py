@@ -56,7 +56,7 @@ def _find_faulty_amplifiers(comparison: BaselineComparison, fault: str) -> Findi
         return None
     fraction = len(names) / comparison.features.electronics.n_amplifiers
     return Finding(
-        variant="one" if len(names) == 1 else "several",
+        variant="most" if fraction > 0.5 else "one" if len(names) == 1 else "several",
         values={"n": str(len(names)), "names": format_names(names)},
         evidence=(Evidence(what="Amplifiers", value=format_names(names)),),
         loss=fraction,

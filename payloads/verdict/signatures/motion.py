@@ -3,6 +3,7 @@
 import math
 from dataclasses import replace
 
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.baselines import BaselineQuantity, select_comparable
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.comparison import BaselineComparison
@@ -99,7 +100,7 @@ def find_moving_target(comparison: BaselineComparison) -> Finding | None:
     if motion is None or not motion.is_significant or motion.size is None:
         return None
     # An even trail of length L has the second moment L² / 12 along its direction.
-    length = motion.size.value * math.sqrt(24.0) / 2.355
+    length = motion.size.value * math.sqrt(24.0) / SIGMA_TO_FWHM
     return Finding(values={"length": format_arcsec(length)}, evidence=motion.evidence)
 
 

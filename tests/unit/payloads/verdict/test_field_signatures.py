@@ -68,6 +68,13 @@ def test_a_new_dead_amplifier_is_reported_by_name_for_the_rest_of_the_night():
     assert verdict.reason == "2 dead amplifiers: R30_S00 C11, R22_S11 C03."
 
 
+@pytest.mark.parametrize("fault", ["dead", "noisy", "unstable"])
+def test_observers_are_not_told_to_continue_if_the_only_amplifier_is_faulty(fault):
+    verdict = judge_last([*make_steady_series(), make_features(12, electronics={fault: ("CCD A",)})])
+    assert verdict.judgement == "bad"
+    assert verdict.advice.startswith("Check the camera's power supply")
+
+
 def test_a_header_conflict_is_reported_once():
     conflict = {"header_conflicts": {"airmass": "AIRMASS is 13.37, but the altitude gives 1.06."}}
     verdicts = judge_records([make_features(0), make_features(1, setup=conflict), make_features(2, setup=conflict)])
