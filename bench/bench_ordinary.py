@@ -14,6 +14,7 @@ import shutil
 import statistics
 import sys
 import tempfile
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
@@ -58,7 +59,9 @@ def measure_peer(program: str, frames: list[Path], folder: Path) -> str:
 def measure(name: str, case: Case, folder: Path) -> str:
     """Return the row of a case."""
     raws = folder / "raws"
-    frames = write_frames(raws, case.shape, case.n_frames, is_colour=case.is_colour, with_calibs=case.with_calibs)
+    with ProcessPoolExecutor(1) as writer:  # A command's peak memory would otherwise start at that of the writing.
+        options = {"is_colour": case.is_colour, "with_calibs": case.with_calibs}
+        frames = writer.submit(write_frames, raws, case.shape, case.n_frames, **options).result()
     n_files = len(list(raws.iterdir()))
     ours = measure_command([sys.executable, "-m", "rapid", "judge", raws], folder=folder)
     (folder / "columns").write_text("\n".join(COLUMNS) + "\n")

@@ -25,7 +25,6 @@ ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for fr
 ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
 ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
 ACTION_REPORT_AMPS = "Continue, and report {names} to camera support."
-ACTION_CHECK_CAMERA = "Check the camera's power supply and cables, and restart it if the next exposure is the same."
 ACTION_FOCUS_SWEEP = "Run a focus sweep."
 
 

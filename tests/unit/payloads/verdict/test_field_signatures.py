@@ -72,7 +72,7 @@ def test_a_new_dead_amplifier_is_reported_by_name_for_the_rest_of_the_night():
 def test_observers_are_not_told_to_continue_if_the_only_amplifier_is_faulty(fault):
     verdict = judge_last([*make_steady_series(), make_features(12, electronics={fault: ("CCD A",)})])
     assert verdict.judgement == "bad"
-    assert verdict.advice.startswith("Check the camera's power supply")
+    assert "Continue" not in verdict.advice
 
 
 def test_a_header_conflict_is_reported_once():
