@@ -17,7 +17,8 @@ BUILT_IN_COSTS = {
         core_s=0.209,
         spread=0.15,
         fixed_s=0.039,
-        head_s=0.004,  # from bench/bench_summit_delay.py
+        head_s=0.009,  # this and the next are from bench/bench_summit_delay.py
+        gather_s=0.55,
         memory_gb=0.65,
         source="bench/bench_calibs.py, 4k x 4k CCDs with calibs",
     ),
