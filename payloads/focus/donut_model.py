@@ -37,7 +37,7 @@ _POWERS = np.array([(x, y) for x in range(MAX_GRADIENT_DEGREE + 1) for y in rang
 class DonutModel:
     """A donut at one field angle, as a function of flux, position, blur and aberrations.
 
-    The parameter vector has the flux in electrons, the offsets x and y and the blur's FWHM in pixels, and Z4 to Z22 in
+    The parameter vector has the flux in electrons, the offsets x and y and the blur's FWHM in pixels, and Z4 to Z26 in
     metres.
 
     Parameters

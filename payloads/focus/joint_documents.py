@@ -5,7 +5,7 @@ A *site* is a field position at which the wavefront is measured: a corner wavefr
 
 import math
 import statistics
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from pathlib import Path
 
 from pydantic import Field
@@ -13,8 +13,8 @@ from pydantic import Field
 from payloads.measured import Metric
 from rapid.documents import NoExtraFieldsModel
 
-NOLL_INDICES = tuple(range(4, 23))
-"""Noll indices of the fitted Zernike terms, from defocus to secondary spherical aberration."""
+NOLL_INDICES = tuple(range(4, 27))
+"""Noll indices of the fitted Zernike terms, from defocus to secondary quadrafoil."""
 STAMPS_PRODUCT = "wavefront_stamps"
 """Name of the file with the fitted donuts, for the joint fit of an intra- and an extra-focal one."""
 REPORT_PRODUCT = "wavefront"
@@ -63,7 +63,7 @@ class SiteWavefront(NoExtraFieldsModel):
     thx_deg: float = Field(description="Field angle in the camera's axes.")
     thy_deg: float
     n_pairs: int
-    zernikes_um: list[float] = Field(description="Z4 to Z22 minus those of the perfect telescope.")
+    zernikes_um: list[float] = Field(description="The report's terms minus those of the perfect telescope.")
     errors_um: list[float] = Field(description="Photon noise or the pairs' scatter, and the model's errors.")
     chi2_per_dof: float
     blur_arcsec: float = Field(description="FWHM of the atmospheric blur (seeing) in the fit.")
@@ -93,6 +93,20 @@ class JointReport(NoExtraFieldsModel):
     n_pairs_possible: int
     notes: list[str] = Field(default_factory=list, description="Pairs that failed, with reasons.")
 
+    def select_terms(self, noll: Container[int]) -> "JointReport":
+        """Return the sites' wavefronts with only these terms, and without the wavefront over the field."""
+        kept = [k for k, j in enumerate(self.noll) if j in noll]
+        sites = [
+            site.model_copy(
+                update={
+                    "zernikes_um": [site.zernikes_um[k] for k in kept],
+                    "errors_um": [site.errors_um[k] for k in kept],
+                }
+            )
+            for site in self.sites
+        ]
+        return self.model_copy(update={"noll": [self.noll[k] for k in kept], "sites": sites, "field": None})
+
     def metrics(self) -> dict[str, Metric]:
         """Return the metrics of the exposure."""
         metrics: dict[str, Metric] = {
@@ -111,7 +125,7 @@ class JointReport(NoExtraFieldsModel):
         if self.sites:
             metrics["wavefront_aos_fwhm_arcsec"] = aos_fwhm_arcsec(site.aberration_fwhm_arcsec for site in self.sites)
             metrics["wavefront_donut_blur_arcsec"] = statistics.median(site.blur_arcsec for site in self.sites)
-        for k, j in enumerate(NOLL_INDICES):
+        for k, j in enumerate(self.noll):
             metrics[f"wavefront_z{j}_um"] = field.coefficients_um[0][k]
             metrics[f"wavefront_z{j}_error_um"] = field.errors_um[0][k]
         for site in self.sites if len(self.sites) <= 9 else []:

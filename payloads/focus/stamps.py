@@ -27,8 +27,8 @@ class FittedDonut:
     ----------
     x, y
         Centre in the detector [px].
-    zernikes_um : ndarray of shape (19,), float64
-        Z4 to Z22 of the fit to this donut alone.
+    zernikes_um : ndarray of shape (23,), float64
+        Z4 to Z26 of the fit to this donut alone.
     """
 
     stamp: DonutStamp
@@ -133,5 +133,6 @@ def _read_donut(header: "fits.Header", image: NDArray[np.float32]) -> FittedDonu
         x=header["X"],
         y=header["Y"],
         fwhm_arcsec=header["FWHM"],
-        zernikes_um=np.array([header[f"Z{j}"] for j in NOLL_INDICES], dtype=np.float64),
+        # Version 0.2.0 wrote no term beyond Z22. The terms are only the start values of the joint fit.
+        zernikes_um=np.array([header.get(f"Z{j}", 0.0) for j in NOLL_INDICES], dtype=np.float64),
     )

@@ -75,8 +75,8 @@ class WavefrontFit:
 
     Attributes
     ----------
-    zernikes_um, errors_um : ndarray of shape (19,), float64
-        Z4 to Z22 minus those of the perfect telescope, and their standard errors from photon noise alone.
+    zernikes_um, errors_um : ndarray of shape (23,), float64
+        Z4 to Z26 minus those of the perfect telescope, and their standard errors from photon noise alone.
     fwhm_arcsec
         Atmospheric blur of each donut.
     chi2_per_dof
@@ -200,8 +200,8 @@ def fit_wavefront(
         One donut; or an intra- and an extra-focal one near each other in the field.
     seeing_arcsec
         Start value for the blur.
-    start_um : ndarray of shape (19,), float64, or None
-        Start values for Z4 to Z22; default: zero.
+    start_um : ndarray of shape (23,), float64, or None
+        Start values for Z4 to Z26; default: zero.
 
     Raises
     ------

@@ -92,7 +92,7 @@ def camera_defocus_mm(info: ExposureInfo, detector: Detector) -> float:
 class Wavefront:
     """Zernikes of a detector's donuts.
 
-    Writes the metrics ``z4_um`` to ``z22_um``, which are weighted means over the donuts, with their errors
+    Writes the metrics ``z4_um`` to ``z26_um``, which are weighted means over the donuts, with their errors
     ``z4_error_um`` and so on. It also writes ``wavefront_fwhm_arcsec`` (what the aberrations add to the seeing),
     ``wavefront_blur_arcsec`` (the seeing), ``wavefront_chi2_per_dof``, ``n_wavefronts``, the metrics of the payload
     ``donut``, the tables ``donuts`` and ``wavefronts``, and the file ``wavefront_stamps`` (`payloads.focus.stamps`).

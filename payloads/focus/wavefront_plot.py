@@ -20,7 +20,6 @@ from payloads.focus.plot import (
     RESULT_COLOUR,
 )
 from payloads.focus.stamps import FittedPair
-from payloads.focus.wavefront import NOLL_INDICES
 from rapid.base.text.plurals import pluralize
 
 SITE_COLOURS = (CURVE_COLOUR, POINT_COLOUR, "#e87bb1", "#b39ddb")
@@ -85,7 +84,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
     for index, site in enumerate(report.sites):
         shift = (index - (len(report.sites) - 1) / 2) * (0.6 / max(len(report.sites), 1))
         zernike_axes.errorbar(
-            np.array(NOLL_INDICES) + shift,
+            np.array(report.noll) + shift,
             site.zernikes_um,
             yerr=site.errors_um if has_few_sites else None,
             fmt="o",
@@ -96,7 +95,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         )
     mean, error = np.array(report.field.coefficients_um[0]), np.array(report.field.errors_um[0])
     zernike_axes.bar(
-        NOLL_INDICES,
+        report.noll,
         mean,
         width=0.85,
         yerr=error,
@@ -106,7 +105,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         label="mean of the field",
     )
     zernike_axes.axhline(0.0, color=MUTED_COLOUR, lw=1)
-    zernike_axes.set_xticks(NOLL_INDICES, [f"Z{j}" for j in NOLL_INDICES], fontsize=8)
+    zernike_axes.set_xticks(report.noll, [f"Z{j}" for j in report.noll], fontsize=8)
     zernike_axes.set_ylabel("deviation from the perfect telescope [µm]", color=FOREGROUND_COLOUR)
     zernike_axes.legend(frameon=False, labelcolor=FOREGROUND_COLOUR, fontsize=9, ncols=5, loc="upper right")
     zernike_axes.set_title(title, color=FOREGROUND_COLOUR, loc="left", fontsize=11, pad=24)

@@ -26,7 +26,7 @@ from rapid.definitions.exposure.times import as_utc
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
 from rapid.outside.butler.set_point import SetPoint, UnknownSetPointError
-from rapid.outside.butler.zernike_tables import ZernikeTables, zernike_table
+from rapid.outside.butler.zernike_tables import CONTROLLED_NOLL_INDICES, ZernikeTables, zernike_table
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.products.store import ProductsStore
@@ -145,7 +145,7 @@ class ActiveOptics(ResultsDestination):
         camera, visit = load_camera(document["camera"]), document["visit"]
         awaited = set(document["corners"])
         if document["report"]:
-            report = JointReport.model_validate(document["report"])
+            report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
             awaited |= {find_site_detector(camera, site).id for site in report.sites}
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)

@@ -8,7 +8,8 @@ import json
 
 import numpy as np
 
-from tests.integration.rapid.publish.test_real_mtaos import make_model, misaligned
+from tests.integration.rapid.publish.test_active_optics import SUMMIT_TERMS
+from tests.integration.rapid.publish.test_real_mtaos import make_model, misaligned, place_terms
 from tests.rehearsal.deployment import WAIT_S
 from tests.rehearsal.observatory import CAMERA, CORNERS, Observatory
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
@@ -57,6 +58,6 @@ class ActiveOpticsLoop:
 
     def correct(self, wavefronts_um: dict[str, np.ndarray], physical_filter: str) -> None:
         """Move the camera back by the offset that the controller estimates."""
-        padded = np.pad(list(wavefronts_um.values()), ((0, 0), (0, self._data.znmax - 22)))
+        padded = place_terms(SUMMIT_TERMS, list(wavefronts_um.values()))
         band = physical_filter[0].upper()
         self.offset_um -= self._estimator.dof_state(band, padded, list(wavefronts_um), 0.0, subtract_intrinsics=False)

@@ -21,8 +21,8 @@ def with_mirror_figure(telescope: batoid.Optic, wavefront_um: dict[int, float]) 
 
 
 def wavefront_um(telescope: batoid.Optic, thx: float, thy: float) -> np.ndarray:
-    """Return Z0 to Z22 from the optical path differences on the reference sphere."""
-    return batoid.zernike(telescope, thx, thy, WAVELENGTH_M, nx=65, jmax=22, eps=0.61) * WAVELENGTH_M * 1e6
+    """Return Z0 to Z26 from the optical path differences on the reference sphere."""
+    return batoid.zernike(telescope, thx, thy, WAVELENGTH_M, nx=65, jmax=26, eps=0.61) * WAVELENGTH_M * 1e6
 
 
 def trace_donut(

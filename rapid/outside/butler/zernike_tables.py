@@ -16,11 +16,14 @@ from astropy.io import fits
 from astropy.table import QTable
 from numpy.typing import NDArray
 
-from payloads.focus.joint_documents import NOLL_INDICES, JointReport, SiteWavefront
+from payloads.focus.joint_documents import JointReport, SiteWavefront
 from payloads.focus.observatory_frame import intrinsic_zernikes_um
 from payloads.lsst_pipeline.output_run import ZERNIKES_DATASET_TYPE, Dataset, OutputRun, make_run_name
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.storage import FORMATTERS
+
+CONTROLLED_NOLL_INDICES = (*range(4, 20), *range(22, 27))
+"""The terms of the summit's pipelines (lsst-ts/donut_viz, commit 3998b2f). MTAOS corrects every term that a table has."""
 
 DIMENSIONS = ("instrument", "visit", "detector")
 STAMPS_DATASET_TYPE = "donutStamps"
@@ -138,7 +141,7 @@ class ZernikeTables:
         if not missing:
             return []
         # MTAOS stacks the tables of a visit, so they must all have the same terms.
-        noll = self._read_terms(measured.values()) or list(NOLL_INDICES)
+        noll = self._read_terms(measured.values()) or list(CONTROLLED_NOLL_INDICES)
         if self._read_terms(placeholders.values()) == noll:
             missing -= placeholders.keys()
         if missing:

@@ -18,6 +18,7 @@ from tests.support.records import make_summary
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
 VISIT = 2026112000007
+SUMMIT_TERMS = [*range(4, 20), 22, 23, 24, 25, 26]
 CORNERS = {"R00": (-1.19, -1.19), "R04": (-1.19, 1.19), "R40": (1.19, -1.19), "R44": (1.19, 1.19)}
 
 
@@ -31,7 +32,7 @@ def make_report(z4_um: float = 0.5, sites: dict[str, tuple[float, float]] = CORN
         "aberration_fwhm_arcsec": 0.4,
     }
     wavefronts = [
-        SiteWavefront(name=name, thx_deg=x, thy_deg=y, zernikes_um=[z4_um, 0.1 * index] + [0.0] * 17, **fixed)
+        SiteWavefront(name=name, thx_deg=x, thy_deg=y, zernikes_um=[z4_um, 0.1 * index] + [0.0] * 21, **fixed)
         for index, (name, (x, y)) in enumerate(sites.items())
     ]
     return JointReport(optics="LSSTCam", band="r", sites=wavefronts, field=None, n_pairs=8, n_pairs_possible=8)
@@ -45,13 +46,13 @@ def repository(tmp_path):
 
 
 def read_um(
-    repository: AosRepository, columns: str = "deviation_columns", visit: int = VISIT
+    repository: AosRepository, columns: str = "deviation_columns", visit: int = VISIT, terms: list[int] = SUMMIT_TERMS
 ) -> dict[int, list[float]]:
     with Butler.from_config(repository.root, collections=[CHAIN], instrument="LSSTCam") as butler:
         values = {}
         for ref in butler.query_datasets("zernikes", where=f"visit in ({visit})", explain=False):
             table = butler.get("zernikes", dataId=ref.dataId)
-            assert table.meta["noll_indices"] == list(NOLL_INDICES)
+            assert table.meta["noll_indices"] == list(terms)
             average = table[table["label"] == "average"][0]
             values[ref.dataId["detector"]] = [average[name].to_value("um") for name in table.meta[columns]]
             assert not butler.exists("donutStampsIntra", data_id=ref.dataId)
@@ -67,7 +68,19 @@ async def test_the_four_corners_appear_in_the_chain_under_their_extra_focal_halv
     assert sorted(deviations) == [191, 195, 199, 203]
     assert deviations[199][:3] == pytest.approx([0.5, 0.2, 0.0])
     intrinsic_um = np.array(read_um(repository, "opd_columns")[199]) - deviations[199]
-    assert intrinsic_um == pytest.approx(wavefront_um(nominal_telescope(), *np.deg2rad(CORNERS["R40"]))[4:], abs=0.03)
+    assert intrinsic_um == pytest.approx(
+        wavefront_um(nominal_telescope(), *np.deg2rad(CORNERS["R40"]))[SUMMIT_TERMS], abs=0.03
+    )
+
+
+@pytest.mark.parametrize("last_term", [22, 26], ids=["a report of 0.2.0", "a report of today"])
+def test_the_tables_have_only_terms_that_the_summit_corrects(repository, last_term):
+    report, noll = make_report(sites={"R00": CORNERS["R00"]}), list(range(4, last_term + 1))
+    site = report.sites[0].model_copy(update={"zernikes_um": [0.01 * j for j in noll], "errors_um": [0.01] * len(noll)})
+    repository.define_visit(VISIT)
+    repository.send(repository.summary_with(report.model_copy(update={"noll": noll, "sites": [site]}), 7))
+    terms = [j for j in SUMMIT_TERMS if j <= last_term]
+    assert read_um(repository, terms=terms)[191] == pytest.approx([0.01 * j for j in terms])
 
 
 def test_tables_wait_for_their_visit_and_only_the_normal_processing_replaces_them(repository):

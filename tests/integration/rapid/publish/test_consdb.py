@@ -95,7 +95,7 @@ def test_zernikes_are_the_total_wavefront_in_the_axes_of_the_optics(consdb, resu
     summary = make_summary(12, pipeline="wavefront", info=info, metrics={"wavefront_aos_fwhm_arcsec": 0.3}, **corner)
     send(Delivery(client, results, camera="LSSTCam"), results, summary)
     row, visit = consdb.rows["ccdvisit1_quicklook", 20261120, 12, 199], consdb.rows["visit1_quicklook", 20261120, 12]
-    assert [row[f"z{j}"] for j in range(4, 23)] == pytest.approx(wavefront_um(telescope, *in_optics)[4:], abs=0.03)
+    assert [row[f"z{j}"] for j in range(4, 27)] == pytest.approx(wavefront_um(telescope, *in_optics)[4:], abs=0.03)
     assert (visit["z5"], visit["aos_fwhm"]) == (row["z5"], 0.3)
     assert visit["physical_rotator_angle"] == pytest.approx(40.0)
 

@@ -23,7 +23,7 @@ from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.definitions.camera.store import load_camera
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
-from tests.integration.rapid.publish.test_active_optics import CORNERS, make_report
+from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, make_report
 from tests.support.corner_frames import corner_frames
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
 
@@ -91,6 +91,13 @@ def make_model(mtaos, repository: AosRepository):
     return model
 
 
+def place_terms(terms, wavefronts_um) -> np.ndarray:
+    """Return rows from Z4 to Z28 with zeros for the missing terms, as MTAOS gives them to its controller."""
+    rows_um = np.zeros((len(wavefronts_um), 25))
+    rows_um[:, np.asarray(terms) - 4] = wavefronts_um
+    return rows_um
+
+
 @pytest.mark.parametrize("n_measured", [3, 0])
 async def test_mtaos_does_not_wait_for_corners_without_donuts(observatory, tmp_path, n_measured):
     mtaos, ofc = observatory
@@ -111,7 +118,7 @@ async def test_mtaos_does_not_wait_for_corners_without_donuts(observatory, tmp_p
     controller = ofc.OFC(ofc.OFCData("lsst"))
     controller.ofc_data.zn_selected = terms[0]
     with nullcontext() if n_measured else pytest.raises(ValueError, match="not enough values"):
-        controller.calculate_corrections(wavefronts_um, sensor_ids, "r", rotation_angle=0.0)
+        controller.calculate_corrections(place_terms(terms[0], wavefronts_um), sensor_ids, "r", rotation_angle=0.0)
     assert np.isfinite(controller.lv_dof).all()
     assert controller.lv_dof.any() == bool(n_measured)
 
@@ -129,18 +136,19 @@ async def test_the_loop_corrects_a_defocused_and_decentred_camera(observatory, t
     data.y2_correction = {
         name: np.zeros(len(values)) for name, values in data.y2_correction.items()
     }  # our telescope has no such offsets
-    data.zn_selected = np.arange(4, 23)
+    data.zn_selected = np.array(SUMMIT_TERMS)
     estimator, names = ofc.StateEstimator(data), [f"{raft}_SW0" for raft in ("R00", "R04", "R40", "R44")]
 
     def estimate_um(wavefronts_um: np.ndarray, angle_deg: float) -> np.ndarray:
-        padded = np.pad(wavefronts_um, ((0, 0), (0, data.znmax - 22)))
-        z, x, y = estimator.dof_state("R", padded, names, angle_deg, subtract_intrinsics=False)
+        z, x, y = estimator.dof_state(
+            "R", place_terms(SUMMIT_TERMS, wavefronts_um), names, angle_deg, subtract_intrinsics=False
+        )
         return np.array([x, y, z])
 
     offset_um = np.array([600.0, -400.0, 100.0])
     angles = [np.deg2rad(data.sample_points[name]) for name in names]
     traced = [wavefront_um(misaligned(offset_um), *at) - wavefront_um(nominal_telescope(), *at) for at in angles]
-    assert estimate_um(np.array(traced)[:, 4:], 0.0) == pytest.approx(offset_um, rel=0.2)
+    assert estimate_um(np.array(traced)[:, SUMMIT_TERMS], 0.0) == pytest.approx(offset_um, rel=0.2)
 
     repository, rng = AosRepository(tmp_path), np.random.default_rng(1)
     model = make_model(mtaos, repository)

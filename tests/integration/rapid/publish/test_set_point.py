@@ -10,21 +10,20 @@ from lsst.daf.butler import Butler
 from lsst.pipe.base import PipelineGraph
 from lsst.pipe.base.tests.mocks import DynamicConnectionConfig, DynamicTestPipelineTask
 
-from payloads.focus.joint_documents import NOLL_INDICES
 from payloads.focus.observatory_frame import intrinsic_zernikes_um
 from payloads.lsst_pipeline.output_run import check_set_point
 from rapid.outside.butler.set_point import DESIGN
 from rapid.publish import active_optics
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
-from tests.integration.rapid.publish.test_active_optics import CORNERS, VISIT, make_report, read_um
+from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, VISIT, make_report, read_um
 
 pytestmark = pytest.mark.filterwarnings("ignore:Keyword name 'coord_sys'")  # as ip_isr writes it
 
 
 def make_map(system: str, middle_deg: tuple[float, float], reach_deg: float, **terms) -> Table:
-    """Return a square map of Z4 to Z26. A term is a function of x and y in micrometres, and zero if it is not given."""
+    """Return a square map of the summit's terms. A term is a function of x and y in micrometres, and zero if it is not given."""
     x, y = (np.array(middle_deg) + reach_deg * np.array([(-1, -1), (-1, 1), (1, -1), (1, 1)])).T
-    columns = {f"Z{j}": (terms.get(f"Z{j}", lambda *_: 0.0)(x, y) + 0 * x) * units.um for j in range(4, 27)}
+    columns = {f"Z{j}": (terms.get(f"Z{j}", lambda *_: 0.0)(x, y) + 0 * x) * units.um for j in SUMMIT_TERMS}
     return Table({"x": x * units.deg, "y": y * units.deg, **columns}, meta={"coord_sys": system})
 
 
@@ -54,14 +53,14 @@ def send(repository: AosRepository, seq_num: int) -> tuple[dict[int, list[float]
 def test_the_calibration_is_subtracted_at_the_angle_of_the_rotator(repository, monkeypatch):
     monkeypatch.setattr(active_optics, "physical_rotator_deg", lambda *_: 90.0)
     total, intrinsic, deviation = send(repository, 1)
-    report = make_report()
+    report = make_report().select_terms(SUMMIT_TERMS)
     r00, r04, *_ = report.sites
     assert total[191] == pytest.approx(r00.zernikes_um + intrinsic_zernikes_um(report, r00), abs=1e-5)
     # Turned by 90 degrees, (-1.19, -1.19) is (1.19, -1.19) in the axes of the optics.
-    assert intrinsic[191] == pytest.approx([0.2, 0.119, -0.238] + [0.0] * 16, abs=1e-5)
+    assert intrinsic[191] == pytest.approx([0.2, 0.119, -0.238] + [0.0] * 18, abs=1e-5)
     assert deviation[191] == pytest.approx(np.subtract(total[191], intrinsic[191]), abs=1e-5)
     design_there = intrinsic_zernikes_um(report, r04.model_copy(update={"thx_deg": -1.15}))
-    departure = 0.25 * (np.array(NOLL_INDICES) == 7) - design_there
+    departure = 0.25 * (np.array(SUMMIT_TERMS) == 7) - design_there
     assert deviation[195] == pytest.approx(r04.zernikes_um - departure, abs=1e-5)
     assert np.isnan([deviation[199], deviation[203]]).all()
     r40_note, r44_note = repository.destination.notes

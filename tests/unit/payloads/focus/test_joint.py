@@ -1,10 +1,12 @@
 """Intra- and extra-focal donuts fitted together, by site, and the field through the sites."""
 
+import io
 from types import SimpleNamespace
 
 import batoid
 import numpy as np
 import pytest
+from astropy.io import fits
 from pydantic import ValidationError
 
 from payloads.focus import joint
@@ -196,18 +198,29 @@ def test_any_prefix_of_the_order_is_evenly_spread():
 
 def test_a_file_of_donuts_can_be_read_back(tmp_path):
     stamp = DonutStamp(np.arange(25.0).reshape(5, 5), 99.5, 20e-6, 0.4, 1.5, 0.01, -0.02, -0.3)
-    content = make_donut_file(FittedDonut(stamp, 12.5, 13.5, 0.77, np.arange(19.0)), name="R44_SW0", band="i")
+    content = make_donut_file(FittedDonut(stamp, 12.5, 13.5, 0.77, np.arange(23.0)), name="R44_SW0", band="i")
     restored = from_fits(to_fits(content))
     assert (restored.optics, restored.band, restored.detector_name) == ("LSSTCam", "i", "R44_SW0")
     (donut,) = restored.donuts
     assert (donut.x, donut.y, donut.fwhm_arcsec) == (12.5, 13.5, 0.77)
-    np.testing.assert_array_equal(donut.zernikes_um, np.arange(19.0))
+    np.testing.assert_array_equal(donut.zernikes_um, np.arange(23.0))
     np.testing.assert_array_equal(donut.stamp.image, stamp.image)
     assert donut.stamp.camera_mm == -0.3
     for junk in (b"", b"no FITS at all", to_fits(content)[:2880]):
         if junk[:6] != b"SIMPLE":
             with pytest.raises(ValueError, match="not a file of fitted donuts"):
                 from_fits(junk)
+
+
+def test_a_file_of_donuts_that_ends_at_z22_is_read():
+    content = make_donut_file(FittedDonut(BLANK_STAMP, 12.5, 13.5, 0.77, np.ones(23)))
+    earlier = io.BytesIO()
+    with fits.open(io.BytesIO(to_fits(content))) as hdus:
+        for j in range(23, 27):
+            del hdus[1].header[f"Z{j}"]
+        hdus.writeto(earlier)
+    (donut,) = from_fits(earlier.getvalue()).donuts
+    assert donut.zernikes_um.tolist() == [1.0] * 19 + [0.0] * 4
 
 
 def test_donuts_of_two_filters_are_not_fitted_together():

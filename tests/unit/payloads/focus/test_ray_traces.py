@@ -8,6 +8,7 @@ import pytest
 
 from payloads.focus.defocus import defocus_from_diameter_um
 from payloads.focus.donut import measure_donuts
+from payloads.focus.model_errors import add_model_errors
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from payloads.quality.mode import MeasurementMode, choose_mode, commanded_defocus_um
 from rapid.definitions.exposure.models import ImageType
@@ -18,6 +19,18 @@ from tests.unit.payloads.focus.focus_images import make_frame, with_noise
 pytestmark = pytest.mark.slow("traces rays through the telescope")
 
 CORNER_FIELD_ANGLE_RAD = float(np.deg2rad(1.19))
+
+
+def fit_traced_pair(figure_um: dict[int, float]):
+    """Return the true wavefront of a telescope with a bent mirror, and the fit to its donuts."""
+    thx, thy = np.deg2rad([0.9, -0.5])
+    telescope = with_mirror_figure(nominal_telescope(), figure_um)
+    truth_um = (wavefront_um(telescope, thx, thy) - wavefront_um(nominal_telescope(), thx, thy))[4:]
+    stamps = [
+        DonutStamp(bin_stamp(2e7 * trace_donut(telescope, thx, thy, defocus_mm=z), 2), 4000.0, 20e-6, 0.4, z, thx, thy)
+        for z in (1.5, -1.5)
+    ]
+    return truth_um, fit_wavefront(stamps)
 
 
 def test_the_fit_finds_every_zernike_term_of_a_traced_telescope():
@@ -42,16 +55,21 @@ def test_the_fit_finds_every_zernike_term_of_a_traced_telescope():
         -0.2,
         0.16,
         0.07,
+        -0.07,
+        0.08,
+        0.11,
+        -0.08,
     ]
-    thx, thy = np.deg2rad([0.9, -0.5])
-    telescope = with_mirror_figure(nominal_telescope(), dict(zip(NOLL_INDICES, sizes, strict=True)))
-    truth_um = (wavefront_um(telescope, thx, thy) - wavefront_um(nominal_telescope(), thx, thy))[4:]
-    stamps = [
-        DonutStamp(bin_stamp(2e7 * trace_donut(telescope, thx, thy, defocus_mm=z), 2), 4000.0, 20e-6, 0.4, z, thx, thy)
-        for z in (1.5, -1.5)
-    ]
+    truth_um, fit = fit_traced_pair(dict(zip(NOLL_INDICES, sizes, strict=True)))
     assert np.abs(truth_um).min() > 0.06
-    assert fit_wavefront(stamps).zernikes_um == pytest.approx(truth_um, abs=0.03)
+    assert fit.zernikes_um == pytest.approx(truth_um, abs=0.03)
+
+
+def test_the_errors_of_the_astigmatism_grow_with_strong_tertiary_astigmatism():
+    truth_um, fit = fit_traced_pair({23: 0.2, 24: -0.15})
+    errors_um = add_model_errors(fit.zernikes_um, fit.errors_um, is_pair=True)
+    astigmatism = np.isin(NOLL_INDICES, [5, 6, 12, 13])
+    assert (np.abs(fit.zernikes_um - truth_um) < 2 * errors_um)[astigmatism].all()
 
 
 @pytest.mark.parametrize("defocus_mm", [1.5, -1.5], ids=["extra", "intra"])
