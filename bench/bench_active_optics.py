@@ -28,12 +28,12 @@ SETTLE_S = 5.0
 """Wait between two exposures, during which the plots of the earlier one are drawn [s]."""
 
 
-def simulate_raws(folder: Path, n_exposures: int) -> dict[int, list[Path]]:
+def simulate_raws(folder: Path, n_exposures: int, n_stars: int) -> dict[int, list[Path]]:
     """Write the corner raws of some exposures, and return their paths by exposure id."""
     block = {"kind": "science", "n": n_exposures, "physical_filter": "r_57", "exposure_time_s": 300.0, "sky_e_s": 0.5}
     plan = {"camera": "LSSTCam", "day_obs": 20261120, "seed": 5, "detectors": CORNER_DETECTORS}
     simulator = NightSimulator(
-        make_plan(plan | {"stars_per_detector": 3000, "blocks": [block | {"zernikes_um": (0.3, -0.2, 0.4)}]}),
+        make_plan(plan | {"stars_per_detector": n_stars, "blocks": [block | {"zernikes_um": (0.3, -0.2, 0.4)}]}),
         directory_sink(folder),
     )
     with contextlib.closing(simulator):
@@ -58,7 +58,7 @@ def wait_for_tables(butler: Butler, visit: int) -> int:
         with contextlib.suppress(MissingCollectionError, MissingDatasetTypeError):
             refs = butler.query_datasets("zernikes", CHAIN, instrument="LSSTCam", visit=visit, explain=False)
             if len(refs) == 4:
-                return sum(butler.get(ref).meta["n_pairs"] for ref in refs)
+                return sum(butler.get(ref).meta.get("n_pairs", 0) for ref in refs)
         threading.Event().wait(POLL_S)
     raise TimeoutError(f"visit {visit} has no four tables after {TIMEOUT_S:g} s")
 
@@ -67,10 +67,11 @@ def main() -> None:
     """Print the delay and the CPU time of each exposure."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--exposures", type=int, default=3, help="Number of exposures after the first, cold one.")
+    parser.add_argument("--stars", type=int, default=3000, help="Number of stars on each CCD.")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        raws = simulate_raws(folder / "staging", 1 + arguments.exposures)
+        raws = simulate_raws(folder / "staging", 1 + arguments.exposures, arguments.stars)
         repository, system = AosRepository(folder), Installation(folder)
         system.environment |= {"RAPID_CAMERA": "LSSTCam", "RAPID_PUBLISH_AOS": repository.root}
         for child in ("raws", "cameras", "pipelines"):

@@ -32,6 +32,7 @@ class TinyRun(NamedTuple):
 
 PEERS = "ccdproc fitsio galsim"
 TINY_RUNS = {
+    "active_optics": TinyRun("--exposures 1 --stars 30", needs="lsst danish", is_forked=False),
     "affected": TinyRun("--days 3 --per-day 1 --busy 2", is_forked=False),
     "calibs": TinyRun("--ccds 1 --frames 3 3 3 --workers 1", n_roles=5),
     "ccdproc": TinyRun("{frames}", needs="ccdproc"),
@@ -54,6 +55,7 @@ TINY_RUNS = {
     "next_visit": TinyRun("1"),
     "ordinary": TinyRun("small --frames 2", is_forked=False),
     "plan": TinyRun("--workers 1 --exposures 2 --cadence 1 --detectors 3", n_roles=3),
+    "preemption": TinyRun("--rounds 2"),
     "quicklook": TinyRun("--repeats 1 --stars 30 --without-stack", needs=PEERS),
     "requests": TinyRun("3"),
     "roles": TinyRun("--workers 1 --exposures 1 --cadence 1 --detectors 2"),
@@ -66,6 +68,8 @@ TINY_RUNS = {
     "trend_alarms": TinyRun("--days 60 --metrics 1 --rafts R22 --only quiet", is_forked=False),
     "trends": TinyRun("--metrics 1 --days 12 --only sqlite", is_forked=False),
     "verdict": TinyRun("--n 1 --changed 1 --nights 0"),
+    "verdict_cost": TinyRun("--exposures 11", is_forked=False),
+    "viewer": TinyRun("--frames 3", camera="LSSTCam", is_forked=False),
 }
 
 
@@ -73,11 +77,9 @@ def make_environment() -> dict[str, str]:
     return os.environ | {"PYTHONPATH": os.pathsep.join([str(ROOT), str(ROOT / "bench")])}
 
 
-@pytest.mark.slow("imports most of the project and its peers")
-def test_every_other_benchmark_can_be_imported(tmp_path):
+def test_every_benchmark_has_a_tiny_run():
     names = {path.stem.removeprefix("bench_") for path in (ROOT / "bench").glob("bench_*.py")}
-    modules = ", ".join(f"bench_{name}" for name in sorted(names - {*TINY_RUNS, "stack"}))
-    subprocess.run([sys.executable, "-c", f"import {modules}"], cwd=tmp_path, env=make_environment(), check=True)
+    assert names == {*TINY_RUNS, "stack"}
 
 
 @pytest.mark.slow("a benchmark starts its own processes")
