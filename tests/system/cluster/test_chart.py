@@ -23,6 +23,7 @@ from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
+from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
 from rapid.system.settings import RoleSettings, make_settings
 from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, render_chart
@@ -150,6 +151,8 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
     [
         ("roles.haed.replicas=2", "haed"),
         ("roles.publish.replicas=2", "replicas"),
+        ("workers.science.resources.requests.memroy=1Gi", "memroy"),
+        ("telemetry.usr=x", "usr"),
         ("duties={aos}", "active_optics"),
         ("settings.RAPID_SHADOW=true", "RAPID_SHADOW"),
         ("gafaelfawr.steerScope=read:image", "must differ"),
@@ -163,9 +166,12 @@ def test_wrong_values_are_refused(value, message):
     assert message in process.stderr
 
 
-def test_the_schema_has_our_duties():
+def test_the_schema_has_our_duties_and_keys():
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert schema["properties"]["duties"]["items"]["enum"] == list(Duty)
+    policy, telemetry = schema["properties"]["scalingPolicies"]["items"], schema["properties"]["telemetry"]
+    assert set(policy["propertyNames"]["enum"]) == set(ScalingPolicy.model_fields)
+    assert set(telemetry["propertyNames"]["enum"]) == set(TelemetryConfig.model_fields) - {"password"}
 
 
 def test_vault_provides_every_secret_that_the_pods_of_the_summit_need():
