@@ -12,7 +12,7 @@ from typing import Any
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
-from payloads.night.exposures import measured_transparency
+from payloads.night.exposures import begin_utc, measured_transparency
 from payloads.night.totals import summarise_reason
 from payloads.night.wording import format_fwhm, format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
@@ -28,7 +28,7 @@ from rapid.system.standalone.judge import JudgedExposure
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
-    "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency",
+    "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency", "begin_utc",
 )  # fmt: skip
 """Columns of the CSV output, and the first fields of the JSON output."""
 
@@ -81,6 +81,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "target": summary.metadata.object_name,
         "ellipticity": ellipticity and round(ellipticity, 3),
         "transparency": transparency and round(transparency, 3),
+        "begin_utc": start.isoformat(timespec="milliseconds") if (start := begin_utc(summary)) else None,
         "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
         "calib_choices": [asdict(use) for use in judged_exposure.calib_choices],

@@ -46,6 +46,9 @@ def report(
 
     with Stores(camera, data=data) as stores:
         day_obs = choose_night(stores, day_obs)
+        if day_obs not in (nights := [day for day, _ in stores.results.nights(stores.camera.name)]):
+            known = f" (known: {', '.join(map(str, nights[:10]))})" if nights else ""
+            print(f"rapid: the night of {day_obs} has no exposures{known}", file=sys.stderr)
         requirements = find_requirements(stores)
         hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
         if hindsight.problem:

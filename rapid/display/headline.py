@@ -176,6 +176,8 @@ def describe_missing_detectors(
     --------
     >>> describe_missing_detectors(["R22_S11"], [("R01_S00", DetectorState.FAILED, "no stars")])
     ['1 CCD was not read out: R22_S11.', '1 CCD failed: R01_S00 (no stars).']
+    >>> describe_missing_detectors([], [("R22_S22", DetectorState.WAITING, "its raw has not arrived")])
+    ['1 CCD has not arrived: R22_S22.']
     """
     sentences = []
     if names_not_read_out:
@@ -185,7 +187,7 @@ def describe_missing_detectors(
     detectors_by_phrase: dict[tuple[str, str], list[tuple[str, str | None]]] = defaultdict(list)
     for name, state, reason in missing_detectors:
         detectors_by_phrase[_STATE_PHRASES.get(state, ("is not processed yet", "are not processed yet"))].append(
-            (name, reason)
+            (name, None if state is DetectorState.WAITING else reason)
         )
     for (singular, plural), detectors in detectors_by_phrase.items():
         reasons = {reason for _, reason in detectors}

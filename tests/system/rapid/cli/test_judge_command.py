@@ -11,6 +11,7 @@ import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 
@@ -140,6 +141,10 @@ def test_the_verdicts_equal_those_of_rapid_up_with_hindsight(night, tmp_path):
 
 def test_csv_has_the_same_rows_and_no_cell_that_a_spreadsheet_would_run(night):
     rows = list(csv.DictReader(io.StringIO(run_judge(night.folder, ".", "--csv", "--sky-only").stdout.decode())))
+    first = rows[0]
+    assert datetime.fromisoformat(first["begin"] + "Z") - datetime.fromisoformat(first["begin_utc"]) == timedelta(
+        seconds=37
+    )
     sky = [row for row in night.rows.values() if row["image_type"] == "science"]
     assert [(row["grade"], row["cause"]) for row in rows] == [(row["grade"], row["cause"]) for row in sky]
     assert rows[-2]["file"] == "'=blurred.fits"
@@ -345,7 +350,7 @@ def test_files_without_a_date_are_calibrated_and_judged_in_the_order_of_their_na
     assert [(row["grade"], row["calibs"]) for row in rows] == [
         (row["grade"], row["calibs"]) for row in night.rows.values()
     ]
-    assert {(row["begin"], row["verdict"]["since"]) for row in rows} == {(None, None)}
+    assert {(row["begin"], row["begin_utc"], row["verdict"]["since"]) for row in rows} == {(None, None, None)}
     note, _totals = process.stderr.decode().splitlines()
     assert note.startswith("rapid: frame1.fits and 14 other exposures: The start time is missing")
 

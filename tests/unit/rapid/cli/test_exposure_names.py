@@ -87,6 +87,7 @@ def test_commands_take_a_name_and_the_date_of_the_files(results, tmp_path):
     report = run(tmp_path, "night", "report", "20261121")
     assert report.stdout.startswith("LSSTCam 20261120: 3 exposures")
     assert "belong to the night of 20261120" in report.stderr
+    assert "20250101 has no exposures (known: 20261120)" in run(tmp_path, "night", "report", "20250101").stderr
     (reject,) = json.loads(run(tmp_path, "night", "keep", "2026-11-21", "--grade", "Bad", "--json").stdout)
     assert (reject["name"], reject["reason"]) == ("M31_g_20261121_061830.fits", "Cloud.")
     assert f"06:18:30 is exposure {SECOND}" in run(tmp_path, "calib", "affected", "-e", "06:18:30").stderr
