@@ -18,13 +18,18 @@ TERMS = np.array([6, 7, 8])
 """The Zernike terms that the simulator can draw. They show a decentred camera."""
 
 
+async def read_controller_data(ofc):
+    """Return the controller's configuration. Outside an event loop, it would open one and never close it."""
+    return ofc.OFCData("lsst")
+
+
 class ActiveOpticsLoop:
     """A camera that is off the axis by ``offset_um`` in x and y, and the observatory's programs that centre it."""
 
     def __init__(self, observatory: Observatory, ocps, mtaos, ofc, offset_um: tuple[float, float]) -> None:
         self.offset_um = np.array(offset_um)
         self._observatory, self._ocps, self._mtaos = observatory, ocps, mtaos
-        self._data = data = ofc.OFCData("lsst")
+        self._data = data = asyncio.run(read_controller_data(ofc))
         unused = {"m2HexPos": np.zeros(5, bool), "M1M3Bend": np.zeros(20, bool), "M2Bend": np.zeros(20, bool)}
         data.comp_dof_idx = unused | {"camHexPos": np.isin(np.arange(5), [1, 2])}
         data.controller["truncation_index"] = 2

@@ -10,7 +10,7 @@ from unittest import mock
 
 import numpy as np
 import yaml
-from lsst.daf.butler import Butler
+from lsst.daf.butler import Butler, CollectionType, DatasetType
 
 from rapid.definitions.camera.packaged import PACKAGED
 from rapid.system.camera import load_and_register_camera
@@ -20,7 +20,7 @@ from replay.simulated.plan import make_plan
 from tests.cluster.chart import CHART, VAULT
 from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.outside.kafka.test_raws import TOPIC
-from tests.integration.rapid.publish.aos_repository import AosRepository
+from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
 from tests.integration.rapid.publish.real_consdb import RealConsDB, serve_real_consdb
 from tests.integration.rapid.publish.real_rubintv import BUCKET, today
 from tests.support.kafka_login import serve_login
@@ -72,6 +72,11 @@ class Observatory:
         topics = yaml.safe_load((CHART / "values-summit.yaml").read_text())["kafka"]["topics"]
         for topic in (name for names in topics.values() for name in names):
             self.broker.put(topic, None)
+        # The present system has made these. Without them, MTAOS fails instead of polling until our publisher has started.
+        with Butler.from_config(self.butler.root, writeable=True) as butler:
+            butler.collections.register(CHAIN, CollectionType.CHAINED)
+            dimensions = butler.dimensions.conform(["visit", "detector"])
+            butler.registry.registerDatasetType(DatasetType("zernikes", dimensions, "AstropyQTable"))
         (self.folder / "project").mkdir()
         self.shares = {"/repo/LSSTCam": Path(self.butler.root), "/project": self.folder / "project"}
 
