@@ -29,6 +29,7 @@ from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.stage import Stage
 from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn
 from tests.support.browser import open_browser
+from tests.support.waiting import wait_until
 
 PAN_SCRIPT = """async ([frames, x, y]) => {
   const deltas = [];
@@ -180,10 +181,13 @@ def main() -> None:
             page.goto(f"{address}/now")
             ccds = f"{address}/api/exposures/{exposure.exposure_id}/detectors"
             with timed("start of the image process, unasked", page, display):
-                while not any(
-                    child.cpu_times().user > 0.3 and child.status() == "sleeping" for child in display.children()
-                ):
-                    page.wait_for_timeout(100)
+                wait_until(
+                    lambda: any(
+                        child.cpu_times().user > 0.3 and child.status() == "sleeping" for child in display.children()
+                    ),
+                    "the image process",
+                    interval_s=0.1,
+                )
             print(f"it holds {display.children()[0].memory_info().rss / 1e6:.0f} MB")
             with timed("first image after a start", page, display):
                 httpx.get(f"{ccds}/90/image", timeout=300).raise_for_status()

@@ -10,6 +10,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.gather.metrics import GatherMetrics
+from rapid.gather.mosaics import add_pending_mosaics
 from rapid.gather.plot_messages import NightTask, PlotTask
 from rapid.gather.plot_process import PlotMaker
 from rapid.gather.role import Gatherer
@@ -81,6 +82,8 @@ class RealExposure:
         summary = Gatherer(
             "gather-1", board, stage.results, stage.products, metrics=GatherMetrics(CollectorRegistry())
         ).make_summary(job)
+        if summary.is_mosaic_pending:
+            summary.products |= add_pending_mosaics(summary, stage.results, stage.products)
         stage.board.complete_gather(job, {"products": summary.products})
         return summary
 
