@@ -79,6 +79,8 @@ cluster-test: install ## A night of failures and upgrades on two real nodes of K
 rehearsal: install ## A night of the Helm chart with the summit's own programs (ARGS=processes needs no root and no cluster)
 	@$(BIN)/python -m tests.rehearsal $(ARGS)
 
+# The path is absolute, because forked commands run in other folders.
+coverage: export COVERAGE_FILE = $(CURDIR)/.coverage
 coverage: install ## The lines and branches that the short selection runs, and then those of all tests
 	@$(RUN_TESTS) --cov --cov-report=
 	@short=$$($(BIN)/coverage report --format=total) && $(RUN_TESTS) --long --cov --cov-append --cov-report=term:skip-covered && \
