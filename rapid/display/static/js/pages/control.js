@@ -6,6 +6,7 @@ import { $, boot, el, getJSON, setText } from "../shared/dom.js";
 import { ExclusionPanel } from "../widgets/exclusions.js";
 import { clock, DASH } from "../shared/format.js";
 import { PaintPlane } from "../widgets/paintplane.js";
+import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { changeSourceTitle, pluralize } from "../shared/titles.js";
@@ -163,18 +164,16 @@ async function apply(patch, reason) {
   await showLog();
 }
 
-async function load() {
-  try {
-    const [document_, patterns] = await Promise.all([getJSON("/api/control"), getJSON("/api/patterns")]);
-    form.offerPatterns(patterns);
-    showControl(document_);
-    $("#load-error").hidden = true;
-  } catch (error) {
-    setText($("#load-error"), `The settings cannot be read: ${error.message}`);
-    $("#load-error").hidden = false;
-  }
+const load = gently(async () => {
+  const [document_, patterns] = await Promise.all([getJSON("/api/control"), getJSON("/api/patterns")]);
+  form.offerPatterns(patterns);
+  showControl(document_);
+  $("#load-error").hidden = true;
   await showLog();
-}
+}, (error) => {
+  setText($("#load-error"), `The settings cannot be read: ${error.message}`);
+  $("#load-error").hidden = false;
+}).now;
 
 async function forget(name) {
   try {
@@ -241,11 +240,11 @@ stream = new LiveStream({
     exclusions: () => exclusions.load().then(describe),
     exposures: (message) => message.exposures.some((one) => one.is_new) && exclusions.load().then(describe),
     sources: (message) => showSources(message.sources),
-    reset: async () => {
+    reset: gently(async () => {
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);
-    },
+    }).now,
     returned: refresh,
   },
 });

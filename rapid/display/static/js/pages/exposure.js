@@ -21,6 +21,7 @@ import { ScaleBar } from "../widgets/scale.js";
 import { withOverride } from "../shared/override.js";
 import { makeActions } from "../widgets/verdict_actions.js";
 import { stateOf } from "../widgets/tiles.js";
+import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { summaryNumbers } from "../widgets/summarynumbers.js";
@@ -241,7 +242,7 @@ const loadComments = mountComments($("#comments"), id, (verdicts) => {
   showOverview();
 });
 mountObserver(() => view.row);
-let due = 0;
+const reload = gently(refresh);
 const stream = new LiveStream({
   after: data.as_of,
   heartbeatS: data.heartbeat_s,
@@ -262,19 +263,16 @@ const stream = new LiveStream({
       showTable();
       if (ours.some((cell) => cell.state !== "waiting")) viewer.show(view.products, view.row);
       if (ours.some((cell) => cell.pipeline === "guider")) showGuiders($("#guiders"), camera, view).catch(() => {});
-      if (update.products) {
-        clearTimeout(due);
-        due = setTimeout(() => refresh().catch(() => {}), 50);
-      }
+      if (update.products) reload.now();
     },
     log: (message) => (message.place ? viewer.marks.add(message.place) : message.exposure_id === id && loadComments()),
     sources: (message) => showSources(message.sources),
-    reset: async () => {
+    reset: gently(async () => {
       loadComments();
       const now = await getJSON("/api/now");
       await refresh();
       stream.resumeAfter(now.as_of);
-    },
+    }).now,
   },
 });
 
@@ -301,11 +299,11 @@ $("#detectors tbody").addEventListener("click", (event) => {
 });
 showAll();
 const hasView = location.hash.includes("=");
-showEvidence().catch(() => {});
+gently(showEvidence).now();
 if (hasView) viewer.panel.scrollIntoView({ block: "nearest" });
-showFailures().catch(() => {});
-showAbout().catch(() => {});
-showGantt().catch((error) => setText($("#gantt-note"), error.message));
+gently(showFailures).now();
+gently(showAbout).now();
+gently(showGantt, (error) => setText($("#gantt-note"), error.message)).now();
 startReprocess($("#reprocess"), $("#again"), { id, pipeline: () => view.row.pipeline, names: (detector) => camera.detectors.find((place) => place.id === detector)?.name, opened: () => opened });
 const asked = new URLSearchParams(location.search).get("detector");
 if (asked !== null && /^\d+$/.test(asked)) open(Number(asked), { stays: hasView });

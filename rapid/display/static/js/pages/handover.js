@@ -1,7 +1,7 @@
 // The handover page. The server renders its content, which is loaded again whenever a part of it changes.
 
 import { showWho } from "../shared/access.js";
-import { boot } from "../shared/dom.js";
+import { boot, getHTML } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { startLive } from "../shared/live.js";
 import { commentForm } from "../widgets/comments.js";
@@ -9,9 +9,7 @@ import { commentForm } from "../widgets/comments.js";
 let dayObs = boot().day_obs;
 
 async function reload() {
-  const response = await fetch(location.pathname, { signal: AbortSignal.timeout(20_000) });
-  if (!response.ok) throw new Error(`The handover could not be updated: HTTP status ${response.status}.`);
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const page = new DOMParser().parseFromString(await getHTML(location.pathname), "text/html");
   dayObs = JSON.parse(find("#boot", page).textContent).day_obs;
   for (const selector of ["#handover", ".crumbs"]) {
     const [old, fresh] = [find(selector), find(selector, page)];

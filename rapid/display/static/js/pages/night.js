@@ -23,6 +23,7 @@ import { describeMetric } from "../shared/titles.js";
 const IS_PHONE = innerWidth <= PHONE_PX;
 const ROW_PX = IS_PHONE ? 51 : 35; // room for three or two lines of the reason
 const MARGIN = 12;
+const NIGHT_TIMEOUT_MS = 120_000; // a busy server reads a thousand exposures slowly
 const NOT_GOOD = "notes|usable|bad|cannot tell|not processed";
 const data = boot();
 const query = new URLSearchParams(location.search);
@@ -144,6 +145,7 @@ function compare(a, b, sign) {
   return sign * (typeof a === "number" && typeof b === "number" ? a - b : String(a).localeCompare(String(b), "en", { numeric: true }));
 }
 
+let loadError = null;
 let painting = false;
 let drawn = new Map(); // existing lines by exposure id, reused if they are still valid
 
@@ -166,7 +168,7 @@ function paint() {
     put($("#table tbody"), [...gap(above, first, cells.length), ...kept.values(), ...gap(below, shown.length - last, cells.length)]);
     $("#table").setAttribute("aria-rowcount", String(shown.length));
     // With the lines that it counts, not a moment before.
-    setText($("#count"), shown.length === rows.size ? `${rows.size}` : `${shown.length} of ${rows.size}`);
+    setText($("#count"), loadError ?? (shown.length === rows.size ? `${rows.size}` : `${shown.length} of ${rows.size}`));
   });
 }
 
@@ -308,25 +310,22 @@ function learn(list) {
   timeline.show([...rows.values()]);
 }
 
-let asked = 0;
-/** Load the flags again, and ignore outdated answers. */
 async function loadFlags() {
-  asked += 1;
-  const mine = asked;
   const log = await getJSON(`/api/log/${data.day_obs}`);
-  if (mine !== asked) return;
+  setText($("#flags-note"), "");
   ({ flags, verdicts: observed } = log);
   timeline.annotate({ notes: log.entries });
   learn([...rows.values()]);
 }
 
 async function load() {
-  const night = await getJSON(`/api/nights/${data.day_obs}`);
+  const night = await getJSON(`/api/nights/${data.day_obs}`, { timeoutMs: NIGHT_TIMEOUT_MS });
+  loadError = null;
   rows = new Map();
   learn(night.exposures);
   timeline.annotate({ twilight: night.twilight });
   if (stream) stream.resumeAfter(night.as_of);
-  loadFlags().catch(failFlags);
+  reloadFlags.now();
   story();
   drawCalendar($("#calendar"), await getJSON("/api/nights"), data.day_obs);
 }
@@ -337,8 +336,7 @@ const story = gently(() => timeline.loadStory(() => showStory($("#story"), data.
   arrange();
 })), (error) => setText($("#story"), error.message));
 let stream = null;
-const failFlags = (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`);
-const fail = (error) => setText($("#count"), error.message);
+const reloadFlags = gently(loadFlags, (error) => setText($("#flags-note"), `The observers' flags could not be read: ${error.message}`));
 
 startShell({
   offset: () => stream?.offsetMs ?? 0,
@@ -388,10 +386,18 @@ function checkColumns() {
   for (const key of filters.keys()) check("f.", key);
 }
 
-load().then(() => {
+let isFirstLoad = true;
+const reload = gently(async () => {
+  await load();
+  if (!isFirstLoad) return;
+  isFirstLoad = false;
   checkColumns();
   if (query.get("focus") === "filter") $("#table thead input")?.focus();
-}, fail);
+}, (error) => {
+  loadError = error.message;
+  paint();
+});
+reload.now();
 stream = new LiveStream({
   after: data.as_of,
   heartbeatS: data.heartbeat_s,
@@ -404,10 +410,10 @@ stream = new LiveStream({
     sources: (message) => showSources(message.sources),
     log: (message) => {
       if (message.day_obs !== data.day_obs) return;
-      loadFlags().then(() => setText($("#flags-note"), ""), failFlags);
+      reloadFlags.now();
       story();
     },
     night: (message) => message.day_obs === data.day_obs && movie.look(),
-    reset: () => load().catch(fail),
+    reset: reload.now,
   },
 });

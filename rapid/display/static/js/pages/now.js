@@ -11,6 +11,7 @@ import { drawLegend, MetricMenu } from "../widgets/metrics.js";
 import { linkPictureAndPlane, mosaicOf, Picture, productUrl } from "../widgets/picture.js";
 import { PlaneFrame } from "../widgets/planeframe.js";
 import { ScaleBar } from "../widgets/scale.js";
+import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showHeld, showSources } from "../shared/stream.js";
 import { explainTile, showTile } from "../widgets/tiles.js";
@@ -38,6 +39,7 @@ let newestNight = dayObs;
 let headline = data.now.headline; // headline of the newest exposure, or of an empty night
 let problem = data.now.problem;
 let stream = null;
+let nightError = null;
 let observed = {}; // observers' verdicts of the night, by exposure
 let pictured = null; // name of the exposure in the picture
 let isStoryOld = false;
@@ -201,7 +203,7 @@ const paintTrends = paintable($("#tiles canvas"), () => {
 function showNight() {
   timeline.show(order.map((row) => ({ ...row, headline: withOverride(row.headline, observed[row.exposure_id]) })), shown?.row ?? null);
   showBefore(order, shown?.row);
-  setText($("#night-note"), order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : "");
+  setText($("#night-note"), nightError ?? (order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : ""));
   paintTrends();
 }
 
@@ -323,7 +325,7 @@ async function step(exposureId) {
     shown = view;
     if (view.row.day_obs !== dayObs) {
       changeNight(view.row.day_obs);
-      loadNight().catch(failNight);
+      reloadNight.now();
     }
     updates.filter(({ row }) => row.exposure_id === exposureId).forEach(merge);
     learn(shown.row);
@@ -376,6 +378,7 @@ async function loadNight() {
   if (!dayObs) return;
   loadObserved().catch(() => {}); // the page lives without: the verdict itself is there
   const night = await getJSON(`/api/nights/${dayObs}`);
+  nightError = null;
   if (night.day_obs !== dayObs) return;
   night.exposures.forEach(learn);
   timeline.annotate({ twilight: night.twilight });
@@ -456,6 +459,10 @@ document.querySelectorAll("#kinds button").forEach((button) => button.addEventLi
 }));
 
 const failNight = (error) => setText($("#night-note"), error.message);
+const reloadNight = gently(loadNight, (error) => {
+  nightError = error.message;
+  failNight(error);
+});
 if (shown) learn(shown.row);
 sortRows();
 const asked_ = Number(new URLSearchParams(location.search).get("exposure"));
@@ -464,4 +471,4 @@ if (asked_ && asked_ !== shown?.row.exposure_id) {
   step(asked_);
 }
 showAll();
-loadNight().catch(failNight);
+reloadNight.now();

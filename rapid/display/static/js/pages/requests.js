@@ -8,6 +8,7 @@ import { clock, DASH, day, number, seq, span } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { productUrl } from "../widgets/picture.js";
 import { RequestForm } from "../widgets/requestform.js";
+import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { makeStateCards } from "../widgets/cards.js";
@@ -252,14 +253,17 @@ async function loadOne(id) {
   show();
 }
 
+function failLoad(error) {
+  complain(`Requests cannot be read: ${error.message}`);
+  show();
+}
+
+const reload = gently(load, failLoad);
+
 async function load() {
-  try {
-    const [found, turned] = await Promise.all([getJSON("/api/requests?limit=300"), getJSON("/api/requests?state=refused&limit=100")]);
-    for (const { request } of [...found.requests, ...turned.requests]) put(request);
-    complain("");
-  } catch (error) {
-    complain(`Requests cannot be read: ${error.message}`);
-  }
+  const [found, turned] = await Promise.all([getJSON("/api/requests?limit=300"), getJSON("/api/requests?state=refused&limit=100")]);
+  for (const { request } of [...found.requests, ...turned.requests]) put(request);
+  complain("");
   show();
   // Show the answers of recently ended requests in one line each.
   const recent = [...records.values()].filter((record) => record.state === "done" && !record.answer).sort((a, b) => b.created_ms - a.created_ms).slice(0, 20);
@@ -325,17 +329,17 @@ stream = new LiveStream({
       }
     },
     sources: (message) => showSources(message.sources),
-    reset: async () => {
+    reset: gently(async () => {
       const now = await getJSON("/api/now");
       records = new Map();
       await load();
       stream.resumeAfter(now.as_of);
-    },
-    returned: load,
+    }, failLoad).now,
+    returned: reload.now,
   },
 });
 startShell({ offset: () => stream.offsetMs, keys: { Escape: () => open(null) } });
 const asked = new URLSearchParams(location.search).get("id");
 if (asked && /^\d+-\d+$/.test(asked)) opened = asked;
 showWho();
-load();
+reload.now();

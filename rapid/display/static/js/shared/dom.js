@@ -4,6 +4,7 @@ import { watchNumbers } from "../widgets/cutnumbers.js";
 
 export const $ = (selector, root = document) => root.querySelector(selector);
 
+const TIMEOUT_MS = 20_000;
 const BASE = document.documentElement.dataset.base ?? "";
 
 /** The full address for a path of this display, because a camera's pages may have its name as prefix. */
@@ -99,20 +100,33 @@ export function theme() {
   };
 }
 
+/** A request that has failed. Its status is null if there was no complete response. */
 export class RequestError extends Error {
   constructor(status, answer) {
     super(answer?.error?.message ?? `the server returned HTTP status ${status}`);
     this.status = status;
     this.code = answer?.error?.code;
     this.field = answer?.error?.field;
+    this.isTemporary = status === null || status === 429 || status >= 500;
   }
 }
 
-export async function getJSON(url, { timeoutMs = 20_000 } = {}) {
-  const response = await fetch(below(url), { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(timeoutMs) });
-  if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
-  return response.json();
+async function get(url, type, read, timeoutMs) {
+  const signal = AbortSignal.timeout(timeoutMs);
+  try {
+    const response = await fetch(below(url), { headers: { Accept: type }, signal });
+    if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
+    return await read(response);
+  } catch (error) {
+    if (error instanceof RequestError || error instanceof SyntaxError) throw error;
+    const message = signal.aborted ? `the server did not respond within ${timeoutMs / 1000} s` : "the server cannot be reached";
+    throw new RequestError(null, { error: { message } });
+  }
 }
+
+export const getJSON = (url, { timeoutMs = TIMEOUT_MS } = {}) => get(url, "application/json", (response) => response.json(), timeoutMs);
+
+export const getHTML = (url) => get(url, "text/html", (response) => response.text(), TIMEOUT_MS);
 
 let tipNode = null;
 

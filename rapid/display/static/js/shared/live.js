@@ -6,13 +6,21 @@ import { startShell } from "./shell.js";
 import { LiveStream, showSources } from "./stream.js";
 
 const BURST_MS = 400;
+const RETRY_DELAYS_S = [1, 2, 5, 10, 30, 60, 120];
 
-/** Return a function that combines several calls of `load` into one, shortly later. */
+/**
+ * Return a function that combines several calls of `load` into one, shortly later. Its method `now` does not wait.
+ * If the server is slow or unavailable, `load` is retried, because a past night has no events that would cause another call.
+ */
 export function gently(load, onError = () => {}) {
   let due = null;
   let running = false;
   let again = false;
+  let retry = null;
+  let nFailures = 0;
   const run = async () => {
+    clearTimeout(due);
+    clearTimeout(retry);
     due = null;
     if (running) {
       again = true;
@@ -21,8 +29,10 @@ export function gently(load, onError = () => {}) {
     running = true;
     try {
       await load();
+      nFailures = 0;
     } catch (error) {
       onError(error);
+      if (error.isTemporary && nFailures < RETRY_DELAYS_S.length) retry = setTimeout(run, 1000 * RETRY_DELAYS_S[nFailures++]);
     }
     running = false;
     if (again) {
@@ -31,7 +41,7 @@ export function gently(load, onError = () => {}) {
     }
   };
   const later = () => { due ??= setTimeout(run, BURST_MS); };
-  return later;
+  return Object.assign(later, { now: run });
 }
 
 /** Name the shown night in the page's heading, and lead to it. */
@@ -70,6 +80,6 @@ export function startLive({ on = {}, anew, keys = {}, help = [], beats = null })
     },
   });
   startShell({ offset: () => stream.offsetMs, keys, help });
-  load().catch(complain);
+  later.now();
   return { stream, later };
 }

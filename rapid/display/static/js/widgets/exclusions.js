@@ -3,6 +3,7 @@
 import { change, clearErrors, showError } from "../shared/access.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
 import { DASH } from "../shared/format.js";
+import { gently } from "../shared/live.js";
 
 const minute = (iso) => (iso ? iso.slice(0, 16).replace("T", " ") : DASH);
 
@@ -128,18 +129,16 @@ export class ExclusionPanel {
     reason.focus();
   }
 
-  async load() {
-    const problem = $("#off-error");
-    try {
-      const [found, history] = await Promise.all([getJSON("/api/exclusions"), this.withHistory ? getJSON("/api/exclusions?history=true&limit=500") : null]);
-      this.list = found.exclusions;
-      this.shown = history?.exclusions ?? found.exclusions;
-      problem.hidden = true;
-    } catch (error) {
-      setText(problem, `Exclusions cannot be read: ${error.message}`);
-      problem.hidden = false;
-      return;
-    }
+  load = gently(() => this.read(), (error) => {
+    setText($("#off-error"), `Exclusions cannot be read: ${error.message}`);
+    $("#off-error").hidden = false;
+  }).now;
+
+  async read() {
+    const [found, history] = await Promise.all([getJSON("/api/exclusions"), this.withHistory ? getJSON("/api/exclusions?history=true&limit=500") : null]);
+    this.list = found.exclusions;
+    this.shown = history?.exclusions ?? found.exclusions;
+    $("#off-error").hidden = true;
     this.plane.setExclusions(this.list);
     if (!this.form.hidden) this.showChosen();
     this.table();
