@@ -71,5 +71,6 @@ export function describeCommonSetup(rows) {
     if (value === undefined || others.length) return [];
     return [typeof value === "number" ? `${Number(value.toPrecision(4))} s` : value];
   });
-  return common.length ? `${main.length < rows.length ? "on the sky" : "all"}: ${common.join(" · ")}` : "";
+  const subject = main.length < rows.length ? `· ${main.length} on the sky` : "all";
+  return common.length ? `${subject}: ${common.join(" · ")}` : "";
 }
