@@ -15,7 +15,7 @@ from rapid.base.runtime.tasks import background_tasks
 
 MAX_KERNELS_AT_FIRST_RUN = 4
 """Number of kernels that the start of a command may have compiled before the payloads start."""
-N_QUICK_LOOK_KERNELS = 14
+N_QUICK_LOOK_KERNELS = 16
 """Approximate number of kernels that an exposure of the sky needs."""
 REPORT_INTERVAL_S = 10.0
 

@@ -20,4 +20,4 @@ def test_the_progress_is_reported_while_kernels_are_added(monkeypatch, n_cores):
         async with first_compilation.assist_first_compilation(notes.put_nowait):
             return await notes.get()
 
-    assert asyncio.run(wait_for_note()).startswith("Compiling kernels: 7 of about 14 done")
+    assert asyncio.run(wait_for_note()).startswith("Compiling kernels: 7 of about 16 done")
