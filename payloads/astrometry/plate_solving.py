@@ -29,6 +29,8 @@ from payloads.astrometry.matching import (
 from payloads.astrometry.orientation import Orientation, OrientationCache, fit_pointing, match_triangles
 from payloads.astrometry.sky_search import MORE_STARS_FACTOR, FindBrightest, SkySearcher, may_overlap
 from payloads.plugin import Frame
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.models import ExposureInfo
 
 StarsAround = Callable[[float, float, float], CatalogueStars]
@@ -62,6 +64,11 @@ class _FailedSearch:
         """Return whether an image has no better chance: it shows the same field, and neither list has many more stars."""
         has_more = n_stars >= MORE_STARS_FACTOR * self.n_stars or n_references > MORE_STARS_FACTOR * self.n_references
         return self.n_skipped < N_IMAGES_BETWEEN_SEARCHES and not has_more and may_overlap(self.info, info)
+
+
+def can_be_plate_solved(camera: Camera) -> bool:
+    """Return whether a camera's images are solved if they match no catalogue: it has one detector, and is not Rubin's."""
+    return len(camera.detectors) == 1 and not has_rubin_headers(camera)
 
 
 class PlateSolver:

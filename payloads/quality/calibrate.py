@@ -32,7 +32,7 @@ from payloads.astrometry.matching import (
     unproject,
 )
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
-from payloads.astrometry.plate_solving import PlateSolver, StarsAround
+from payloads.astrometry.plate_solving import PlateSolver, StarsAround, can_be_plate_solved
 from payloads.plugin import Frame, Metric
 from payloads.quality.bands import find_wavelength_nm, photometric_band
 from payloads.quality.brightest import list_brightest_stars
@@ -48,7 +48,6 @@ from payloads.quality.zero_point import (
     magnitude_limit,
 )
 from rapid.definitions.camera.models import Parity
-from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import ConfigurationError, StoreError
 
@@ -339,8 +338,7 @@ class StarCalibrator:
                 options: dict[str, Any] = {"radius_arcsec": self._max_pointing_error_arcsec, "distortion": distortion}
                 solution = solve_astrometry(camera, detector, pointing, x_px, y_px, stars_around, **options)
             n_in_field = max(n_stars_per_query, default=None)
-            is_small_camera = len(camera.detectors) == 1 and not has_rubin_headers(camera)
-            if solution is None and is_small_camera:
+            if solution is None and can_be_plate_solved(camera):
                 find_brightest = partial(_find_brightest, frame, quality)
                 solution = self._solver.solve(
                     frame, pointing, x_px, y_px, stars_around, distortion, find_brightest=find_brightest

@@ -182,7 +182,7 @@ def _judge_cameras(
     import asyncio
 
     from payloads.kernel import store
-    from rapid.cli.judge_notes import describe_missing_metadata
+    from rapid.cli.judge_notes import describe_missing_metadata, describe_unsolved
     from rapid.cli.judge_output import print_note
     from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
 
@@ -202,4 +202,6 @@ def _judge_cameras(
                 )
             )
             judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
+    for note in describe_unsolved(cameras, output.exposures) if solves else ():
+        print_note(note)
     return judged

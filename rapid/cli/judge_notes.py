@@ -1,10 +1,13 @@
-"""The notes of `rapid judge` on values that the headers lack, and on what is done without them."""
+"""The notes of `rapid judge` on header values and plate solutions that are missing, and on what is done without them."""
 
 from collections.abc import Iterator, Sequence
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.system.standalone.exposures import FileExposure
+from rapid.system.standalone.judge import JudgedExposure
+
+_SOLUTION_METRICS = frozenset({"solved_ra_deg_median", "pointing_offset_ra_arcsec_median"})
 
 
 def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
@@ -27,6 +30,33 @@ def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
             f"{_name_files(affected)}: {note} To set the pixel scale, run `rapid camera new` on the files, edit the "
             "definition, and pass it with --camera."
         )
+
+
+def describe_unsolved(cameras: Sequence[CameraFiles], judged: Sequence[JudgedExposure]) -> Iterator[str]:
+    """Yield a note on the sky exposures whose position is confirmed neither by their stars nor by a WCS in their header."""
+    from payloads.astrometry.astrometry_net import MIN_STARS, SOLVER_PROGRAM, is_solver_installed
+    from payloads.astrometry.plate_solving import can_be_plate_solved
+
+    unsolved_files = {
+        file
+        for exposure in judged
+        if exposure.summary.is_sky and _SOLUTION_METRICS.isdisjoint(exposure.summary.metrics)
+        for file in exposure.files
+    }
+    unsolved = [
+        exposure
+        for camera_files in cameras
+        if can_be_plate_solved(camera_files.camera)
+        for exposure in camera_files.exposures
+        if exposure.info.wcs is None and not unsolved_files.isdisjoint(exposure.files)
+    ]
+    if unsolved and is_solver_installed():
+        yield (
+            f"{_name_files(unsolved)}: astrometry.net did not identify the field, so the pointing is not checked. It "
+            f"needs {MIN_STARS} stars, and index files for the size of the field."
+        )
+    elif unsolved:
+        yield f"{_name_files(unsolved)}: The pointing is not checked, because astrometry.net's {SOLVER_PROGRAM} is not on the PATH."
 
 
 def _name_files(exposures: Sequence[FileExposure]) -> str:
