@@ -27,7 +27,7 @@ ALL_TESTS = (END_TO_END_TEST, "tests/unit", "tests/system/rapid/test_small_night
 QUICK_TESTS = (
     END_TO_END_TEST, "tests/unit/rapid/client", "tests/unit/payloads/test_movie.py", "tests/unit/rapid/base/http/test_access.py",
     "tests/unit/rapid/test_config.py", "tests/unit/rapid/base/http/test_http_server.py", "tests/unit/rapid/board/dispatch/test_redis_errors.py",
-    "tests/unit/rapid/stores/trends/test_follow.py",
+    "tests/unit/rapid/stores/trends/test_follow.py", "tests/unit/rapid/definitions/exposure/test_xisf_files.py",
 )  # fmt: skip
 """The end-to-end test, and unit tests of the libraries that it does not call."""
 
@@ -79,10 +79,7 @@ def install_lowest(environment: Path) -> None:
 def install_newest(environment: Path) -> None:
     """Install the locked versions."""
     run_program(UV, "venv", "-q", "--allow-existing", "-p", find_python(PYTHON_VERSIONS[-1]), environment)
-    # Only lsst-pipe-base needs zstandard, in a version that has no wheel and takes minutes to build.
-    pins = environment / "locked.txt"
-    pins.write_text(re.sub(r"(?m)^zstandard==.*\n( +--hash.*\n)*", "", (ROOT / "requirements-test.lock").read_text()))
-    run_program(UV, "pip", "sync", "-q", "-p", environment, "--require-hashes", pins)
+    run_program(UV, "pip", "sync", "-q", "-p", environment, "--require-hashes", "requirements-test.lock")
 
 
 INSTALLERS = {"lowest": install_lowest, "newest": install_newest}
