@@ -34,7 +34,7 @@ def test_a_page_recovers_from_a_failed_request(open_page, stage, serve, path, re
     page.goto(url + path)
     error = page.locator(f"{selector}:visible", has_text=message)
     expect(error).to_have_count(1)
-    page.unroute_all()
+    page.unroute_all(behavior="ignoreErrors")
     expect(error).to_have_count(0)
 
 
