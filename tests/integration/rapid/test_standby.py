@@ -46,6 +46,7 @@ print(standby.can_fork())
 """
 
 
+@pytest.mark.skipif(not hasattr(os, "pidfd_open"), reason="this build of Python lacks pidfd_open, so nothing is forked")
 def test_a_forked_child_shares_only_the_modules_and_is_replaced_after_a_crash(tmp_path):
     (tmp_path / "child.py").write_text(CHILD)
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, [".", os.environ.get("PYTHONPATH")]))}

@@ -53,7 +53,7 @@ def test_a_click_measures_a_star_as_photutils_does_and_does_not_scroll(night, op
     assert card["FWHM (moments)"][1] == pytest.approx(theirs, rel=0.005)
     assert card["FWHM (profile)"][1] == pytest.approx(2 * 4.5 * (2 ** (1 / 3.5) - 1) ** 0.5, rel=0.01)
     assert card["flux"][0] == pytest.approx(
-        CircularAperture(STAR, card["flux"][1]).do_photometry(light)[0][0], rel=0.005
+        CircularAperture(STAR, card["flux"][1]).to_mask().get_values(light).sum(), rel=0.005
     )
     assert card["peak"][1] == round(100 * (card["peak"][0] + sky.SKY_E) / 130_000)
     assert card["from slit"] == pytest.approx(true_offset(sky.SLIT, STAR), abs=0.07)
