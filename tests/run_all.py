@@ -145,14 +145,19 @@ def shared_mypy_cache() -> Iterator[None]:
     put_copy(MYPY_CACHE, SHARED_MYPY_CACHE)
 
 
-def count_workers() -> int:
-    """Return the number of test processes: two more than cores, because many tests wait, and at most four."""
-    return min(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else 2, 2) + 2
+def count_workers(selection: str) -> int:
+    """Return the number of test processes, from two to four.
+
+    Many of the long tests wait, so they get two more processes than cores. The short ones compute, and each further
+    process would only import and collect everything once more.
+    """
+    n_cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else 2
+    return max(2, min(n_cores + 2 if selection == "long" else n_cores, 4))
 
 
 def make_test_command(selection: str, arguments: list[str]) -> list[str]:
     """Return the command that runs the ``short`` or the ``long`` selection in parallel, with more arguments for pytest."""
-    n_processes = os.environ.get("RAPID_TEST_WORKERS") or count_workers()
+    n_processes = os.environ.get("RAPID_TEST_WORKERS") or count_workers(selection)
     command = [str(BIN / "python"), "-m", "pytest", "--dist", "loadfile", "--no-loadscope-reorder"]
     command += ["-ptests.support.slowest", "-ptests.support.order", "-ptests.support.selection", "-n", str(n_processes)]
     return [*command, f"--selection={selection}", f"--times=build/test-times/{selection}", *arguments]
