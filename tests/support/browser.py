@@ -64,6 +64,11 @@ def open_browser(*flags: str) -> Iterator[Browser]:
             browser.close()
 
 
+def wait_for_story(page: Page) -> None:
+    """Wait until *Night* has its story. It moves the table down, and a click during that move would be lost."""
+    page.locator("#story .digest").wait_for(state="attached")
+
+
 class HeldRequest:
     """Holds back a page's requests for a URL, so that a test can see the page without the response."""
 

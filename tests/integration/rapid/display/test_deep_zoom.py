@@ -20,6 +20,7 @@ from rapid.display.settings import Tolerance
 from rapid.worker.run import PipelineRunner, RawInput
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.viewer.page_reading import read_pixel_value
+from tests.support.browser import wait_for_story
 from tests.support.night import adopt_small_camera
 from tests.support.valkey import flush
 from tests.support.waiting import TIMEOUT_S
@@ -219,6 +220,7 @@ def test_the_night_movie_plays_columns_are_coloured_and_a_tile_shows_its_limit(e
     band = Tolerance(high=0.1, why="the survey wants it", set_by="Ann", since="2026-11-01")
     address = serve(exposure.settings.model_copy(update={"tolerances": {"seeing": band}}))
     page = open_page(f"{address}/night/{summary.day_obs}")
+    wait_for_story(page)
     page.locator("#movie-open").click()
     expect(page.locator("#movie")).to_contain_text("frame 1 of 1")
     expect(page.locator("#movie video")).to_have_js_property("videoWidth", 720)

@@ -11,6 +11,7 @@ from pydantic import SecretStr
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.browser import wait_for_story
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
@@ -98,6 +99,7 @@ def test_a_column_is_sorted_in_both_directions_by_its_header(open_page, stage, s
     stage.put_night(17)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("17")
+    wait_for_story(page)
     head = page.locator("#table").get_by_role("button", name=re.compile("^FWHM"))
     by_fwhm = sorted(range(1, 18), key=lambda seq_num: seq_num % 17)
     head.first.click()
@@ -179,6 +181,7 @@ def test_a_chosen_column_stays_chosen(open_page, stage, serve):
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("2")
     assert page.locator("thead th[title=program]").count() == 0
+    wait_for_story(page)
     page.locator("#columns").click()
     page.locator("#chooser label[title=program] input").check()
     expect(page.locator("thead th[title=program]")).to_be_visible()
