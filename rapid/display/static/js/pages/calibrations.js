@@ -2,6 +2,7 @@
 
 import { change, showWho } from "../shared/access.js";
 import { $, below, boot, el, getJSON, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { clock, DASH, number, taiMs, utcMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { askBuild, askLeaveOut, askRule, order, tellAffected } from "../widgets/masterorders.js";
@@ -78,9 +79,7 @@ async function showMatrix() {
   setText($("#plane-note"), `${title(subject)} ${subject.short_name}: reading…`);
   matrix = await getJSON(`/api/calibrations/matrix/${subject.exposure_id}/${subject.pipeline}`);
   const select = $("#test");
-  const before = select.value;
-  select.replaceChildren(el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, testTitle(test))));
-  select.value = matrix.tests.includes(before) ? before : "";
+  setOptions(select, [el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, testTitle(test)))]);
   plane.test = select.value;
   plane.show(matrix.detectors);
   setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}`);
@@ -157,7 +156,7 @@ const opened = new Set();
 function showMasters() {
   const kinds = [...new Set(masters.map((one) => one.kind))].sort();
   const select = $("#kind");
-  if ([...select.options].map((option) => option.value).join() !== ["", ...kinds].join() || !select.options.length) select.replaceChildren(el("option", { value: "" }, "all kinds"), ...kinds.map((kind) => el("option", { value: kind }, kind)));
+  setOptions(select, [el("option", { value: "" }, "all kinds"), ...kinds.map((kind) => el("option", { value: kind }, kind))]);
   const shown = masters.filter((one) => !select.value || one.kind === select.value);
   setText($("#n-masters"), String(shown.length));
   const counts = (table) => Object.entries(table).map(([name, n]) => `${onlyCcd === null ? `${n} ` : ""}${name.replace("_", " ")}`).join(", ");

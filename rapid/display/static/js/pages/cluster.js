@@ -2,6 +2,7 @@
 
 import { change, showWho } from "../shared/access.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { clock, DASH, number, span, utcMs } from "../shared/format.js";
 import { gently, startLive } from "../shared/live.js";
 import { ask } from "../shared/orders.js";
@@ -44,9 +45,7 @@ async function order(body, question) {
 
 function showOrders() {
   const pools = view.queues.map((queue) => queue.pool);
-  const select = $("#pool");
-  const known = [...select.options].map((option) => option.value).join();
-  if (!select.options.length || known !== ["", ...pools].join()) select.replaceChildren(el("option", { value: "" }, "all pools"), ...pools.map((pool) => el("option", { value: pool }, pool)));
+  setOptions($("#pool"), [el("option", { value: "" }, "all pools"), ...pools.map((pool) => el("option", { value: pool }, pool))]);
   $("#restart-pool").disabled = !view.workers.length;
   if (!$("#scaling").contains(document.activeElement)) showScaling();
   const words = { waiting: ["waiting", "waiting"], done: ["done", "done"], failed: ["failed", "failed"], expired: ["expired", "expired"] };

@@ -2,6 +2,7 @@
 
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
@@ -43,9 +44,8 @@ const withError = (value, error, decimals, unit) => (value === null || value ===
 const fact = (title, value, note, state) => el("div", { "data-state": state ?? null }, el("h2", {}, title), el("b", {}, value), el("span", { class: "dim" }, note ?? ""));
 
 function choose(select, entries, chosen, label) {
-  select.replaceChildren(...entries.map((one) => el("option", { value: one.id, selected: String(one.id) === String(chosen) }, one.text)));
+  setOptions(select, entries.length ? entries.map((one) => el("option", { value: one.id }, one.text)) : [el("option", {}, label)], String(chosen));
   select.disabled = !entries.length;
-  if (!entries.length) select.replaceChildren(el("option", {}, label));
 }
 
 function showSweep() {

@@ -1,6 +1,7 @@
 // Reports on a run: detectors without a result with the reasons, and differences from another run.
 
 import { $, el, getJSON, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { day, number } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { pluralize, runTitle } from "../shared/titles.js";
@@ -28,11 +29,7 @@ export class Reports {
   offer(runs) {
     for (const [id, preferred] of [["holes-run", this.wanted], ["compare-before", PROMPT], ["compare-after", this.wanted ?? runs[0]]]) {
       const select = $(`#${id}`);
-      const names = [PROMPT, ...runs];
-      if ([...select.options].map((option) => option.value).join() === names.join()) continue;
-      const before = select.value || preferred;
-      select.replaceChildren(...names.map((name) => el("option", { value: name }, runTitle(name))));
-      select.value = names.includes(before) ? before : PROMPT;
+      setOptions(select, [PROMPT, ...runs].map((name) => el("option", { value: name }, runTitle(name))), select.value || preferred);
     }
     this.sayWhichNight();
   }

@@ -2,6 +2,7 @@
 
 import { change, clearErrors, showError } from "../shared/access.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { DASH } from "../shared/format.js";
 import { gently } from "../shared/live.js";
 
@@ -61,11 +62,11 @@ export class ExclusionPanel {
   choose(ids) {
     this.chosen = new Set(ids);
     this.plane.choose(this.chosen);
+    clearErrors(this.form);
     this.showChosen();
   }
 
   showChosen() {
-    clearErrors(this.form);
     const names = [...this.chosen].map((id) => this.places.get(id).name);
     const off = this.list.filter((one) => one.is_active && this.chosen.has(one.detector));
     this.who.replaceChildren(...(names.length
@@ -74,7 +75,7 @@ export class ExclusionPanel {
       : [el("span", { class: "dim" }, "Click CCDs to exclude them, or an excluded one to include it again.")]));
     const [only] = names.length === 1 ? [...this.chosen] : [];
     const amps = only === undefined ? [] : this.camera.amps?.[only] ?? [];
-    this.amp.replaceChildren(el("option", { value: "" }, "whole CCD"), ...amps.map((name) => el("option", { value: name }, `amplifier ${name}`)));
+    setOptions(this.amp, [el("option", { value: "" }, "whole CCD"), ...amps.map((name) => el("option", { value: name }, `amplifier ${name}`))]);
     this.ampField.hidden = !amps.length;
     const whole = off.filter((one) => one.amp === null);
     this.button.disabled = !names.length || whole.length === names.length;

@@ -2,6 +2,7 @@
 
 import { change } from "../shared/access.js";
 import { $, el, getJSON, go, setText } from "../shared/dom.js";
+import { setOptions } from "../shared/options.js";
 import { number, seq, taiMs, utcMs } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { ask } from "../shared/orders.js";
@@ -79,8 +80,7 @@ function draw(found) {
   const hue = colours();
   const amps = [...new Set(found.series.flatMap((one) => Object.keys(one.amps)))].sort();
   const select = $("#trend-amp");
-  select.replaceChildren(el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp)));
-  select.value = amps.includes(wanted.amp) ? wanted.amp : "";
+  setOptions(select, [el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp))], wanted.amp);
   // Exposures without a time in the header are placed side by side in their order.
   const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + (one.exposures[at] % 100_000) * 864);
   const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: `${amp || "detector"} ${seq(one.exposures[at] % 100_000)}`, tip: [String(one.days[at]), ...(one.times?.[at] ? [] : ["no start time"])] })).filter(Boolean));
