@@ -65,7 +65,7 @@ def open_browser(*flags: str) -> Iterator[Browser]:
 
 
 def wait_for_story(page: Page) -> None:
-    """Wait until *Night* has its story. It moves the table down, and a click during that move would be lost."""
+    """Wait until *Night* has its story. It loads last, and moves the table down."""
     page.locator("#story .digest").wait_for(state="attached")
 
 
@@ -77,9 +77,13 @@ class HeldRequest:
         self._routes: list[Route] = []
         page.route(url, self._hold)
 
+    def wait(self) -> Route:
+        """Wait for the first request."""
+        return wait_until(self._poll, "the page has made the request")[0]
+
     def release(self) -> None:
         """Wait for the first request, and let it through."""
-        wait_until(self._poll, "the page has made the request")[0].continue_()
+        self.wait().continue_()
 
     def _hold(self, route: Route) -> None:
         self._routes.append(route)

@@ -82,6 +82,11 @@ def field(page, path: str):
     return page.locator(f'[data-field="{path}"]')
 
 
+def exclude_as_another_user(url: str, detector: int) -> None:
+    body, headers = {"targets": [detector], "reason": "noisy"}, {"Authorization": f"Bearer {TOKEN}"}
+    httpx.post(f"{url}/api/exclusions", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
+
+
 def test_the_page_shows_the_active_settings_and_their_author(open_control, control):
     control.change({"pattern": "R22_S11,R22_S00", "visit_mode": "alternating"}, by="bob", door="cli", reason="cirrus")
     page = open_control(token="")
@@ -348,8 +353,7 @@ def test_a_detector_is_excluded_with_a_reason_and_included_again(open_control, e
 
 
 def test_nothing_is_covered_on_a_laptop(open_control, url, stage):
-    headers = {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=TIMEOUT_S)
+    exclude_as_another_user(url, 4)
     page = open_control(token="", width=1366, height=768)
     page.locator("#modes").get_by_text("Exclude").click()
     click_detector(page, stage, "R22_S21")
@@ -379,6 +383,7 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
     page.locator("#x-to").fill("2090-01-01")
     page.locator("#x-apply").click()
     expect(page.locator("#off tbody tr")).to_have_count(2)
+    expect(page.locator("#chosen")).to_contain_text("Click CCDs")
     click_detector(page, stage, "R22_S22")
     page.locator("#x-amp").select_option("C05")
     page.locator("#x-reason").fill("dead")
@@ -391,11 +396,50 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
 
 def test_an_exclusion_by_another_user_appears_without_a_reload(open_control, url):
     page = open_control(token="")
-    headers = {"Authorization": f"Bearer {TOKEN}"}
-    httpx.post(f"{url}/api/exclusions", json={"targets": [4], "reason": "noisy"}, headers=headers, timeout=TIMEOUT_S)
+    exclude_as_another_user(url, 4)
     read_plane_label(page, "1 excluded")
     expect(page.locator("#plane-note")).to_contain_text("1 of them excluded")
     expect(page.locator("#off tbody tr")).to_contain_text("R22_S11")
+
+
+def test_new_data_keeps_the_chosen_amplifier_and_the_error_in_the_form(open_control, exclusions, stage, url):
+    page = open_control()
+    click_detector(page, stage, "R22_S22")
+    page.locator("#x-amp").select_option("C05")
+    page.locator("#x-apply").click()
+    exclude_as_another_user(url, 4)
+    expect(page.locator("#off tbody tr")).to_contain_text("R22_S11")
+    assert page.locator("#x-amp").input_value() == "C05"
+    assert "give a reason" in field(page.locator("#exclude-form"), "reason").inner_text()
+    page.locator("#x-reason").fill("dead")
+    page.locator("#x-apply").click()
+    expect(page.locator("#off tbody tr")).to_have_count(2)
+    assert {item.name for item in exclusions.history(stage.camera.name)} == {"R22_S11", "R22_S22/C05"}
+
+
+@pytest.mark.parametrize("is_released", [True, False], ids=["released", "held"])
+def test_new_data_waits_for_the_end_of_a_click_but_only_for_a_second(open_control, url, is_released):
+    exclude_as_another_user(url, 4)
+    page = open_control(token="")
+    page.clock.pause_at("2100-01-01")
+    page.reload()  # From now on, no timer of the page fires by itself.
+    rows = page.locator("#off tbody tr")
+    expect(rows).to_contain_text("R22_S11")
+    expect(page.locator("#who")).to_contain_text("read only")
+    reload = HeldRequest(page, "**/api/exclusions")
+    exclude_as_another_user(url, 5)
+    reload.wait()
+    rows.get_by_role("button", name="Include").hover()
+    page.mouse.down()
+    with page.expect_request_finished(lambda request: request.url.endswith("/api/exclusions")):
+        reload.release()
+    page.evaluate("fetch('/api/access').then((response) => response.json())")  # The page gets time to draw.
+    assert rows.count() == 1
+    if is_released:
+        page.mouse.up()
+        expect(page.get_by_role("dialog")).to_contain_text("Include R22_S11 again?")
+    page.clock.run_for(1 if is_released else 1000)
+    expect(rows).to_have_count(2)
 
 
 def test_where_no_token_is_configured_the_page_says_so(open_page, stage, serve):

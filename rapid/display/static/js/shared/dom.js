@@ -1,5 +1,6 @@
 // Basic functions for all pages.
 
+import { runAfterClick } from "./clicks.js";
 import { watchNumbers } from "../widgets/cutnumbers.js";
 
 export const $ = (selector, root = document) => root.querySelector(selector);
@@ -116,7 +117,9 @@ async function get(url, type, read, timeoutMs) {
   try {
     const response = await fetch(below(url), { headers: { Accept: type }, signal });
     if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
-    return await read(response);
+    const answer = await read(response);
+    await new Promise(runAfterClick);
+    return answer;
   } catch (error) {
     if (error instanceof RequestError || error instanceof SyntaxError) throw error;
     const message = signal.aborted ? `the server did not respond within ${timeoutMs / 1000} s` : "the server cannot be reached";

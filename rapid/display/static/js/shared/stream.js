@@ -1,5 +1,6 @@
 // The live connection: server-sent events, resumed after a loss, with its state shown on the page.
 
+import { runAfterClick } from "./clicks.js";
 import { updateCurrentNight } from "./current_night.js";
 import { $, below, setText } from "./dom.js";
 import { clock } from "./format.js";
@@ -70,7 +71,7 @@ export class LiveStream {
         learnLast(data.last);
         updateCurrentNight(data.last);
         if (kind === "alerts" || kind === "reset") document.dispatchEvent(new Event("alertschange"));
-        this.handlers[kind]?.(data);
+        runAfterClick(() => this.handlers[kind]?.(data));
       });
     }
     this.listen();
