@@ -407,6 +407,8 @@ def test_new_data_keeps_the_chosen_amplifier_and_the_error_in_the_form(open_cont
     click_detector(page, stage, "R22_S22")
     page.locator("#x-amp").select_option("C05")
     page.locator("#x-apply").click()
+    with page.expect_response("**/api/exclusions"):
+        stage.post(1)  # Each new exposure makes the page load the exclusions again.
     exclude_as_another_user(url, 4)
     expect(page.locator("#off tbody tr")).to_contain_text("R22_S11")
     assert page.locator("#x-amp").input_value() == "C05"
