@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
 from replay.simulated.causes import NO_CAUSES
 from replay.simulated.plan import PlannedExposure
@@ -84,7 +85,7 @@ def find_mismatches(expected: Mapping[int, Expectation], verdicts: Mapping[int, 
         if not expectation.is_met_by(verdict):
             actual = "none" if verdict is None else f"{verdict.judgement.value} (cause: {verdict.main_cause or 'none'})"
             mismatches.append(
-                f"Exposure {exposure_id % 100_000:06d} was simulated as {expectation.description} and should be "
+                f"Exposure {exposure_id_to_seq_num(exposure_id):06d} was simulated as {expectation.description} and should be "
                 f"{expectation.judgement.value}, but its verdict is {actual}."
             )
     return mismatches

@@ -34,6 +34,7 @@ from payloads.verification.models import (
 )
 from payloads.verification.thresholds import Threshold, Thresholds, to_date
 from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 
 SIGNIFICANT_DIGITS = 6
 """Number of significant digits of a stored value."""
@@ -248,7 +249,7 @@ def combine_verifications(
         subject=first.subject,
         scope=Scope.EXPOSURE,
         camera=camera.name,
-        at=to_date(first.exposure // 100_000),
+        at=to_date(exposure_id_to_day_obs(first.exposure)),
     )
     outcomes = [verification.outcome for verification in by_detector]
     for test, threshold in exposure_thresholds.items():

@@ -13,7 +13,7 @@ from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.stores import Stores, whoami
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:

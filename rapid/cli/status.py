@@ -225,7 +225,7 @@ def status(
         with Stores(camera, redis_url=redis, data=data) as stores:
             print_list(describe_progress(file_or_exposure, stores), str, as_json=as_json, if_empty="")
         return
-    from rapid.definitions.exposure.times import exposure_id_to_day_obs
+    from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.system.settings import make_settings
 
     with open_job_queue(camera, redis, data) as job_queue:

@@ -5,6 +5,7 @@ The job queue decides when a summary is due: when every detector has a final sta
 
 from payloads.focal_plane.statistics import focal_plane_metrics
 from rapid.board.dispatch.models import GatherJob
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.results.models import DetectorState, ExposureSummary, GatherReason
 
@@ -30,8 +31,8 @@ def summarise(gather_job: GatherJob, *, run: str) -> ExposureSummary:
         run=run,
         camera=gather_job.camera,
         exposure=gather_job.batch.exposure_id,
-        day_obs=metadata.day_obs or gather_job.batch.exposure_id // 100_000,
-        seq_num=metadata.seq_num or gather_job.batch.exposure_id % 100_000,
+        day_obs=metadata.day_obs or exposure_id_to_day_obs(gather_job.batch.exposure_id),
+        seq_num=metadata.seq_num or exposure_id_to_seq_num(gather_job.batch.exposure_id),
         pipeline=gather_job.batch.pipeline,
         image_type=gather_job.image_type,
         version=gather_job.version,

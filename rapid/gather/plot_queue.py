@@ -25,7 +25,7 @@ from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import run_unless_set
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
-from rapid.definitions.exposure.times import chronological_key
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask

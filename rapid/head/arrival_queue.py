@@ -7,7 +7,7 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from typing import Any, Protocol
 
 from rapid.base.runtime.tasks import cancel
-from rapid.definitions.exposure.times import chronological_key
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.errors import StoreError
 from rapid.outside.arrival.models import Arrival
 

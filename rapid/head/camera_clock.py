@@ -13,8 +13,9 @@ from datetime import UTC, datetime, timedelta
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.identity import has_id_from_time
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.times import chronological_key, exposure_id_to_day_obs, tai_to_utc
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.outside.arrival.models import RawVersion
 from rapid.stores.alerts.clock_error import MAX_TIME_ZONE_OFFSET_S
 from rapid.stores.results.models import ExposureSummary

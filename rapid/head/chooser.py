@@ -17,6 +17,7 @@ from rapid.board.dispatch.models import PoolLoad
 from rapid.board.dispatch.worker_stats import has_outdated_workers
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, VisitMode, choose_phase, is_guaranteed, parse_pattern
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
@@ -117,9 +118,9 @@ class ProcessingChooser:
             with contextlib.suppress(PatternError):  # logged below
                 n_phases = parse_pattern(control_state.pattern).phases(self._camera, control_state.patterns)
                 phase = choose_phase(control_state.visit_mode, exposure_index, n_phases)
-        is_newest = info.exposure_id % 10**12 > self._newest_exposure_key
+        is_newest = chronological_key(info.exposure_id) > self._newest_exposure_key
         if is_newest:
-            self._newest_exposure_key = info.exposure_id % 10**12
+            self._newest_exposure_key = chronological_key(info.exposure_id)
             clock = await self._job_queue.time()
             self._cadence.add_arrival(clock.now_ms / 1000 - age_s * clock.rate)
         try:

@@ -20,8 +20,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.times import chronological_key
 from rapid.errors import RapidError
 from rapid.head.decide import ProcessingChoice
 from rapid.outside.arrival.arrival_filter import RawRelation, compare_raws

@@ -15,9 +15,9 @@ from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import split_stand_in_uri
-from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError

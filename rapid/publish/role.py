@@ -23,8 +23,8 @@ from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
 from rapid.board.publishing.status import DestinationStatus, PublishStatus, SentRow
 from rapid.board.publishing.store import put_sent, put_status
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.errors import RapidError, StoreError
 from rapid.publish.alerts.failures import report_failing_receivers
 from rapid.publish.alerts.sender import AlertSender

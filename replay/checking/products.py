@@ -12,7 +12,7 @@ from astropy.io import fits
 
 from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError
 from rapid.stores.products.directory import DirectoryStore
@@ -156,7 +156,7 @@ class ProductChecker:
         for row in self._results.failures(self._camera, limit=None):
             if row["detector"] in detectors:
                 batch = BatchKey.parse(row["job_id"].rpartition(".")[0])
-                day_obs, seq_num = exposure_id_to_day_obs(batch.exposure_id), batch.exposure_id % 100_000
+                day_obs, seq_num = exposure_id_to_day_obs(batch.exposure_id), exposure_id_to_seq_num(batch.exposure_id)
                 folder = exposure_prefix(self._camera, batch.exposure_id, day_obs, seq_num)
                 prefixes.append(detector_prefix(folder, batch.run, batch.pipeline, detectors[row["detector"]].name))
         return tuple(prefixes)

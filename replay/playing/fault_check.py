@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator
 
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.errors import ConfigurationError
 from replay.playing.faults import (
     AWAIT_KIND,
@@ -32,7 +33,7 @@ def check_exposures(night: Recording) -> None:
     """
     exposure_ids = {event.exposure for event in night.events if isinstance(event, RawsEvent)}
     for field, exposure in _list_exposures_in_faults(night):
-        if exposure not in exposure_ids and exposure not in {number % 100_000 for number in exposure_ids}:
+        if exposure not in exposure_ids and exposure not in {exposure_id_to_seq_num(number) for number in exposure_ids}:
             raise ConfigurationError(field, f"no raw of {exposure} arrives in this night")
     arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
     for from_s, fault in list_faults(night):

@@ -20,6 +20,7 @@ from typing import Annotated, Any, Literal, Self, get_args
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
 from rapid.definitions.exposure.identifier_parsing import find_detectors
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from replay.recording.events import FaultEvent, NightEvent, RawsEvent
@@ -162,7 +163,9 @@ class _RawFault(_Fault):
 
     def affects_raw(self, exposure: int, detector: str) -> bool:
         """Return whether the fault affects a raw."""
-        is_exposure = not self.exposures or exposure in self.exposures or exposure % 100_000 in self.exposures
+        is_exposure = (
+            not self.exposures or exposure in self.exposures or exposure_id_to_seq_num(exposure) in self.exposures
+        )
         return is_exposure and (not self.detectors or detector in self.detectors)
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import RapidError
@@ -54,11 +55,6 @@ class RecordedSidecar:
 
 
 RecordedArrival = RecordedRaw | RecordedSidecar
-
-
-def extract_day_obs(exposure: int) -> int:
-    """Return the `day_obs` that is encoded in an exposure id."""
-    return exposure // 100_000
 
 
 def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> Iterator[RecordedArrival]:
@@ -116,7 +112,7 @@ async def follow_arrivals(url: str, *, camera: Camera, day_obs: int | None = Non
     try:
         async for arrival in arrivals:
             for recorded_arrival in describe_arrival(arrival, source):
-                if day_obs is None or extract_day_obs(recorded_arrival.exposure) == day_obs:
+                if day_obs is None or exposure_id_to_day_obs(recorded_arrival.exposure) == day_obs:
                     yield recorded_arrival
     finally:
         await arrivals.aclose()
@@ -157,7 +153,7 @@ def _is_of_day(name: str, day_obs: int | None) -> bool:
     if day_obs is None:
         return True
     parsed = parse_name(name) or parse_sidecar_name(name)
-    return parsed is None or parsed.exposure_id is None or extract_day_obs(parsed.exposure_id) == day_obs
+    return parsed is None or parsed.exposure_id is None or exposure_id_to_day_obs(parsed.exposure_id) == day_obs
 
 
 def _make_recorded_raw(uri: str, info: ExposureInfo, header: dict[str, Any], at_s: float) -> RecordedRaw:

@@ -15,6 +15,7 @@ import yaml
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, RequestRecord
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
 from rapid.errors import NotFoundError
@@ -22,7 +23,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.same_requests import narrow_request
-from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, extract_day_obs, list_raw_store
+from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, list_raw_store
 from replay.recording.dead_letters import dead_letters, serialize_errors
 from replay.recording.delivered import DeliveryLog
 from replay.recording.events import ControlEvent, NightEvent, RawsEvent, SidecarEvent
@@ -103,7 +104,7 @@ def record_incident(
     combined_exposures = (
         request.members if request is not None and request.spec is not None and request.spec.combine else ()
     )
-    days = sorted({extract_day_obs(exposure) for exposure in (subject.exposure, *combined_exposures)})
+    days = sorted({exposure_id_to_day_obs(exposure) for exposure in (subject.exposure, *combined_exposures)})
     arrivals = [item for day_obs in days for item in list_raw_store(raws, camera=camera, day_obs=day_obs)]
     # Do not measure a queueing delay for a request, because it may have been submitted days after the raws arrived.
     omits_other_exposures = alone or subject.detector is not None or request is not None
@@ -207,7 +208,7 @@ def _measure_wait(
         return None
     ends_s = {
         summary.exposure: summary.gathered_at.timestamp()
-        for summary in results.summaries(camera.name, day_obs=extract_day_obs(exposure), limit=QUERY_LIMIT)
+        for summary in results.summaries(camera.name, day_obs=exposure_id_to_day_obs(exposure), limit=QUERY_LIMIT)
         if summary.gathered_at is not None
     }
     ends_s[exposure] = max(job.end_s for job in jobs[exposure])

@@ -17,6 +17,7 @@ from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.arrival.source import read_raw
@@ -25,7 +26,7 @@ from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
 from replay.recording.announced_visits import MAX_LEAD_TIME_S, RecordedAnnouncement, select_night_visits, visit_events
-from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, extract_day_obs, list_raw_store
+from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, list_raw_store
 from replay.recording.events import (
     CancelEvent,
     ControlEvent,
@@ -153,7 +154,7 @@ class Recorder:
         events = [
             *self._make_arrival_events(collected, begin_s),
             *self._make_control_events(begin_s),
-            *self._make_request_events(begin_s, {extract_day_obs(exposure) for exposure in exposure_ids}, times),
+            *self._make_request_events(begin_s, {exposure_id_to_day_obs(exposure) for exposure in exposure_ids}, times),
             *self._make_exclusion_events(first_s, last_s, times),
             *visit_events(visits, times, begin_s),
             *self._make_note_events(collected.notes, begin_s),
@@ -276,7 +277,7 @@ class Recorder:
 
     def _make_request_events(self, begin_s: float, days: set[int], times: NightTime) -> Iterator[NightEvent]:
         for record in RequestArchive(self._results.engine).recent(self._camera.name, QUERY_LIMIT):
-            belongs_to_night = any(extract_day_obs(member) in days for member in record.members)
+            belongs_to_night = any(exposure_id_to_day_obs(member) in days for member in record.members)
             # A request's id has the server's real time, whatever the speed of the night.
             created_s = times.to_queue_time_s(record.created_ms / 1000)
             if record.spec is None or not (belongs_to_night or created_s >= begin_s):
@@ -379,7 +380,7 @@ def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> Collected
     """
     notes = CollectedNight()
     for arrival in list_raw_store(url, camera=camera, day_obs=day_obs):
-        if extract_day_obs(arrival.exposure) == day_obs:
+        if exposure_id_to_day_obs(arrival.exposure) == day_obs:
             notes.add_arrival(arrival)
     if not notes.raws:
         raise ConfigurationError("raws", f"no raws of {day_obs} are in {url}")

@@ -17,6 +17,7 @@ from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
 from payloads.trend.models import day_obs_of_ordinal
 from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.stores.results.trend_schema import trend_values
 from rapid.stores.trends.arrays import pack
 from rapid.stores.trends.channels import load_channels, save_channels
@@ -175,7 +176,7 @@ def load_arrays(
             rows = [
                 {
                     "series": series,
-                    "exposure": day * 100_000 + seq_num,
+                    "exposure": make_exposure_id(day, seq_num),
                     "day_obs": day,
                     "taken_at": None,
                     "packed": pack(day_values),

@@ -4,9 +4,10 @@ from typing import Any
 
 from rapid.board.campaign.plan import Listing
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import ConfigurationError
 from rapid.outside.arrival.exposure_numbers import make_enqueued_raws_reader
-from rapid.outside.arrival.listing import ExposureRaws, RawListing, split_exposure_id
+from rapid.outside.arrival.listing import ExposureRaws, RawListing
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.source import open_source
 from rapid.outside.butler.lazy_import import daf_butler
@@ -90,7 +91,7 @@ class ButlerListing:
 
     def exposure(self, exposure_id: int) -> ExposureRaws:
         """Return the raws of one exposure; raises the errors of `night`."""
-        day_obs, _ = split_exposure_id(exposure_id)
+        day_obs = exposure_id_to_day_obs(exposure_id)
         return self.night(day_obs).get(exposure_id, ExposureRaws())
 
     def _list_raws(self, butler: Any, dataset_type: str, day_obs: int) -> list[tuple[int, int, str]]:

@@ -7,7 +7,7 @@ from rapid.board.campaign.plan import Listing
 from rapid.board.requests.reading import read_spec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import BadRequestError, RapidError
 from rapid.stores.results.store import ResultsStore
 

@@ -10,6 +10,7 @@ from typing import Any, Protocol
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.campaigns import CampaignSelection
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.errors import BadRequestError, NotFoundError, RapidError, RawError
 from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.models import RawHeader
@@ -66,7 +67,11 @@ class CampaignExposure:
         header_values = {
             name: value for name, value in self.info.items() if isinstance(value, float | int | str | bool | None)
         }
-        identity = {"exposure": self.exposure_id, "day_obs": self.day_obs, "seq_num": self.exposure_id % 100_000}
+        identity = {
+            "exposure": self.exposure_id,
+            "day_obs": self.day_obs,
+            "seq_num": exposure_id_to_seq_num(self.exposure_id),
+        }
         return {**header_values, **self.metrics, **identity, "image_type": self.image_type}
 
 

@@ -13,6 +13,7 @@ from pydantic import BaseModel, ValidationError
 from rapid.base.text.known_names import find_closest
 from rapid.board.control.models import ControlState, SheddingPolicy
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import has_plausible_date
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import PatternError, check_saved_name, parse_pattern
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -196,9 +197,7 @@ def _check_values(patch: Mapping[str, Any], model: type[BaseModel] | None, path:
 
 
 def _check_exposure_id(field: str, exposure_id: int) -> None:
-    day, month = exposure_id // 100_000 % 100, exposure_id // 10_000_000 % 100
-    year = exposure_id // 1_000_000_000
-    if not (1990 <= year <= 9999 and 1 <= month <= 12 and 1 <= day <= 31):
+    if not has_plausible_date(exposure_id):
         raise ConfigurationError(field, f"{exposure_id} is not an exposure id: day_obs * 100000 + seq_num")
 
 

@@ -46,7 +46,8 @@ from rapid.board.dispatch.replies import (
 from rapid.board.dispatch.settings import GATHER_FAILED, GATHER_LEASE_MS, GATHER_RETRY_MS
 from rapid.board.dispatch.worker_commands import WorkerCommands
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
-from rapid.definitions.exposure.times import chronological_key, exposure_id_to_day_obs, last_night
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
+from rapid.definitions.exposure.times import last_night
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import DetectorState
 

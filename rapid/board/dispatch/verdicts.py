@@ -8,7 +8,7 @@ from payloads.verdict.verdict import ExposureVerdict
 from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id
 from rapid.board.dispatch.replies import decode_events
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import ExposureSummary
 
 PAGE_SIZE, MAX_PAGES = 1000, 20

@@ -10,8 +10,8 @@ from datetime import date, timedelta
 from rapid.board.requests.completion import missing_indices
 from rapid.board.requests.models import RequestState
 from rapid.board.requests.selection import GroupExposures, NextExposures, Selection
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.times import chronological_key
 
 LATE_EXPOSURE_WAIT_MS = 60_000
 """How long to wait for an exposure after newer ones have arrived: its raws may be late."""
@@ -145,13 +145,13 @@ def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: 
     today
         The current day_obs.
     """
-    night = _key_to_day_obs(chronological_key(exposure_id))
+    night = exposure_id_to_day_obs(exposure_id)
     day = _to_date(night)
     if day is None:
         return f"{night} is not a date"
     if newest is None:
         return None
-    newest_night = _key_to_day_obs(newest)
+    newest_night = exposure_id_to_day_obs(newest)
     latest_day = _to_date(max(newest_night, today)) or day
     if day > latest_day + timedelta(days=1):
         return f"its night ({night}) has not begun"
@@ -163,11 +163,6 @@ def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: 
 def has_newer_exposure_arrived(exposure_id: int, *, newest: int | None) -> bool:
     """Whether newer exposures have already arrived."""
     return newest is not None and chronological_key(exposure_id) < newest
-
-
-def _key_to_day_obs(key: int) -> int:
-    """Return the day_obs of a `chronological_key`. Such a key omits the century, and simulated exposures' year offset."""
-    return 20_000_000 + key // 100_000
 
 
 def _to_date(day_obs: int) -> date | None:

@@ -5,10 +5,8 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from rapid.definitions.exposure.identifier_parsing import parse_range
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.documents import FrozenModel
-
-MAX_EXPOSURE_ID = 9999_12_31_99999
-"""Largest exposure id. Simulated exposures have years above 3000, but never five digits."""
 
 ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID)]
 

@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from rapid.board.requests.message import MAX_EXPOSURE_ID
 from rapid.board.requests.selection import MAX_EXPOSURES
 from rapid.definitions.camera.names import canonical_name
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID, make_exposure_id
 from rapid.errors import BadRequestError
 
 QUERY_FIELD = "environment.DATA_QUERY"
@@ -66,7 +66,9 @@ def read_data_query(text: str, *, instrument: str) -> DataQuery:
         exposures = values_by_dimension["exposure"]
     elif "day_obs" in values_by_dimension and "seq_num" in values_by_dimension:
         exposures = [
-            day * 100_000 + seq for day in values_by_dimension["day_obs"] for seq in values_by_dimension["seq_num"]
+            make_exposure_id(day, seq)
+            for day in values_by_dimension["day_obs"]
+            for seq in values_by_dimension["seq_num"]
         ]
     else:
         raise BadRequestError(QUERY_FIELD, "selects no exposures: exposure, visit, or day_obs and seq_num is needed")

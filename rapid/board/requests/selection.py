@@ -10,8 +10,8 @@ from rapid.board.requests.calib_actions import MAX_CALIBS, CalibAction
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.board.requests.message import ExposureId, RequestModel, added_field, read_range
 from rapid.board.requests.time_span import TimeSpan
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
 
 MAX_EXPOSURES = 1000
 """Maximum number of exposures in a request, enough for a long night."""

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
+from rapid.definitions.exposure.times import as_utc, last_night
 
 
 @dataclass(frozen=True)

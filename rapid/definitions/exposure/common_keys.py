@@ -20,6 +20,7 @@ from rapid.definitions.exposure.header_values import (
     parse_iso_datetime,
     with_decimal_point,
 )
+from rapid.definitions.exposure.ids import N_SEQ_NUMS
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.times import date_to_day_obs
 
@@ -197,7 +198,7 @@ def _seq_num_from_counter(values: HeaderValues, is_mapped: bool) -> dict[str, An
     has mapped a key to it (``is_mapped``).
     """
     exposure_counter = values.integer("SEQNUM") if is_mapped else values.integer("EXPNUM")
-    return {} if exposure_counter is None else {"SEQNUM": exposure_counter % 100_000}
+    return {} if exposure_counter is None else {"SEQNUM": exposure_counter % N_SEQ_NUMS}
 
 
 def _read_dates(values: HeaderValues, begin: TimeKey, time: HeaderKey, name: RawName | None) -> dict[str, Any]:

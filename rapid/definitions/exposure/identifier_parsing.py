@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera, Detector

@@ -11,8 +11,9 @@ from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.store import list_camera_names, list_cameras, load_camera
 from rapid.definitions.exposure.detector_files import read_detector_key
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.models import ExposureInfo, make_exposure_id
-from rapid.definitions.exposure.naming import CONTROLLERS, RawName, exposure_id_for, make_obs_id
+from rapid.definitions.exposure.ids import CONTROLLERS, exposure_id_for, make_exposure_id
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.naming import RawName, make_obs_id
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.errors import HeaderError, NotFoundError, UndatedRawError, WrongCameraError
 

@@ -12,6 +12,7 @@ from typing import Any
 from pydantic import Field
 
 from rapid.definitions.camera.readout import Optics
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
 from rapid.documents import FiniteFrozenModel, FrozenModel
 
 __all__ = ["ExposureInfo", "ImageType", "RawWcs", "make_exposure_id"]
@@ -57,17 +58,6 @@ def is_on_sky(image_type: str, info: Mapping[str, Any]) -> bool:
     return image_type in _SKY_TYPES and info.get("can_see_sky") is not False
 
 
-def make_exposure_id(day_obs: int, seq_num: int) -> int:
-    """Return the exposure id of a day and sequence number.
-
-    Examples
-    --------
-    >>> make_exposure_id(20251115, 226)
-    2025111500226
-    """
-    return day_obs * 100_000 + seq_num
-
-
 class RawWcs(FiniteFrozenModel):
     """The sky positions that the WCS in a raw's header gives."""
 
@@ -111,7 +101,7 @@ class ExposureInfo(FrozenModel):
     obs_id: str = Field(description="The observatory's name of the exposure, e.g. MC_O_20251115_000226.")
     controller: str = Field(pattern=r"^[A-Z]$", description="Camera controller: O, C, H, P, Q or S.")
     day_obs: int = Field(ge=19900101, le=99991231, description="Observing day, YYYYMMDD at UTC-12 h, as in the obs id.")
-    seq_num: int = Field(ge=0, lt=100_000)
+    seq_num: int = Field(ge=0, lt=N_SEQ_NUMS)
     detector: int = Field(ge=0)
     detector_name: str
     is_guider: bool = Field(

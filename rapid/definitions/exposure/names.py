@@ -11,7 +11,8 @@ from typing import Any
 
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.naming import N_SEQ_NUMS, RAW_ENDING
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
+from rapid.definitions.exposure.naming import RAW_ENDING
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import RapidError
@@ -52,7 +53,7 @@ def short_name_exposure(exposure_id: int, info: Mapping[str, Any]) -> str:
     >>> [short_name_exposure(2025052940513, info | {"file_name": name}) for name in ("d205.fits", "M31_g_20250530.fit")]
     ['d205', '06:18:30']
     """
-    number = f"{exposure_id % N_SEQ_NUMS:06d}"
+    number = f"{exposure_id_to_seq_num(exposure_id):06d}"
     if has_real_seq_num(info):
         return number
     metadata = StoredMetadata(info)

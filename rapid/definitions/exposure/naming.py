@@ -9,19 +9,18 @@ from typing import Any
 
 from pydantic import Field
 
-from rapid.definitions.exposure.models import make_exposure_id
+from rapid.definitions.exposure.ids import (  # noqa: F401 - part of this public module
+    CONTROLLERS,
+    N_SEQ_NUMS,
+    controller_offset,
+    exposure_id_for,
+    exposure_id_to_seq_num,
+    make_exposure_id,
+)
 from rapid.documents import FrozenModel
 
 __all__ = ["RawName", "make_obs_id", "parse_raw_name", "raw_key"]
 
-CONTROLLERS = "OCHPQS"
-"""Letters of the controllers: the systems that command a camera or simulate one. O is the observatory control system.
-
-To keep exposure ids unique, the other controllers add 1000 years times their position in this string to the day.
-"""
-
-_LAST_DAY_OF_OFFSET = {"C": 20231004, "P": 20250417, "S": 20250417, "Q": 20250417}
-"""The last day on which each controller added its offset, for those that have stopped doing so."""
 
 _OBS_ID = re.compile(r"(?P<code>[A-Z]{2})_(?P<controller>[A-Z])_(?P<day_obs>\d{8})_(?P<seq_num>\d{5,6})")
 _SENSOR = re.compile(r"(?P<raft>R[0-9X]{2})[-_](?P<slot>S[0-9GW][0-9])")
@@ -35,9 +34,6 @@ _NUMBERED_NAME = re.compile(rf".+{RAW_ENDING}#seq=(?P<seq_num>\d{{1,5}})", re.IG
 STAND_IN_FRAGMENT = r"#day=(?P<day_obs>\d{8})&seq=(?P<seq_num>\d{1,5})"
 """Pattern for the part of a URI that numbers a raw without a start time; see `rapid.outside.arrival.undated_files`."""
 _STAND_IN = re.compile(rf"(?P<file>.+{RAW_ENDING}){STAND_IN_FRAGMENT}(?P<rest>#detector=.*)?", re.I | re.S)
-
-N_SEQ_NUMS = 100_000
-"""Number of possible sequence numbers in a night."""
 
 
 class RawName(FrozenModel):
@@ -69,31 +65,6 @@ def split_stand_in_uri(uri: str) -> tuple[str, tuple[int, int] | None]:
     if match is None:
         return uri, None
     return match["file"] + (match["rest"] or ""), (int(match["day_obs"]), int(match["seq_num"]))
-
-
-def controller_offset(controller: str, day_obs: int) -> int:
-    """Return what a controller adds to ``day_obs`` in the exposure id: thousands of years, or nothing.
-
-    Examples
-    --------
-    >>> controller_offset("C", 20190319), controller_offset("C", 20240918), controller_offset("O", 20260101)
-    (10000000, 0, 0)
-    """
-    index = CONTROLLERS.find(controller)
-    if index <= 0 or day_obs > _LAST_DAY_OF_OFFSET.get(controller, 99991231):
-        return 0
-    return index * 1000 * 10_000
-
-
-def exposure_id_for(controller: str, day_obs: int, seq_num: int) -> int:
-    """Return the exposure id of a controller's day and sequence number.
-
-    Examples
-    --------
-    >>> exposure_id_for("S", 20240321, 720)
-    7024032100720
-    """
-    return make_exposure_id(day_obs + controller_offset(controller, day_obs), seq_num)
 
 
 def make_obs_id(code: str, controller: str, day_obs: int, seq_num: int) -> str:
@@ -144,7 +115,7 @@ def parse_raw_name(path: str) -> RawName | None:
     if old_name_match := _OLD_NAME.fullmatch(stem):
         if len(old_name_match["exposure"]) == 13:  # longer ids are test-stand dates, or have six-digit sequence numbers
             exposure_id = int(old_name_match["exposure"])
-            fields.update(exposure_id=exposure_id, seq_num=exposure_id % 100_000)
+            fields.update(exposure_id=exposure_id, seq_num=exposure_id_to_seq_num(exposure_id))
         if old_name_match["raft"]:
             fields["detector_name"] = f"{old_name_match['raft']}_{old_name_match['slot']}"
         if not (old_name_match["raft"] or "").startswith("RTM"):  # test stands number detectors across all tested rafts
@@ -158,7 +129,7 @@ def parse_raw_name(path: str) -> RawName | None:
             controller=obs_id_match["controller"],
             day_obs=day_obs,
             seq_num=seq_num,
-            exposure_id=exposure_id_for(obs_id_match["controller"], day_obs, seq_num) if seq_num < 100_000 else None,
+            exposure_id=exposure_id_for(obs_id_match["controller"], day_obs, seq_num) if seq_num < N_SEQ_NUMS else None,
         )
     if sensor := _SENSOR.search(stem):
         fields["detector_name"] = f"{sensor['raft']}_{sensor['slot']}"

@@ -1,17 +1,10 @@
-"""Times of exposures: headers use TAI, clocks UTC; observing days start at noon UTC; exposure ids start with the day.
-
-The ids of exposures from simulators and test stands have a multiple of 1000 years added to their day (the *controller
-offset*), so that they differ from those of real exposures. The functions here remove it before they compare exposures.
-"""
+"""Times of exposures: headers use TAI, clocks UTC; observing days start at noon UTC."""
 
 from collections.abc import Iterable
 from datetime import UTC, date, datetime, timedelta
 
 _LEAP_SECONDS = (("2017-01-01", 37), ("2015-07-01", 36), ("2012-07-01", 35), ("2009-01-01", 34))
 """TAI - UTC [s] from each date on (IERS Bulletin C); no leap second has followed until 2026."""
-
-_MILLENNIUM = 20_000_000
-"""The year 2000 in the YYYYMMDD form. It restores the millennium after a controller's offset has been removed."""
 
 
 def leap_seconds(moment: datetime) -> int:
@@ -124,25 +117,3 @@ def date_to_day_obs(day: date) -> int:
     20261120
     """
     return day.year * 10_000 + day.month * 100 + day.day
-
-
-def exposure_id_to_day_obs(exposure_id: int) -> int:
-    """Return the observing day of an exposure id of any controller.
-
-    Examples
-    --------
-    >>> exposure_id_to_day_obs(2025111500226), exposure_id_to_day_obs(7024032100720)
-    (20251115, 20240321)
-    """
-    return _MILLENNIUM + chronological_key(exposure_id) // 100_000
-
-
-def chronological_key(exposure_id: int) -> int:
-    """Return a sort key that orders exposure ids by time, by removing the millennium and with it any controller offset.
-
-    Examples
-    --------
-    >>> chronological_key(3025111500226) == chronological_key(2025111500226) < chronological_key(2025111500227)
-    True
-    """
-    return exposure_id % 1_000_000_000_000

@@ -10,8 +10,9 @@ from pydantic import Field
 
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import list_cameras, load_camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import short_name_exposure
-from rapid.definitions.exposure.times import as_utc, exposure_id_to_day_obs
+from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES
 from rapid.display.expired_products import prune_records

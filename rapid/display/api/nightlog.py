@@ -15,7 +15,7 @@ from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_erro
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.live.reader import EventReader

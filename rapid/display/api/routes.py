@@ -16,6 +16,7 @@ from rapid.base.http.error_responses import document_error_response
 from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import parse_day
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent, heartbeat
@@ -47,7 +48,7 @@ DayObs = Annotated[
     Path(ge=19900101, le=99991231, description="Observing day, YYYYMMDD or YYYY-MM-DD."),
     BeforeValidator(parse_day),
 ]
-ExposureId = Annotated[int, Path(gt=0, le=9999_12_31_99999, description="day_obs * 100000 + seq_num.")]
+ExposureId = Annotated[int, Path(gt=0, le=MAX_EXPOSURE_ID, description="day_obs * 100000 + seq_num.")]
 DetectorId = Annotated[int, Path(ge=0, le=100_000, description="Detector, by number or name."), AS_DETECTOR]
 
 COMMON_ERROR_RESPONSES: dict[int | str, dict[str, Any]] = {

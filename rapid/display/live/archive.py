@@ -16,7 +16,7 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey
 from rapid.board.publishing.store import get_sent
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import is_text_metric
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.expired_products import prune_exposure, prune_records

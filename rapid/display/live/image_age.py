@@ -13,9 +13,10 @@ from typing import Any
 from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import exposure_id_to_day_obs, tai_to_utc
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import LastImage
 from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
 
@@ -65,7 +66,7 @@ def describe_last_image(
     )
     return LastImage(
         exposure_id=exposure_id,
-        seq_num=exposure_id % 100_000,
+        seq_num=exposure_id_to_seq_num(exposure_id),
         short_name=short_name_exposure(exposure_id, info),
         word=grade_text,
         at=arrived_at,

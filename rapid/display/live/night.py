@@ -13,8 +13,9 @@ from typing import Any
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
-from rapid.definitions.exposure.times import as_utc, chronological_key, exposure_id_to_day_obs, last_night
+from rapid.definitions.exposure.times import as_utc, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
 from rapid.display.live.image_age import make_beat
@@ -415,7 +416,7 @@ class LiveNight:
             for other_id in (self._highest_numbered_id, exposure_id)
         ]
         is_after_wrap = None not in begin_times and str(begin_times[0]) < str(begin_times[1])
-        return sequence_key + 100_000 * is_after_wrap, tiebreaker
+        return sequence_key + N_SEQ_NUMS * is_after_wrap, tiebreaker
 
     def _keeps_detector_data(self, exposure_id: int) -> bool:
         n_newer = sum(

@@ -24,8 +24,8 @@ from rapid.board.dispatch.redis_operation import stream_position
 from rapid.board.dispatch.replies import parse_key
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
-from rapid.definitions.exposure.models import is_on_sky, make_exposure_id
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, make_exposure_id
+from rapid.definitions.exposure.models import is_on_sky
 from rapid.display.headline import AvailableRoles, Headline
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent

@@ -11,11 +11,11 @@ from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import LimitedQuantity
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType, is_on_sky
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.display.headline import (
     AvailableRoles,
     describe_missing_detectors,
@@ -99,7 +99,7 @@ def make_row(
     return ExposureRow(
         exposure_id=live_exposure.exposure_id,
         day_obs=exposure_id_to_day_obs(live_exposure.exposure_id),
-        seq_num=live_exposure.exposure_id % 100_000,
+        seq_num=exposure_id_to_seq_num(live_exposure.exposure_id),
         name=name_exposure(live_exposure.exposure_id, header_values),
         short_name=short_name_exposure(live_exposure.exposure_id, header_values),
         place=time_order,

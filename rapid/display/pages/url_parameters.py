@@ -15,7 +15,7 @@ from fastapi import Request
 from rapid.base.text.known_names import resolve_name, suggest_names
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector, parse_day
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.live.archive import NightArchive
 from rapid.errors import NotFoundError, RapidError
 

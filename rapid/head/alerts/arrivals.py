@@ -13,7 +13,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import (
     NOT_A_RAW_CODES,
     BadNameError,
@@ -127,9 +127,9 @@ class MissingExposureFinder:
         exposure_ids = await self._list_without_raws(now)
         # A missing exposure also makes its visit missing. To avoid counting it twice, visits are listed only if no
         # exposure is missing.
-        names = [f"{exposure_id % 100_000:06d}" for exposure_id in exposure_ids] or self._list_skipped_visits(
-            now, visits
-        )
+        names = [
+            f"{exposure_id_to_seq_num(exposure_id):06d}" for exposure_id in exposure_ids
+        ] or self._list_skipped_visits(now, visits)
         overflow_text = (
             f" and {pluralize(len(names) - MAX_IDS_SHOWN, 'earlier one')}" if len(names) > MAX_IDS_SHOWN else ""
         )

@@ -13,6 +13,7 @@ from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
@@ -198,7 +199,7 @@ def find_exposures_without_summary(
     return {
         key.exposure_id
         for key in recent
-        if key.exposure_id // 100_000 == day_obs
+        if exposure_id_to_day_obs(key.exposure_id) == day_obs
         and key.run == PROMPT
         and key.pipeline in CALIBRATION_PIPELINES
         and (key.exposure_id, key.pipeline) not in gathered
@@ -219,4 +220,4 @@ def _is_build_event(event: Event) -> bool:
 
 
 def _get_day_obs(event: Event) -> int:
-    return int(event.data.get("day_obs") or (event.exposure_id or 0) // 100_000)
+    return int(event.data.get("day_obs") or (exposure_id_to_day_obs(event.exposure_id) if event.exposure_id else 0))

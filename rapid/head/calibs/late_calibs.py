@@ -15,10 +15,10 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import PipelineRegistry, base_pipeline_name, is_calib_build_pipeline
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.stores.calibs.chooser import CalibChooser

@@ -9,8 +9,8 @@ from typing import Any
 
 from rapid.board.requests.decide import ExposureMetadata
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import chronological_key
 from rapid.head.decide import info_to_json
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.outside.arrival.models import RawHeader

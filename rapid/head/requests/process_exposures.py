@@ -9,9 +9,9 @@ from pydantic import ValidationError
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Priority
 from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord, RequestSpec
 from rapid.definitions.camera.models import DetectorPurpose
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import chronological_key
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline
 from rapid.errors import BadRequestError
@@ -118,8 +118,8 @@ class ExposureProcessor:
                 exposure_id=exposure.exposure_id,
                 obs_id=str(exposure.exposure_id),
                 controller="O",
-                day_obs=exposure.exposure_id // 100_000,
-                seq_num=exposure.exposure_id % 100_000,
+                day_obs=exposure_id_to_day_obs(exposure.exposure_id),
+                seq_num=exposure_id_to_seq_num(exposure.exposure_id),
                 image_type=ImageType(exposure.image_type),
                 detector=detector,
                 detector_name=camera.by_id[detector].name,

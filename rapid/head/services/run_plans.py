@@ -10,6 +10,7 @@ from rapid.board.campaign.plan import select_nights
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import RequestRecord, RequestState
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.store import ResultsStore
 
 N_RECENT_REQUESTS = 1000
@@ -61,7 +62,7 @@ class RunLookup:
         """Return the nights with exposures of a run."""
         campaign_selection = run_info.record.spec.select.campaign if run_info.record.spec is not None else None
         if campaign_selection is None:
-            return tuple(sorted({exposure_id // 100_000 for exposure_id in run_info.record.members}))
+            return tuple(sorted({exposure_id_to_day_obs(exposure_id) for exposure_id in run_info.record.members}))
         return select_nights(campaign_selection, frozenset(day for day, _ in self._results.nights(self._camera.name)))
 
     def recent(self, now_ms: int) -> list[RunInfo]:

@@ -15,7 +15,8 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, split_uri, stand_in_uri
 from rapid.definitions.exposure.identity import has_id_from_time, with_seq_num
-from rapid.definitions.exposure.naming import N_SEQ_NUMS, split_stand_in_uri
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num
+from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.errors import SharedBeginError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind
@@ -167,7 +168,7 @@ class SequenceNumberAssigner:
         for exposure_id, enqueued_raws in (
             self._read_enqueued_raws(day_obs) if self._read_enqueued_raws else {}
         ).items():
-            seq_num = exposure_id % N_SEQ_NUMS
+            seq_num = exposure_id_to_seq_num(exposure_id)
             night.used_seq_nums.add(seq_num)
             for stored_raw in enqueued_raws.contents.values():
                 if (fingerprint := Fingerprint.from_text(stored_raw.fingerprint)) is None:

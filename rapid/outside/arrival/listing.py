@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
@@ -104,7 +105,7 @@ class RawListing:
         StoreError, NotFoundError
             As for `night`.
         """
-        day_obs, _ = split_exposure_id(exposure_id)
+        day_obs = exposure_id_to_day_obs(exposure_id)
         found_by_name = (
             {}
             if is_s3_uri(self._url)
@@ -119,7 +120,7 @@ class RawListing:
             raw
             for uri, modified_s in files.items()
             for raw in self._identify(uri, modified_s, day_obs)
-            if day_obs in {raw.day_obs, split_exposure_id(raw.exposure_id)[0]}
+            if day_obs in {raw.day_obs, exposure_id_to_day_obs(raw.exposure_id)}
         ]
         exposure_numbers = SequenceNumberAssigner(self._camera, self._read_enqueued_raws)
         # Of several files of one exposure and detector, the least processed is sorted last and overwrites the others.
@@ -142,7 +143,7 @@ class RawListing:
             return ()
         detector = find_detector_id(name, self._camera)
         if name.exposure_id is not None and detector is not None:
-            day = name.day_obs or name.exposure_id // 100_000
+            day = name.day_obs or exposure_id_to_day_obs(name.exposure_id)
             return (ListedRaw(uri, day, name.exposure_id, detector, name.is_guider),)
         if has_other_date(uri.removeprefix(self._url.rstrip("/")), day_obs):
             return ()
@@ -173,7 +174,7 @@ class RawListing:
         root = url_to_path(self._url)
         if not root.is_dir():
             raise StoreError(f"raws cannot be listed: {root} is not a folder")
-        day, number = split_exposure_id(exposure_id)
+        day, number = exposure_id_to_day_obs(exposure_id), exposure_id_to_seq_num(exposure_id)
 
         def may_contain(folder: str) -> bool:
             # A day folder may contain the first exposures of the next day, or the last ones of the previous day.
@@ -265,18 +266,6 @@ def _folder_days(day_obs: int) -> frozenset[str]:
     except ValueError:
         return frozenset({str(day_obs)})
     return frozenset(f"{day + timedelta(days=n):%Y%m%d}" for n in (-1, 0, 1))
-
-
-def split_exposure_id(exposure_id: int) -> tuple[int, int]:
-    """Return the date (YYYYMMDD) in the names of an exposure's files, and the exposure's sequence number.
-
-    Examples
-    --------
-    >>> split_exposure_id(7024032100720)  # the id of a simulated exposure has 5000 years added
-    (20240321, 720)
-    """
-    day, number = divmod(exposure_id, 100_000)
-    return 20_000_000 + day % 10_000_000, number
 
 
 def has_other_date(path: str, day_obs: int) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator, AsyncIterator
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.source import RawSource
 

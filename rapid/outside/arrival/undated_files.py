@@ -12,7 +12,8 @@ from functools import lru_cache
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.naming import N_SEQ_NUMS, RAW_ENDING
+from rapid.definitions.exposure.ids import N_SEQ_NUMS
+from rapid.definitions.exposure.naming import RAW_ENDING
 from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.outside.arrival.decide import FileKind, classify_file
 

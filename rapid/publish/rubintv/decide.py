@@ -13,6 +13,7 @@ from typing import Any
 from payloads.verdict.verdict import Judgement
 from rapid.board.dispatch.models import BatchState
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
@@ -185,7 +186,7 @@ def make_queued_exposure(state: BatchState, camera: str) -> QueuedExposure:
     """Return the values that are known before an exposure has a summary."""
     return QueuedExposure(
         exposure=state.key.exposure_id,
-        seq_num=StoredMetadata(state.info).seq_num or state.key.exposure_id % 100_000,
+        seq_num=StoredMetadata(state.info).seq_num or exposure_id_to_seq_num(state.key.exposure_id),
         pipeline=state.key.pipeline,
         image_type=state.image_type,
         info=state.info,

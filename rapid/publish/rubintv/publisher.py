@@ -20,6 +20,7 @@ from payloads.movie import extract_tail
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_seq_num
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, StoreError
 from rapid.publish.messages import OutboxMessage
@@ -436,7 +437,7 @@ class RubinTVPublisher:
         """Return the sequence number of the last frame of a night's movie; None if there is no movie. Blocks."""
         try:
             exposures = json.loads(self._products.get(self._night_product(day_obs, "json")))["exposures"]
-            return max(int(exposure) for exposure in exposures) % 100_000
+            return exposure_id_to_seq_num(max(map(int, exposures), key=chronological_key))
         except NotFoundError:
             return None
         except (StoreError, ValueError, TypeError, KeyError) as error:

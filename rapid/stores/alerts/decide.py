@@ -12,6 +12,7 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from rapid.base.text.plain_text import one_line
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.alerts.episodes import Episode, find_unresolved
 from rapid.stores.alerts.exposures import AlertExposure
@@ -340,7 +341,7 @@ def _make_problem(
     )
     problem_readings = [reading for reading in unresolved_readings if not rule.is_clear(reading.value)]
     value = f"{float(f'{newest.value:.4g}'):g}" if isinstance(newest.value, float) else newest.value
-    seq_num = f"{newest.exposure_id % 100_000:06d}" if newest.exposure_id else ""
+    seq_num = f"{exposure_id_to_seq_num(newest.exposure_id):06d}" if newest.exposure_id else ""
     exposure = exposures.get(newest.exposure_id)
     file_name = StoredMetadata(exposure.values).single_file_name if exposure else None
     placeholders = {

@@ -9,7 +9,7 @@ from functools import partial
 from pydantic import Field
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.models import make_exposure_id
+from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.definitions.telemetry import SeriesStatistic
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError

@@ -23,7 +23,7 @@ from rapid.stores.exclusions.models import (
     ExclusionTarget,
 )
 from rapid.stores.results import schema
-from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
+from rapid.stores.results.sql import SqlStore, add_row, match_night, match_values, row_to_fields, to_naive_utc
 
 BAD_EXPOSURE_LOCK = 0x62616465
 """PostgreSQL advisory lock ("bade" in ASCII): nothing may be added between the search for duplicates and the insert."""
@@ -243,7 +243,7 @@ class BadExposureStore(SoftDeleteStore):
         """
         conditions = match_values((_COLUMNS.camera, camera), (_COLUMNS.exposure, exposure), (_COLUMNS.rule, rule))
         if day_obs is not None:
-            conditions += [_COLUMNS.exposure >= day_obs * 100_000, _COLUMNS.exposure < (day_obs + 1) * 100_000]
+            conditions.append(match_night(_COLUMNS.exposure, day_obs))
         if not with_history:
             conditions.append(_COLUMNS.ended_at.is_(None))
         return self._list_matching(*conditions, limit=limit)

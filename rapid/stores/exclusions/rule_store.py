@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 from pydantic import Field
 
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import check_metric, metric_catalogue
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import BadExposureStore, ExcludedExposure, SoftDeleteStore
@@ -161,7 +162,7 @@ class RuleStore(SoftDeleteStore):
         """Apply every rule to some exposures before a build, and exclude the matches."""
         new_records: list[ExcludedExposure] = []
         for rule in self.list_rules(camera):
-            day_obs = {exposure // 100_000 for exposure in exposures}
+            day_obs = {exposure_id_to_day_obs(exposure) for exposure in exposures}
             if any(rule.first_day <= day and (rule.last_day is None or day <= rule.last_day) for day in day_obs):
                 matches = self._find_matches(rule, parse_rule(rule.expression), exposures=exposures)
                 new_records += self._store_matches(rule, matches, now=now)

@@ -10,7 +10,7 @@ from functools import lru_cache
 from payloads.night import totals
 from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
-from rapid.definitions.exposure.times import chronological_key
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.stores.exclusions.bad_exposures import BadExposureStore

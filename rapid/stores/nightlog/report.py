@@ -15,9 +15,10 @@ from payloads.verdict.requirements import LimitedQuantity, load_requirements
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
-from rapid.definitions.exposure.times import as_utc, day_obs_at, exposure_id_to_day_obs
+from rapid.definitions.exposure.times import as_utc, day_obs_at
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
 from rapid.stores.alerts.store import AlertStore

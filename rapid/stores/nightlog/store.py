@@ -6,6 +6,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.verdict.verdict import Judgement
+from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
 from rapid.stores.results.log_schema import night_log
@@ -153,4 +154,6 @@ class NightLog(SqlStore):
 def _row_to_entry(row: sa.Row[Any]) -> LogEntry:
     fields = row_to_fields(row)
     exposure = fields.pop("exposure")
-    return LogEntry(**fields, exposure_id=exposure, seq_num=None if exposure is None else exposure % 100_000)
+    return LogEntry(
+        **fields, exposure_id=exposure, seq_num=None if exposure is None else exposure_id_to_seq_num(exposure)
+    )

@@ -8,7 +8,7 @@ import re
 from datetime import datetime
 from typing import NamedTuple, Protocol
 
-from rapid.definitions.exposure.models import make_exposure_id
+from rapid.definitions.exposure.ids import make_exposure_id
 
 MAX_KEY_BYTES = 1000
 """S3 allows 1024 bytes; the store's own prefix takes some of them."""

@@ -23,6 +23,7 @@ from payloads.verdict.expected_background import N_END_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
 from payloads.verdict.requirements import Requirements
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.feature_listing import FeatureListing, NightListing
 from rapid.stores.results.feature_schema import (
@@ -108,7 +109,7 @@ def sample_night(n_others: int, n_earlier: int) -> list[int]:
 
 
 def _select_night(exposures: Iterable[int], day_obs: int) -> tuple[int, ...]:
-    return tuple(sorted(exposure for exposure in exposures if exposure // 100_000 == day_obs))
+    return tuple(sorted(exposure for exposure in exposures if exposure_id_to_day_obs(exposure) == day_obs))
 
 
 # The key is the stored text, so a change by any process is noticed.

@@ -20,6 +20,7 @@ from payloads.verdict.baselines import (
 from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, Photometry
 from payloads.verdict.requirements import load_requirements
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num, make_exposure_id
 from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results.feature_schema import exposure_features
 from rapid.stores.results.features import FeatureStore
@@ -32,7 +33,6 @@ MAX_FIELDS, MAX_NIGHTS = 50, 30
 """Number of fields and of nights that are listed. Older fields can be found by their target."""
 
 _COLUMNS = exposure_features.c
-_LAST_SEQ_NUM = 99_999
 
 
 class LearnedStore(SqlStore):
@@ -185,7 +185,7 @@ class LearnedStore(SqlStore):
 
     def _compare_next(self, pipeline: str, features: Features, day_obs: int) -> BaselineComparison:
         """Return the baselines for an exposure like this one at the end of a night."""
-        key = self._make_key(pipeline, max(features.exposure_id, day_obs * 100_000 + _LAST_SEQ_NUM), day_obs)
+        key = self._make_key(pipeline, max(features.exposure_id, make_exposure_id(day_obs, N_SEQ_NUMS - 1)), day_obs)
         history = self._features.history(key, features, self._features.tonight(key))
         return BaselineComparison(features, history, load_requirements())
 
@@ -197,7 +197,7 @@ class LearnedStore(SqlStore):
             pipeline=pipeline,
             exposure=exposure,
             day_obs=day_obs,
-            seq_num=exposure % 100_000,
+            seq_num=exposure_id_to_seq_num(exposure),
             image_type="science",
             version=1,
             reason=GatherReason.COMPLETE,

@@ -16,6 +16,7 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, make_exposure_id
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import ALL_DETECTORS, SoftDeleteStore
 from rapid.stores.exclusions.decide import check_reason
@@ -41,7 +42,8 @@ class ObserverInput:
     @cached_property
     def ignored_by_night(self) -> dict[int, tuple[int, ...]]:
         """The sorted `ignored` exposures of each night that has some."""
-        return {night: tuple(ids) for night, ids in groupby(sorted(self.ignored), lambda exposure: exposure // 100_000)}
+        by_night = groupby(sorted(self.ignored, key=exposure_id_to_day_obs), exposure_id_to_day_obs)
+        return {night: tuple(sorted(ids)) for night, ids in by_night}
 
 
 class Forgetting(FrozenModel):
@@ -149,7 +151,9 @@ class ForgettingStore(SoftDeleteStore):
     def list_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
         """Return the exposures that are forgotten. Those before ``first_day_obs`` may be left out."""
         forgotten = sa.select(_COLUMNS.exposures).where(
-            _COLUMNS.camera == camera, _COLUMNS.last_exposure >= first_day_obs * 100_000, _COLUMNS.ended_at.is_(None)
+            _COLUMNS.camera == camera,
+            _COLUMNS.last_exposure >= make_exposure_id(first_day_obs, 0),
+            _COLUMNS.ended_at.is_(None),
         )
         return frozenset(exposure for row in self._fetch(forgotten) for exposure in row.exposures)
 
@@ -158,7 +162,7 @@ class ForgettingStore(SoftDeleteStore):
         columns = exposure_exclusion.c
         excluded = sa.select(columns.exposure).where(
             columns.camera == camera,
-            columns.exposure >= first_day_obs * 100_000,
+            columns.exposure >= make_exposure_id(first_day_obs, 0),
             columns.detector == ALL_DETECTORS,
             columns.ended_at.is_(None),
         )

@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.stores.results.schema import exposure_summary, raw_contents
-from rapid.stores.results.sql import SqlStore
+from rapid.stores.results.sql import SqlStore, match_night
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,7 @@ class EnqueuedRawStore(SqlStore):
     def of_night(self, camera: str, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""
         columns = raw_contents.c
-        is_of_night = columns.exposure.between(day_obs * 100_000, day_obs * 100_000 + 99_999)
+        is_of_night = match_night(columns.exposure, day_obs)
         rows = self._fetch(sa.select(columns.exposure, columns.document).where(columns.camera == camera, is_of_night))
         return {row.exposure: _document_to_raws(row.document) for row in rows}
 

@@ -15,7 +15,15 @@ from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.results import schema
 from rapid.stores.results.calib_uses import record_calib_origin
 from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
-from rapid.stores.results.sql import SqlStore, cast_to_text, match_values, record_to_row, row_to_record, to_naive_utc
+from rapid.stores.results.sql import (
+    SqlStore,
+    cast_to_text,
+    match_night,
+    match_values,
+    record_to_row,
+    row_to_record,
+    to_naive_utc,
+)
 
 CALIB_LOCK = 0x63616C6962
 """PostgreSQL advisory lock ("calib" in ASCII), so that versions are assigned and become visible in order."""
@@ -323,11 +331,7 @@ class CalibRegistry(SqlStore):
 def _near_night_condition(day_obs: int) -> sa.ColumnElement[bool]:
     """Return the SQL condition for ``near_night``. It is applied in SQL because a season has too many calibs to read."""
     calib_columns, name_columns, input_columns = schema.calib.c, schema.calib_name.c, schema.calib_input.c
-    # A controller (a system that commands the camera) other than the default adds a multiple of 1000 years to its ids.
-    first_exposure_ids = (day_obs * 100_000 + n * 10**12 for n in range(8))
-    of_night = sa.select(input_columns.calib).where(
-        sa.or_(*(input_columns.exposure.between(first, first + 99_999) for first in first_exposure_ids))
-    )
+    of_night = sa.select(input_columns.calib).where(match_night(input_columns.exposure, day_obs))
     has_inputs = calib_columns.calib_id.in_(sa.select(name_columns.calib_id).where(name_columns.id.in_(of_night)))
     start = datetime.fromisoformat(str(min(day_obs, 9999_12_29)))
     return has_inputs | calib_columns.created_at.between(start, start + timedelta(days=2))

@@ -14,6 +14,7 @@ from pydantic import BaseModel
 from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyError, StatementError
 
 from rapid.base.text.json_text import replace_non_finite
+from rapid.definitions.exposure.ids import list_id_ranges
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import BadRecordError, NotFoundError, StoreError
 
@@ -94,6 +95,11 @@ def cast_to_text(document: sa.ColumnElement[Any], name: str = "document") -> sa.
 def match_values(*pairs: tuple[Any, Any]) -> list[Any]:
     """Return an equality condition for each pair of column and value; pairs whose value is None are skipped."""
     return [column == value for column, value in pairs if value is not None]
+
+
+def match_night(exposure_column: sa.ColumnElement[int], day_obs: int) -> sa.ColumnElement[bool]:
+    """Return the condition that a column of exposure ids belongs to a night, whichever controller took the exposures."""
+    return sa.or_(*(exposure_column.between(first, last) for first, last in list_id_ranges(day_obs)))
 
 
 def _is_record_error(error: Exception) -> bool:

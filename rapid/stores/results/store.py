@@ -16,6 +16,7 @@ import sqlalchemy as sa
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.base.text.json_text import replace_non_finite
+from rapid.definitions.exposure.ids import first_id_of_series
 from rapid.errors import NOT_A_RAW_CODES, LeaseLostError
 from rapid.redaction import remember_url
 from rapid.stores.results import schema
@@ -38,6 +39,7 @@ from rapid.stores.results.sky_exposures import record_sky_exposure
 from rapid.stores.results.sql import (
     JsonText,
     cast_to_text,
+    match_night,
     match_record,
     match_values,
     record_to_document,
@@ -387,7 +389,7 @@ class ResultsStore(CalibRegistry):
 
     def previous_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
         """Return the newest summary of the same night, run and pipeline with the next lower exposure id, if any."""
-        parameters = _identify_batch(summary) | {"first_of_night": summary.exposure - summary.exposure % 100_000}
+        parameters = _identify_batch(summary) | {"first_of_night": first_id_of_series(summary.exposure)}
         return next(map(self._decode_summary, self._fetch(_PREVIOUS, parameters)), None)
 
     def same_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
@@ -483,8 +485,7 @@ class ResultsStore(CalibRegistry):
             is_other = table.c.code.in_(sorted(NOT_A_RAW_CODES))
             statement = statement.where(~is_other if are_errors else is_other)
         if day_obs is not None:
-            # Some camera controllers add thousands of years to the day in their exposure ids; the modulo removes them.
-            statement = statement.where(((table.c.exposure - day_obs * 100_000) % 10**12).between(0, 99_999))
+            statement = statement.where(match_night(table.c.exposure, day_obs))
         statement = statement.order_by(table.c.quarantined_at.desc()).limit(limit)
         return [row_to_record(QuarantineRecord, row) for row in self._fetch(statement)]
 
@@ -528,8 +529,7 @@ class ResultsStore(CalibRegistry):
         table = schema.failure
         conditions = [table.c.camera == camera]
         if day_obs is not None:
-            # The first two digits of an exposure id may identify the camera's controller, so they are ignored.
-            conditions.append(table.c.exposure // 100_000 % 1_000_000 == day_obs % 1_000_000)
+            conditions.append(match_night(table.c.exposure, day_obs))
         if exposure is not None:
             conditions.append(table.c.exposure == exposure)
         rows = self._fetch(sa.select(table).where(*conditions).order_by(table.c.failed_at.desc()).limit(limit))

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.comparable import SeriesIdentity, TrendedValues, by_series, extract_trended_values
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import detector_result, exposure_summary
 from rapid.stores.results.sql import insert_for, to_naive_utc
@@ -54,7 +55,7 @@ class TrendWriter:
         numbers = by_series(self._extract_numbers(batch, results), channels)
         stored_arrays = self._read_stored_arrays(batch)
         series_ids = self._ensure_series_ids(batch, numbers)
-        day_obs = results[0].day_obs if results else batch[1] // 100_000
+        day_obs = results[0].day_obs if results else exposure_id_to_day_obs(batch[1])
         taken_at = min((begin for result in results if (begin := to_naive_utc(result.begin)) is not None), default=None)
         rows: list[dict[str, Any]] = [
             {

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ImageType
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.past import RuleTrial, TrialAlert
@@ -74,7 +75,7 @@ class ReportBuilder:
 
     def __init__(self, rejected: Mapping[int, str] | None, *, is_stored: bool) -> None:
         self._rejected = rejected or {}
-        self._last_listed_night = max(self._rejected) // 100_000 if self._rejected else math.inf
+        self._last_listed_night = max(map(exposure_id_to_day_obs, self._rejected), default=math.inf)
         self._agreement = Agreement(n_not_imported=len(self._rejected))
         self._report = ImportReport(is_stored=is_stored, agreement=None if rejected is None else self._agreement)
         self._doubts: Counter[str] = Counter()

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TypeVar
 
 from rapid.base.runtime.backoff import backoff_delays
-from rapid.definitions.exposure.models import make_exposure_id
+from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.errors import StoreError
 from rapid.publish.consdb_queries import ConsDBQueries, finite_or_null
 from rapid.publish.consdb_rows import ccd_id

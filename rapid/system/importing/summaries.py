@@ -14,9 +14,10 @@ from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.zero_point import compute_transparency, load_reference_values
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import exposure_id_to_day_obs, tai_to_utc
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.exposure.translate import filter_to_band, parse_image_type
 from rapid.definitions.metrics import metric_catalogue
 from rapid.stores.results.models import (
@@ -114,7 +115,7 @@ def _make_info(exposure: int, values: Values) -> dict[str, Any]:
     info = {field: values[name] for name, field in _INFO_NAMES.items() if name in values} | {
         "exposure_id": exposure,
         "day_obs": exposure_id_to_day_obs(exposure),
-        "seq_num": exposure % 100_000,
+        "seq_num": exposure_id_to_seq_num(exposure),
         "image_type": image_type.value,
         "physical_filter": physical_filter,
         "band": values.get("band") or filter_to_band(physical_filter) or find_band(None, physical_filter),

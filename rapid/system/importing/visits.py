@@ -11,8 +11,8 @@ from pathlib import Path
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector
-from rapid.definitions.exposure.models import make_exposure_id
-from rapid.definitions.exposure.times import exposure_id_to_day_obs, leap_seconds, tai_to_utc
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_day_obs, make_exposure_id
+from rapid.definitions.exposure.times import leap_seconds, tai_to_utc
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.publish.consdb_rows import ccd_id
 from rapid.stores.alerts.store import start_of_observing_day
@@ -62,7 +62,7 @@ def identify_visit(values: Values, camera: Camera) -> int:
         seq_num = int((begin - start_of_observing_day(camera, day_obs)).total_seconds())
     if not day_obs or seq_num is None:
         raise ValueError("has neither the id of a visit nor its time")
-    if not 0 <= seq_num < 100_000:
+    if not 0 <= seq_num < N_SEQ_NUMS:
         raise ValueError(f"{seq_num} is not a sequence number of the night {day_obs}")
     return make_exposure_id(day_obs, seq_num)
 

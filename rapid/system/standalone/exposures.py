@@ -8,9 +8,8 @@ from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.naming import N_SEQ_NUMS
-from rapid.definitions.exposure.times import chronological_key
 from rapid.errors import (
     NotFoundError,
     ProcessedCopyError,

@@ -19,6 +19,7 @@ from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_erro
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID, exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_day, check_exposures
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
@@ -159,14 +160,14 @@ def calib_build_exclusion_routes(
         summary="Calibs and results affected by an exposure",
         responses=unavailable_errors,
     )
-    async def affected_by_exposure(exposure: Annotated[int, Path(gt=0, le=9999_12_31_99999)]) -> AffectedResultsView:
+    async def affected_by_exposure(exposure: Annotated[int, Path(gt=0, le=MAX_EXPOSURE_ID)]) -> AffectedResultsView:
         """Return calibs built from an exposure, and the results that used them."""
         return await find_affected_results(exposure=exposure)
 
     @router.get("/api/exposure-exclusions", summary="Exposures excluded from builds", responses=unavailable_errors)
     async def list_excluded_exposures(
         history: Annotated[bool, Query(description="Include undone exclusions.")] = False,
-        exposure: Annotated[int | None, Query(gt=0, le=9999_12_31_99999), AS_EXPOSURE] = None,
+        exposure: Annotated[int | None, Query(gt=0, le=MAX_EXPOSURE_ID), AS_EXPOSURE] = None,
         day_obs: Annotated[int | None, Query(ge=19700101, le=99991231), AS_DAY] = None,
         rule: Annotated[int | None, Query(gt=0, le=2**53)] = None,
         limit: Annotated[int, Query(ge=1, le=5000)] = 500,
@@ -174,7 +175,7 @@ def calib_build_exclusion_routes(
         """Return the exclusions, newest first, each with its reason and its author or rule."""
         check_day("day_obs", day_obs)
         if exposure is not None:
-            check_day("exposure", exposure // 100_000)
+            check_day("exposure", exposure_id_to_day_obs(exposure))
         return await reader.query_results(
             lambda: bad_exposure_store.list_exclusions(
                 camera.name, exposure=exposure, day_obs=day_obs, rule=rule, with_history=history, limit=limit

@@ -15,6 +15,7 @@ from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.query_checks import check_detector, check_filter, check_kind
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
@@ -167,7 +168,7 @@ def calib_routes(
         responses=unavailable_errors | not_found_errors,
     )
     async def verification(
-        exposure: Annotated[int, Path(gt=0, le=9999_12_31_99999)],
+        exposure: Annotated[int, Path(gt=0, le=MAX_EXPOSURE_ID)],
         pipeline: Annotated[str | None, Query(max_length=64, description="bias, build_bias, ...")] = None,
         output_format: Annotated[str, Query(alias="format", pattern="^(json|yaml)$")] = "json",
     ) -> Response:

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from payloads.verdict.verdict import Judgement, Verdict
-from rapid.definitions.exposure.times import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.live.night import MAX_EXPOSURES_WITH_DETECTOR_DATA, LiveNight, order_in_night
 from rapid.display.live.table_rows import compute_medians
 from rapid.display.models import ExposureState

@@ -3,6 +3,7 @@
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
+import { seqNumOf } from "../shared/exposure_ids.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
@@ -123,7 +124,7 @@ async function showWavefront() {
   $("#front-facts").replaceChildren(
     fact("Focus offset", withError(front.focus_offset_um, front.focus_offset_error_um, 1, "µm"), "from the defocus term Z4"),
     fact("Aberrations", withError(front.aberration_fwhm_arcsec, null, 2, "″"), "added to the FWHM in quadrature"),
-    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? `used/possible, with exposure ${seq(front.partner_id % 100000)}` : "used/possible, on the corner sensors"),
+    fact("Donut pairs", front.n_pairs === null ? DASH : `${front.n_pairs}/${front.n_pairs_possible ?? DASH}`, front.partner_id ? `used/possible, with exposure ${seq(seqNumOf(front.partner_id))}` : "used/possible, on the corner sensors"),
     ...(front.note ? [fact("Note", "▲", front.note, "warn")] : []));
   showSites(front);
 }

@@ -4,6 +4,7 @@ import { change, showWho } from "../shared/access.js";
 import { analysisReport, analysisTitle } from "../widgets/analysis.js";
 import { getCurrentNight } from "../shared/current_night.js";
 import { $, boot, el, getJSON, setText } from "../shared/dom.js";
+import { dayObsOf, seqNumOf } from "../shared/exposure_ids.js";
 import { clock, DASH, day, number, seq, span } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { productUrl } from "../widgets/picture.js";
@@ -37,8 +38,8 @@ function isRun(ids) {
 
 function shortId(id) {
   // For another night, the number alone would mean another exposure.
-  const day_ = Math.floor(id / 100_000);
-  return `${!day_ || day_ === getCurrentNight() ? "" : `${day(day_)} `}${seq(id % 100_000)}`;
+  const day_ = dayObsOf(id);
+  return `${id === seqNumOf(id) || day_ === getCurrentNight() ? "" : `${day(day_)} `}${seq(seqNumOf(id))}`;
 }
 
 /** The contents of a request, in a few words. */

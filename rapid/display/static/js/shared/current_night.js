@@ -1,8 +1,7 @@
 // The night of the newest image, which changes while a page stays open.
 
 import { boot } from "./dom.js";
-
-const EXPOSURES_PER_NIGHT = 100_000;
+import { dayObsOf } from "./exposure_ids.js";
 
 /** @type {?number} */
 let reportedDayObs = null;
@@ -12,7 +11,7 @@ let reportedDayObs = null;
  * @param {?{exposure_id: number}} [lastImage]
  */
 export function updateCurrentNight(lastImage) {
-  if (lastImage) reportedDayObs = Math.floor(lastImage.exposure_id / EXPOSURES_PER_NIGHT);
+  if (lastImage) reportedDayObs = dayObsOf(lastImage.exposure_id);
 }
 
 /**

@@ -1,5 +1,6 @@
 // The names of exposures, for widgets that know only an id.
 
+import { seqNumOf } from "./exposure_ids.js";
 import { seq } from "./format.js";
 
 /** @type {Map<number, string>} */
@@ -14,4 +15,4 @@ export function learnName(row) {
  * Return the short name of an exposure that the page has seen, and otherwise its sequence number.
  * @param {number} exposureId
  */
-export const nameOf = (exposureId) => names.get(exposureId) || seq(exposureId % 100_000);
+export const nameOf = (exposureId) => names.get(exposureId) || seq(seqNumOf(exposureId));

@@ -1,9 +1,8 @@
 // Short exposure numbers in forms: "20-24" means exposures 20 to 24 of one night.
 
 import { getJSON } from "./dom.js";
+import { makeExposureId, N_SEQ_NUMS } from "./exposure_ids.js";
 import { seq } from "./format.js";
-
-const PER_NIGHT = 100_000;
 
 /**
  * Replace sequence numbers by exposure ids. Everything else is left as it is, for the server to check.
@@ -13,7 +12,9 @@ const PER_NIGHT = 100_000;
 export function expandExposureNumbers(text, dayObs) {
   /** @param {string} digits */
   const expand = (digits) =>
-    dayObs && digits.length <= 6 && Number(digits) < PER_NIGHT ? String(dayObs * PER_NIGHT + Number(digits)) : digits;
+    dayObs && digits.length <= 6 && Number(digits) < N_SEQ_NUMS
+      ? String(makeExposureId(dayObs, Number(digits)))
+      : digits;
   return text
     .replace(/(?<=\d)\s*(?:[-–−]|\.\.)\s*(?=\d)/g, "-")
     .split(/[,;\s]+/)
@@ -55,7 +56,7 @@ export async function replaceExposureNames(text, dayObs) {
  */
 export async function checkExposureNumbers(text, dayObs, field) {
   const typed = (text.match(/\d+/g) ?? []).map(Number);
-  if (!dayObs || !typed.length || typed.some((number) => number >= PER_NIGHT)) return;
+  if (!dayObs || !typed.length || typed.some((number) => number >= N_SEQ_NUMS)) return;
   /** @type {{exposures: {seq_num: number}[]}} */
   const { exposures } = await getJSON(`/api/nights/${dayObs}`).catch(() => ({ exposures: [] }));
   const numbers = exposures.map((row) => row.seq_num);

@@ -2,6 +2,7 @@
 
 import { change, clearErrors, showError, showWho } from "../shared/access.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
+import { dayObsOf, makeExposureId } from "../shared/exposure_ids.js";
 import { clock, seq, utcMs } from "../shared/format.js";
 
 const FLAGS = ["", "questionable", "junk", "none"];
@@ -42,7 +43,7 @@ export function commentForm({ about, dayObs }) {
     event.preventDefault();
     clearErrors(form);
     const day = dayObs();
-    const target = about?.() ?? (number.value === "" ? { day_obs: day } : { exposure_id: day * 100_000 + Number(number.value) });
+    const target = about?.() ?? (number.value === "" ? { day_obs: day } : { exposure_id: makeExposureId(day, Number(number.value)) });
     try {
       await change("POST", "/api/log", { ...target, text: text.value, flag: flag.value || null });
       form.reset();
@@ -58,7 +59,7 @@ export function mountComments(box, exposureId, onVerdicts = () => {}) {
   const list = el("div");
   const count = el("span", { class: "dim" });
   box.replaceChildren(el("header", {}, el("h2", {}, "Comments"), count, el("span", { class: "push", id: $("#who") ? null : "who" })), list,
-    el("details", {}, el("summary", {}, "Add a comment or a flag"), commentForm({ about: () => ({ exposure_id: exposureId }), dayObs: () => Math.floor(exposureId / 100_000) })));
+    el("details", {}, el("summary", {}, "Add a comment or a flag"), commentForm({ about: () => ({ exposure_id: exposureId }), dayObs: () => dayObsOf(exposureId) })));
   const load = async () => {
     const { entries, flags, verdicts } = await getJSON(`/api/exposures/${exposureId}/log`);
     onVerdicts(verdicts);

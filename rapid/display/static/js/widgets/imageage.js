@@ -1,6 +1,7 @@
 // The age of the newest image, on every page and panel. When no image comes, it replaces the verdict.
 
 import { $, boot, el, setText } from "../shared/dom.js";
+import { dayObsOf } from "../shared/exposure_ids.js";
 import { day, span, utcMs } from "../shared/format.js";
 
 let last = $("#boot") ? (boot().last ?? null) : null;
@@ -39,7 +40,7 @@ export function showAge(nowMs) {
   const old = lastTooOld(nowMs);
   node.dataset.age = last && isObserving() ? ageOf(last, nowMs).state : "none";
   const now = old ? `${old.word}, ${old.was}` : "";
-  if (last?.is_archival) setText(node, `last image from ${day(Math.floor(last.exposure_id / 100_000))}`);
+  if (last?.is_archival) setText(node, `last image from ${day(dayObsOf(last.exposure_id))}`);
   else if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);
   if (now !== said) document.dispatchEvent(new Event("imageage"));

@@ -1,6 +1,7 @@
 // The overview at the top of a request's details: its main numbers, and a bar chart that compares its exposures.
 
 import { el } from "../shared/dom.js";
+import { seqNumOf } from "../shared/exposure_ids.js";
 import { number, seq } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { formatSize } from "../shared/sizes.js";
@@ -36,7 +37,7 @@ function makeFocusCards(focus) {
 function makeChart(exposures, camera) {
   const key = CHARTED_METRICS.find((name) => exposures.some(({ metrics }) => typeof metrics[name] === "number"));
   if (!key || exposures.length > MAX_BARS) return null;
-  const names = exposures.map(({ exposure_id: id }) => seq(id % 100_000));
+  const names = exposures.map(({ exposure_id: id }) => seq(seqNumOf(id)));
   const values = exposures.map(({ metrics }) => metrics[key]);
   return makeBars(names, values, quantityOf(key, camera), "exposure");
 }

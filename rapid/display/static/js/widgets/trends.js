@@ -3,6 +3,7 @@
 import { change } from "../shared/access.js";
 import { $, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
+import { seqNumOf } from "../shared/exposure_ids.js";
 import { number, seq, taiMs, utcMs } from "../shared/format.js";
 import { quantityOf } from "../shared/quantities.js";
 import { ask } from "../shared/orders.js";
@@ -82,8 +83,8 @@ function draw(found) {
   const select = $("#trend-amp");
   setOptions(select, [el("option", { value: "" }, "all amplifiers"), ...amps.filter(Boolean).map((amp) => el("option", { value: amp }, amp))], wanted.amp);
   // Exposures without a time in the header are placed side by side in their order.
-  const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + (one.exposures[at] % 100_000) * 864);
-  const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: `${amp || "detector"} ${seq(one.exposures[at] % 100_000)}`, tip: [String(one.days[at]), ...(one.times?.[at] ? [] : ["no start time"])] })).filter(Boolean));
+  const when = (one, at) => (one.times?.[at] ? taiMs(one.times[at]) : dayMs(one.days[at]) + seqNumOf(one.exposures[at]) * 864);
+  const pointsOf = (amp) => found.series.flatMap((one) => (one.amps[amp] ?? []).map((value, at) => (value === null ? null : { x: when(one, at), y: value, pick: one.exposures[at], title: `${amp || "detector"} ${seq(seqNumOf(one.exposures[at]))}`, tip: [String(one.days[at]), ...(one.times?.[at] ? [] : ["no start time"])] })).filter(Boolean));
   const series = amps.filter((amp) => amp !== select.value).map((amp) => ({ name: amp || "detector", shape: select.value ? "ring" : "dot", colour: select.value ? hue.grey : hue.blue, joined: !select.value, points: pointsOf(amp) }));
   if (select.value) series.push({ name: select.value, shape: "dot", colour: hue.orange, joined: true, points: pointsOf(select.value) });
   const alarms = (found.alarms ?? []).filter((alarm) => !alarm.amp || !select.value || alarm.amp === select.value);

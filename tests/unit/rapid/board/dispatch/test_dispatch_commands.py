@@ -11,7 +11,7 @@ from rapid.board.dispatch.commands import JobQueueCommands
 from rapid.board.dispatch.models import BatchKey, BatchSpec, DeadLetter, Priority, WorkerMode, WorkerSpec
 from rapid.board.dispatch.redis_operation import Command, to_json
 from rapid.board.dispatch.replies import decode_jobs
-from rapid.definitions.exposure.times import chronological_key
+from rapid.definitions.exposure.ids import chronological_key
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError, StoreError
 
 KEY = BatchKey(exposure_id=2026112000012, pipeline="quicklook")

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from rapid.definitions.exposure.ids import exposure_id_for
 from rapid.definitions.exposure.naming import (
-    exposure_id_for,
     is_expected_sensors,
     make_obs_id,
     parse_expected_sensors,
