@@ -19,11 +19,9 @@ from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp, Box, Detector
 from rapid.definitions.camera.sections import parse_section as parse_section
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
+from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, MAX_PIXELS, FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
 
-MAX_PIXELS = 1 << 26
-"""Maximum number of pixels in a segment: far more than any CCD has, but within a worker's memory."""
 MAX_TABLE_COLUMNS = 999
 """Maximum number of table columns in the FITS standard; a compressed image has one to seven."""
 

@@ -30,7 +30,7 @@ from rapid.definitions.exposure.reader import read_info
 from rapid.errors import NotFoundError, RawError, RefusedError, UndatedRawError, WrongCameraError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
-from rapid.outside.arrival.range_reader import RangedBytes
+from rapid.outside.arrival.range_reader import RangedBytes, as_raw_errors
 
 MAX_SAMPLES_PER_TYPE = 3
 """Maximum number of raws of one type and size that are kept as samples. A night has gigabytes of them."""
@@ -317,9 +317,13 @@ def scan_headers(path: Path) -> FitsStructure:
         descriptor = file.fileno()
         data = RangedBytes(os.fstat(descriptor).st_size, lambda offset, length: os.pread(descriptor, length, offset))
         try:
-            if is_compressed(data):
-                data.switch_to_decompressed()
-            return scan(data)
+            with as_raw_errors():
+                if is_compressed(data):
+                    data.switch_to_decompressed()
+                structure = scan(data)
+                for image in structure.images:
+                    image_shape(image)  # an impossible size must fail this file, and not the inference of its camera
+                return structure
         except RawError as error:
             raise type(error)(f"{path}: {error.message}", **error.facts) from error
 

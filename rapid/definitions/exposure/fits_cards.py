@@ -53,7 +53,10 @@ def format_cards(key: str, value: CardValue, comment: str = "") -> str:
     card_texts, rest, max_chunk_length = [], value, CARD_BYTES - len(name) - 3
     while True:
         chunk = rest[:max_chunk_length]
-        while len(chunk.replace("'", "''")) > max_chunk_length:
+        # A card must not end inside a character of UTF-8, whose further bytes are 0x80 to 0xBF.
+        while len(chunk.replace("'", "''")) > max_chunk_length or (
+            len(chunk) > 1 and "\x80" <= rest[len(chunk) : len(chunk) + 1] <= "\xbf"
+        ):
             chunk = chunk[:-1]
         rest = rest[len(chunk) :]
         quoted = chunk.replace("'", "''")
@@ -63,7 +66,16 @@ def format_cards(key: str, value: CardValue, comment: str = "") -> str:
         name, max_chunk_length = "CONTINUE  ", CARD_BYTES - 10 - 3
 
 
-def header(cards: Cards) -> bytes:
-    """Return a header: its cards, END, and blanks to a whole block."""
-    text = "".join(format_cards(*entry) for entry in cards) + f"{'END':<80}"
-    return text.ljust(-(-len(text) // BLOCK_BYTES) * BLOCK_BYTES).encode("ascii", "replace")
+def header(cards: Cards, *, encoding: str = "ascii") -> bytes:
+    """Return a header: its cards, END, and blanks to a whole block. The standard allows only ASCII."""
+    # Cards are measured in bytes, so each byte of a text stands in as one character.
+    text = "".join(
+        format_cards(
+            key, value.encode(encoding, "replace").decode("latin-1") if isinstance(value, str) else value, note
+        )
+        for key, value, note in cards
+    )
+    text += f"{'END':<80}"
+    return text.ljust(-(-len(text) // BLOCK_BYTES) * BLOCK_BYTES).encode(
+        "ascii" if encoding == "ascii" else "latin-1", "replace"
+    )

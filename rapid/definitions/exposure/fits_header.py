@@ -26,6 +26,9 @@ MAX_TEXT_LENGTH = 100_000
 Appending each card copies the whole text, so without a limit a damaged header could take minutes to read.
 """
 
+MAX_PIXELS = 1 << 26
+"""Maximum number of pixels in a segment: far more than any CCD has, but within a worker's memory."""
+
 MAX_AXES = 999
 """Maximum number of axes of an image in the FITS standard."""
 
@@ -111,8 +114,11 @@ class FitsStructure:
 
 
 def _decode_text(data: bytes) -> str:
-    """Return the text of a header, with control characters replaced: databases and terminals refuse them."""
-    text = data.decode("ascii", "replace")
+    """Return the text of a header, with control characters replaced: databases and terminals refuse them.
+
+    The standard allows only ASCII, but programs write the names of filters and targets as their users have typed them.
+    """
+    text = data.decode(errors="replace")
     return (
         text
         if text.isprintable()

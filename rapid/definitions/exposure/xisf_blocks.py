@@ -15,6 +15,9 @@ import numpy as np
 
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
+MAX_SUBBLOCKS = 4096
+"""Maximum number of separately compressed parts of a block. Programs split only blocks of gigabytes."""
+
 _HASH_BY_NAME = {"sha1": "sha1", "sha256": "sha256", "sha512": "sha512", "sha3256": "sha3_256", "sha3512": "sha3_512"}
 """The algorithms of checksums, by their names without a hyphen."""
 
@@ -50,7 +53,7 @@ def read_block(element: Element, content: bytes, *, max_bytes: int) -> bytes:
         data = content[position : position + size]
     elif kind == "inline":
         data = _decode_text(element, place)
-    elif kind == "embedded" and (embedded := element.find("{*}Data")) is not None:
+    elif kind == "embedded" and (embedded := element.find("Data")) is not None:
         data, attributes = _decode_text(embedded, embedded.get("encoding", "")), attributes | embedded.attrib
     elif kind.startswith(("url(", "path(")):
         raise NotFitsError("the XISF file has its data in another file, which is not supported")
@@ -82,12 +85,14 @@ def _verify(data: bytes, checksum: str) -> None:
 
 
 def _decompress(data: bytes, compression: str, subblocks: str, max_bytes: int) -> bytes:
-    name, size_text, *item_size = compression.lower().split(":")
+    name, size_text, item_size = f"{compression.lower()}:0".split(":")[:3]
     codec, size = name.removesuffix("+sh"), int(size_text)
     if codec not in _DECOMPRESSORS:
         raise NotFitsError(
             f"the XISF file is compressed with {codec[:20]!r}; supported are {', '.join(_DECOMPRESSORS)}"
         )
+    if subblocks.count(":") >= MAX_SUBBLOCKS:
+        raise CorruptRawError(f"the XISF file has more than {MAX_SUBBLOCKS} compressed subblocks")
     sizes = [tuple(map(int, pair.split(","))) for pair in subblocks.split(":")] if subblocks else [(len(data), size)]
     if size > max_bytes or min(map(min, sizes)) <= 0 or sum(part_size for _, part_size in sizes) != size:
         raise CorruptRawError(f"damaged XISF file: the size of its compressed data is wrong or above {max_bytes} bytes")
@@ -108,7 +113,7 @@ def _decompress(data: bytes, compression: str, subblocks: str, max_bytes: int) -
         if len(parts[-1]) != part_size:
             raise CorruptRawError("damaged XISF file: its data do not have the size that its header gives")
     block = b"".join(parts)
-    return block if codec == name else _unshuffle(block, int(*item_size))
+    return block if codec == name else _unshuffle(block, int(item_size))
 
 
 def _unshuffle(block: bytes, item_size: int) -> bytes:

@@ -7,16 +7,17 @@ is not used, because it ignores most attributes of an image, and its licence is 
 import contextlib
 import math
 import re
-import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
-from xml.etree.ElementTree import Element
+from xml.etree.ElementTree import Element, TreeBuilder
+from xml.parsers import expat
 
 import numpy as np
 from numpy.typing import NDArray
 
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
+from rapid.definitions.exposure.fits_header import MAX_PIXELS
 from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
@@ -24,8 +25,14 @@ HEADER_OFFSET = 16
 MAX_HEADER_BYTES = 1 << 25
 """Maximum size of the XML header. A parsed one takes many times its size in memory."""
 
+MAX_ELEMENTS = 200_000
+"""Maximum number of elements in the header. The history of a stack has some for each of its images."""
+
+MAX_CHANNELS = 4
+"""Maximum number of channels: three colours and their transparency."""
+
 MAX_TEXT_BYTES = 4096
-"""Maximum size of a text property."""
+"""Maximum size of the value of a property or a keyword. The rest is dropped."""
 
 FULL_SCALE_ADU = 65_535.0
 """The counts that the upper bound of a normalized image stands for. Programs divide the counts of 16 bits by this."""
@@ -97,16 +104,16 @@ def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
     """
     try:
         root = _parse_header(content)
-        if (image := root.find("{*}Image")) is None:
+        if (image := root.find("Image")) is None:
             raise NotFitsError("the XISF file has no image")
-        samples, keywords = _read_pixels(image, content, max_bytes), _read_keywords(root, image, content)
+        keywords, samples = _read_keywords(root, image, content), _read_pixels(image, content, max_bytes)
         # A raw keeps its pedestal, as its biases and darks do. A master must lose it, or it would be subtracted too.
         is_master = "NCOMBINE" in keywords or "master" in str(keywords.get("IMAGETYP")).lower()
         pedestal = float(image.get("offset", "0")) if is_master else 0.0
         if not 0.0 <= pedestal < math.inf:
             raise ValueError("the offset of its image is negative or not finite")
         return _as_fits(_to_counts(samples, image.get("bounds", "0:1"), pedestal), keywords)
-    except (ValueError, LookupError, ET.ParseError) as error:
+    except (ValueError, LookupError, ArithmeticError, expat.ExpatError) as error:
         raise CorruptRawError(f"damaged XISF file: {str(error)[:200]}") from error
 
 
@@ -119,7 +126,15 @@ def _parse_header(content: bytes) -> Element:
     text = content[HEADER_OFFSET : HEADER_OFFSET + size].rstrip(b"\0").decode("utf-8-sig", "replace")
     if "<!DOCTYPE" in text:
         raise ValueError("its header has a document type, which could define entities of any size")
-    return ET.fromstring(text)  # noqa: S314 - it has no entities
+    if text.count("<") - text.count("</") > MAX_ELEMENTS:
+        raise CorruptRawError(f"the XISF header has more than {MAX_ELEMENTS} elements")
+    # Namespaces are not expanded, because a long one would be copied into the name of every element.
+    parser, tree = expat.ParserCreate(), TreeBuilder()
+    parser.StartElementHandler = lambda name, attributes: tree.start(name.rpartition(":")[2], attributes)
+    parser.EndElementHandler = lambda name: tree.end(name.rpartition(":")[2])
+    parser.CharacterDataHandler, parser.buffer_text = tree.data, True
+    parser.Parse(text, True)
+    return tree.close()
 
 
 def _choose(image: Element, attribute: str, default: str, choices: Mapping[str, Any]) -> Any:
@@ -138,6 +153,9 @@ def _read_pixels(image: Element, content: bytes, max_bytes: int) -> NDArray[Any]
     if len(geometry) != 3:
         raise NotFitsError(f"the XISF image has {len(geometry) - 1} dimensions; only two are supported")
     width, height, n_channels = geometry
+    if width * height > MAX_PIXELS or n_channels > MAX_CHANNELS:
+        limits = f"the limits are {MAX_PIXELS:,} pixels and {MAX_CHANNELS} channels"
+        raise CorruptRawError(f"the XISF image has {width} x {height} pixels in {n_channels} channels; {limits}")
     byte_order = _choose(image, "byteOrder", "little", _BYTE_ORDERS)
     dtype = np.dtype(byte_order + _choose(image, "sampleFormat", "", _SAMPLE_TYPES))
     is_planar = _choose(image, "pixelStorage", "Planar", {"Planar": True, "Normal": False})
@@ -168,14 +186,14 @@ def _to_counts(pixels: NDArray[Any], bounds: str, pedestal: float) -> NDArray[An
     if high >= MIN_BOUND_IN_ADU or 2 * np.count_nonzero(pixels > high) > pixels.size:
         return pixels
     with np.errstate(over="ignore", invalid="ignore"):
-        return ((pixels - np.float64(low)) * (FULL_SCALE_ADU / (high - low))).astype(np.float32)
+        return ((pixels - low) * (FULL_SCALE_ADU / (high - low))).astype(np.float32, copy=False)
 
 
 def _find_children(root: Element, image: Element, tag: str) -> Iterator[Element]:
     """Yield an image's elements of one kind, including those that it shares with other images by reference."""
-    yield from image.iterfind(f"{{*}}{tag}")
-    references = {reference.get("ref") for reference in image.iterfind("{*}Reference")} - {None}
-    yield from (element for element in root.iterfind(f".//{{*}}{tag}") if element.get("uid") in references)
+    yield from image.iterfind(tag)
+    references = {reference.get("ref") for reference in image.iterfind("Reference")} - {None}
+    yield from (element for element in root.iterfind(f".//{tag}") if element.get("uid") in references)
 
 
 def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, CardValue]:
@@ -183,14 +201,16 @@ def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, C
     for keyword in _find_children(root, image, "FITSKeyword"):
         key = keyword.get("name", "").strip()
         if _KEY.fullmatch(key) and not _STRUCTURE_KEY.fullmatch(key.upper()):
-            keywords.setdefault(key, _parse_value(key, keyword.get("value", "")))
+            keywords.setdefault(key, _parse_value(key, keyword.get("value", "")[:MAX_TEXT_BYTES]))
         elif key == "HISTORY" and (match := _INTEGRATED_IMAGES.search(keyword.get("comment", ""))):
             keywords.setdefault("NCOMBINE", int(match[1]))
     if (image_type := image.get("imageType", "")).startswith("Master"):
         keywords["IMAGETYP"] = image_type.replace("Master", "Master ")  # the keyword may be that of its inputs
     from_properties: dict[str, CardValue] = {"IMAGETYP": image.get("imageType")}
-    for element in (*root.iterfind("{*}Property"), *_find_children(root, image, "Property")):
-        if property_key := _FITS_KEY_BY_PROPERTY.get(element.get("id", "")):
+    # Only the last of a repeated property is read, because each may refer to a large block.
+    properties = (*root.iterfind("Property"), *_find_children(root, image, "Property"))
+    for property_id, element in {element.get("id", ""): element for element in properties}.items():
+        if property_key := _FITS_KEY_BY_PROPERTY.get(property_id):
             from_properties[property_key] = _read_property(property_key, element, content)
     gain = from_properties.get("EGAIN")
     if isinstance(gain, int | float) and (gain > MAX_GAIN_E_PER_ADU or gain == keywords.get("GAIN")):
@@ -264,9 +284,6 @@ def _as_fits(pixels: NDArray[Any], keywords: Mapping[str, CardValue]) -> bytes:
     if bzero:
         cards["BZERO"] = bzero
         pixels = pixels ^ pixels.dtype.type(bzero)  # FITS has only signed integers
-    data: bytes = pixels.astype(pixels.dtype.newbyteorder(">")).tobytes()
-    return (
-        header((key, value, "") for key, value in {**cards, **keywords}.items())
-        + data
-        + bytes(-len(data) % BLOCK_BYTES)
-    )
+    data = pixels.astype(pixels.dtype.newbyteorder(">"), order="C").view(np.uint8).ravel().data
+    encoded = header(((key, value, "") for key, value in {**cards, **keywords}.items()), encoding="utf-8")
+    return b"".join((encoded, data, bytes(-len(data) % BLOCK_BYTES)))

@@ -5,7 +5,7 @@ A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills th
 
 import contextlib
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import replace
 from typing import Any
@@ -110,12 +110,18 @@ def read_raw_header(data: RangedBytes, *, uri: str, camera: Camera | None, with_
     RawError
         Raised if the raw is invalid; the subclass names the fault.
     """
-    try:
+    with as_raw_errors():
         return _read_header(data, uri, camera, with_fingerprint=with_fingerprint)
+
+
+@contextlib.contextmanager
+def as_raw_errors() -> Iterator[None]:
+    """Convert any error that a file causes in a reader, even in a site's own, to one that fails only that file."""
+    try:
+        yield
     except Exception as error:
         if isinstance(error, (RapidError, OSError, *S3_ERRORS)):
             raise  # already descriptive, or an error of the storage
-        # Any error that a file causes in a reader, including a site's own reader, must fail only that file.
         raise CorruptRawError(f"its headers cannot be read: {type(error).__name__}: {error}") from error
 
 

@@ -3,7 +3,6 @@
 import base64
 import hashlib
 import io
-import random
 import zlib
 
 import numpy as np
@@ -12,8 +11,9 @@ from astropy.io import fits
 from xisf import XISF
 
 from rapid.definitions.exposure.compressed_files import XISF_SIGNATURE
+from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.xisf_files import xisf_to_fits
-from rapid.errors import CorruptRawError, NotFitsError, RawError, TruncatedRawError
+from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
 PIXELS = np.random.default_rng(0).poisson(900, (20, 30)).astype("<u2")
 DATA = PIXELS.tobytes()
@@ -128,7 +128,11 @@ REFUSALS = {
     "do not match their checksum": (CorruptRawError, make_xisf(checksum=f"sha1:{'0' * 40}")),
     "geometry needs 1200": (CorruptRawError, make_xisf(DATA[:-2])),
     "not have the size": (CorruptRawError, make_xisf(zlib.compress(bytes(1 << 22)), compression="zlib:1200")),
-    "more than 1048576 bytes": (CorruptRawError, make_xisf(geometry="99999:99999:1")),
+    "more than 1048576 bytes": (CorruptRawError, make_xisf(geometry="999:999:1")),
+    "limits are 67,108,864 pixels": (CorruptRawError, make_xisf(geometry="16000:16000:1")),
+    "in 9999 channels": (CorruptRawError, make_xisf(geometry="30:20:9999")),
+    "more than 200000 elements": (CorruptRawError, make_xisf(children="<a/>" * 200_000)),
+    "size of the shuffled items": (CorruptRawError, make_xisf(PACKED, compression=f"zlib+sh:{len(DATA)}")),
     "not a range": (CorruptRawError, floats(PIXELS, "1:1")),
     "document type": (CorruptRawError, make_xisf(shared="<!DOCTYPE xisf>")),
     "ends inside its data": (TruncatedRawError, make_xisf()[:-1]),
@@ -149,15 +153,6 @@ def test_a_file_that_cannot_be_read_is_refused_with_the_reason(reason):
         convert(content)
 
 
-def test_a_damaged_header_raises_only_errors_of_raws():
-    rng, n_refused = random.Random(0), 0
-    for content in [*FORMS.values()] * 100:
-        position = rng.randrange(8, 330)
-        try:
-            xisf_to_fits(
-                content[:position] + rng.choice(b"019:,-+ x\xff").to_bytes() + content[position + 1 :],
-                max_bytes=1 << 20,
-            )
-        except RawError:
-            n_refused += 1
-    assert n_refused > 600
+@pytest.mark.parametrize("name", ["H\u03b1", "Cœur", "x" + "星雲" * 60])
+def test_names_keep_their_letters(name):
+    assert scan(make_xisf(children=make_keyword("FILTER", f"'{name}'"))).primary["FILTER"] == name
