@@ -81,20 +81,20 @@ def _display(folder: Path) -> FastAPI:
 
 
 def _head() -> FastAPI:
-    from rapid.access import Access, AccessSettings
-    from rapid.arrival.webhook import notify_router
-    from rapid.next_visit.http import visit_router
-    from rapid.wiring.health import Health, health_app
+    from rapid.base.http.access import Access, AccessSettings
+    from rapid.base.http.health import HealthChecks, make_health_app
+    from rapid.board.next_visit.http import visit_router
+    from rapid.outside.arrival.webhook import notify_router
 
     routers = (notify_router(mock.Mock()), visit_router(mock.Mock(), Access(AccessSettings())))
-    return health_app(Health(mock.Mock(), asyncio.Event(), routers=routers))
+    return make_health_app(HealthChecks(mock.Mock(), asyncio.Event(), routers=routers))
 
 
 def _ingest() -> FastAPI:
-    from rapid.ingest.door import ingest_router
-    from rapid.wiring.health import Health, health_app
+    from rapid.base.http.health import HealthChecks, make_health_app
+    from rapid.ingest.http import ingest_router
 
-    return health_app(Health(mock.Mock(), asyncio.Event(), routers=(ingest_router(mock.Mock()),)))
+    return make_health_app(HealthChecks(mock.Mock(), asyncio.Event(), routers=(ingest_router(mock.Mock()),)))
 
 
 def _route(name: str, operation: dict[str, Any], document: dict[str, Any]) -> Iterator[str]:
@@ -141,7 +141,7 @@ def _fields(schema: dict[str, Any], document: dict[str, Any], path: str, above: 
 def list_settings() -> Iterator[str]:
     """Yield the environment variables of all settings."""
     from rapid.config import CONFIG_VARIABLE, PREFIX
-    from rapid.wiring.settings import settings_table
+    from rapid.system.settings import settings_table
 
     yield from (variable for variable, _, _ in settings_table())
     yield from (f"{PREFIX}{name.upper()}" for name in getattr(import_module("rapid.config"), "FORMER_NAMES", ()))
@@ -150,8 +150,8 @@ def list_settings() -> Iterator[str]:
 
 def list_entry_points() -> Iterator[str]:
     """Yield the registered entry points, and the groups in which other packages can register theirs."""
+    from rapid.base.runtime.plugins import DEFINITIONS, FORMATS, GATHER_STEPS, PAYLOADS
     from rapid.ingest.files import HANDLERS
-    from rapid.plugins import DEFINITIONS, FORMATS, GATHER_STEPS, PAYLOADS
 
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     yield from (f"program {name}" for name in project["scripts"])
@@ -162,10 +162,10 @@ def list_entry_points() -> Iterator[str]:
 
 def list_keys() -> Iterator[str]:
     """Yield the Redis keys of the job queue, of RubinTV, and of the lists that observing scripts push to."""
-    from rapid.control.spelling import KNOWN_KEYS
-    from rapid.dispatch.keys import KEYS, prefix
-    from rapid.publish.cluster import STREAM_KEY_PREFIX
-    from rapid.requests.pushed import PUSHED_LISTS
+    from rapid.board.control.rubintv_protocol import KNOWN_KEYS
+    from rapid.board.dispatch.keys import KEYS, prefix
+    from rapid.board.requests.pushed import PUSHED_LISTS
+    from rapid.publish.rubintv.cluster_status import STREAM_KEY_PREFIX
 
     yield from (f"{prefix('CAMERA')}{key.name} {key.type}" for key in KEYS)
     yield from KNOWN_KEYS
