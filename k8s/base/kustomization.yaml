@@ -32,4 +32,4 @@ patches:
 images:
   - name: rapid
     newName: ghcr.io/rapid-analysis/rapid
-    newTag: 0.3.0
+    newTag: 0.4.0

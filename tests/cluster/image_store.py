@@ -16,9 +16,9 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "b122d50d"
+EARLIER_COMMIT = "4b31ace8"
 NEW, EARLIER, SLOW, BROKEN = (
-    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.3.0", EARLIER_COMMIT, "slow", "broken")
+    f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.4.0", EARLIER_COMMIT, "slow", "broken")
 )
 WITH_BUTLER = "localhost/rapid-butler:1"
 VALKEY, PAUSE = "localhost/valkey:1", "localhost/pause:1"

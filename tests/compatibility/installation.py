@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 CAMERA = "TinyCam2"
+SMALL_CAMERA = "NoScaleCam"
 TOKEN = "not-a-secret"
 
 
@@ -75,3 +76,12 @@ class Installation:
             process.send_signal(signal.SIGINT)
             with process.stdout:
                 process.wait(120)
+
+
+def open_small_telescope(folder: Path) -> Installation:
+    """Return the installation of the one-CCD camera that has no pixel scale."""
+    for name in ("cameras", "pipelines", "raws"):
+        (folder / name).mkdir(exist_ok=True)
+    system = Installation(folder)
+    system.environment["RAPID_CAMERA"] = SMALL_CAMERA
+    return system

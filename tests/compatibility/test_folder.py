@@ -21,12 +21,12 @@ from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproj
 from payloads.difference.store import TemplateStore
 from payloads.difference.tiles import find_tile
 from payloads.keep.calibrated import read_calibrated
-from rapid.calibs.store import CalibStore
 from rapid.client.tables import RapidData
 from rapid.definitions.camera.store import load_camera
-from rapid.results.store import open_results
+from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import open_results
 from replay.cli import replay_app
 from tests.compatibility.installation import CAMERA, Installation
 from tests.compatibility.read_folder import (
@@ -180,7 +180,9 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
         assert np.isfinite(image).mean() > 0.9
 
 
-@pytest.mark.parametrize("folder", [folder for folder in FOLDERS if folder != "e761e73"])
+@pytest.mark.parametrize(
+    "folder", [*(folder for folder in FOLDERS if folder != "e761e73"), "4b31ace8/small", "4b31ace8/imported"]
+)
 def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
     with (
         closing(open_results(str(shutil.copy(DATA / folder / "data/results.sqlite", tmp_path)))) as results,
@@ -195,8 +197,9 @@ def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
         assert [cause.text for cause in verdict.causes] == [cause["text"] for cause in stored["causes"]]
 
 
-def test_stored_features_and_baselines_are_read(tmp_path):
-    with closing(open_results(str(shutil.copy(DATA / "b122d50d/data/results.sqlite", tmp_path)))) as results:
+@pytest.mark.parametrize("folder", ["b122d50d", "4b31ace8"])
+def test_stored_features_and_baselines_are_read(folder, tmp_path):
+    with closing(open_results(str(shutil.copy(DATA / folder / "data/results.sqlite", tmp_path)))) as results:
         store = FeatureStore(results.engine)
         first, last = store.night(CAMERA, DAY_OBS)
         summary = results.latest_summary(CAMERA, last.exposure_id, pipeline="quicklook")

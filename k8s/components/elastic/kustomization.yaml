@@ -3,4 +3,4 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [controller.yaml]
 images:
-  - {name: rapid, newName: ghcr.io/rapid-analysis/rapid, newTag: 0.3.0}
+  - {name: rapid, newName: ghcr.io/rapid-analysis/rapid, newTag: 0.4.0}

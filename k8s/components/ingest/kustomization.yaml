@@ -6,4 +6,4 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [ingest.yaml, access.yaml]
 images:
-  - {name: rapid-butler, newName: ghcr.io/rapid-analysis/rapid-butler, newTag: 0.3.0}
+  - {name: rapid-butler, newName: ghcr.io/rapid-analysis/rapid-butler, newTag: 0.4.0}

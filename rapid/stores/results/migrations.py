@@ -11,16 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.stores.results import (
-    alert_schema,
-    changes_schema,
-    features,
-    file_schema,
-    log_schema,
-    schema,
-    sky_exposures,
-    trend_schema,
-)
+from rapid.stores.results import alert_schema, changes_schema, features, file_schema, log_schema, schema, trend_schema
 from rapid.stores.results.calib_uses import record_calib_origin, record_result_uses
 from rapid.stores.results.changes_schema import NIGHT_KEY_COLUMNS, SUMMARY_KEY_COLUMNS, night_change, summary_change
 from rapid.stores.results.damaged_rows import read_results
@@ -34,7 +25,7 @@ roles can share a store during an upgrade, and an upgrade can be rolled back."""
 
 KNOWN_REVISIONS = frozenset(f"{number:04}" for number in range(1, int(NEWEST_REVISION) + 1))
 
-SCHEMAS = (schema, file_schema, alert_schema, changes_schema, features, log_schema, sky_exposures, trend_schema)
+SCHEMAS = (schema, file_schema, alert_schema, changes_schema, features, log_schema, trend_schema)
 """The modules that define tables. Only those that are imported here are sure to be created."""
 
 METADATA = schema.metadata
@@ -46,7 +37,6 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "alerts": None,
     "readings of alerts": None,
     "areas of detectors": None,
-    "exposures of the sky": None,
     "verdicts of observers": None,
     "index of the trends' days": None,
     "episodes, silences and states of nights": None,

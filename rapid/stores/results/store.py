@@ -35,7 +35,6 @@ from rapid.stores.results.models import (
 )
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.registry import CalibRegistry
-from rapid.stores.results.sky_exposures import record_sky_exposure
 from rapid.stores.results.sql import (
     JsonText,
     cast_to_text,
@@ -284,7 +283,6 @@ class ResultsStore(CalibRegistry):
             if summary.run == "prompt" and summary.verdict is not None:
                 connection.execute(_SUPERSEDE_IMPORT, {"of_camera": summary.camera, "of_exposure": summary.exposure})
             count_change(connection, summary)
-            record_sky_exposure(connection, summary)
 
     def add_to_summary(
         self,

@@ -46,9 +46,7 @@ class Pager(WebReceiver):
             self._resolve(message, previous_key)
 
     def _resolve(self, message: Message, key: str) -> None:
-        # Version 0.2.0 opened the incidents of all severities under the key of a warning.
-        for index, open_key in enumerate(dict.fromkeys((key, message.incident_id))):
-            self.send_event(replace(message, status=Status.RESOLVE, id=f"{message.id}-{index}"), open_key)
+        self.send_event(replace(message, status=Status.RESOLVE, id=f"{message.id}-resolve"), key)
 
 
 def _make_key(message: Message, severity: Severity) -> str:

@@ -1,0 +1,18 @@
+R22_S11:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+R22_S12:
+  SUCCESS: true
+  OUTCOME: warn
+  FAILURES: []
+  WARNINGS:
+  - C10 AMP_CORNER
+  - C06 AMP_CORNER
+  - C05 AMP_CORNER
+EXP: {}
+VERIFY:
+  EXP: {}
+OUTCOME: warn
+SUCCESS: true

@@ -1,0 +1,17 @@
+R22_S11:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+R22_S12:
+  SUCCESS: true
+  OUTCOME: warn
+  FAILURES: []
+  WARNINGS:
+  - C02 AMP_CORNER
+  - C00 AMP_CORNER
+EXP: {}
+VERIFY:
+  EXP: {}
+OUTCOME: warn
+SUCCESS: true

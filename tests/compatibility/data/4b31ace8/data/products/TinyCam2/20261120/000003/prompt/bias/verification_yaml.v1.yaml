@@ -1,0 +1,19 @@
+R22_S11:
+  SUCCESS: true
+  OUTCOME: warn
+  FAILURES: []
+  WARNINGS:
+  - C14 AMP_CORNER
+  - C07 AMP_CORNER
+  - C06 AMP_CORNER
+R22_S12:
+  SUCCESS: true
+  OUTCOME: warn
+  FAILURES: []
+  WARNINGS:
+  - C13 AMP_CORNER
+EXP: {}
+VERIFY:
+  EXP: {}
+OUTCOME: warn
+SUCCESS: true

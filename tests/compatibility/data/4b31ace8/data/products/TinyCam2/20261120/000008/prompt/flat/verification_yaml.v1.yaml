@@ -1,0 +1,17 @@
+R22_S11:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+R22_S12:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+EXP:
+  SCATTER: 0.0119228
+VERIFY:
+  EXP:
+    SCATTER: true
+OUTCOME: pass
+SUCCESS: true

@@ -1,0 +1,19 @@
+R22_S11:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+  CALIB: TinyCam2-094-flat-r_57-20261120T200432-v1
+R22_S12:
+  SUCCESS: true
+  OUTCOME: pass
+  FAILURES: []
+  WARNINGS: []
+  CALIB: TinyCam2-095-flat-r_57-20261120T200432-v1
+EXP:
+  SCATTER: null
+VERIFY:
+  EXP:
+    SCATTER: null
+OUTCOME: pass
+SUCCESS: true

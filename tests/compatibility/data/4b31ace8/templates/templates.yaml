@@ -1,0 +1,1 @@
+scale_arcsec: 6.4019
