@@ -29,10 +29,9 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     NotFoundError
         Raised if there is no such file.
     """
-    raws_folder = Path(stores.settings.raws).absolute()
-    path = next(
-        (path.absolute() for path in (Path(file_or_exposure), raws_folder / file_or_exposure) if path.is_file()), None
-    )
+    folders = [Path(location).absolute() for location in stores.settings.raw_locations]
+    candidates = (folder / file_or_exposure for folder in (Path.cwd(), *folders))
+    path = next(filter(Path.is_file, candidates), None)
     if path is None or file_or_exposure.isdecimal():
         camera, data = stores.settings.camera, stores.settings.data
         texts = resolve_exposures([file_or_exposure], camera, data)
@@ -58,8 +57,8 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
             # Its exposure id belongs to another file, so the verdict on that exposure says nothing about this one.
             return [f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"]
     lines = list(_describe_exposure(exposure_info.exposure_id, stores))
-    if stores.settings.raws and not (
-        path.is_relative_to(raws_folder) or path.resolve().is_relative_to(raws_folder.resolve())
+    if folders and not any(
+        path.is_relative_to(folder) or path.resolve().is_relative_to(folder.resolve()) for folder in folders
     ):
         lines.insert(0, f"{path.name} is outside the watched folder, {stores.settings.raws}")
     return lines

@@ -108,16 +108,16 @@ def up(
         raise typer.BadParameter(
             "give the folder of the raws (rapid up FOLDER), or set RAPID_RAWS, or `raws:` in rapid.yaml"
         )
-    is_folder = "://" not in raws and not raws.startswith(BUTLER_PREFIX)
-    if is_folder:
-        raws = _make_absolute(raws)
+    locations = [raws] if raws.startswith(BUTLER_PREFIX) else list(map(_make_absolute, settings.raw_locations))
+    folders = [Path(location) for location in locations if location.startswith("/")]
+    raws = ",".join(locations)
     if "camera" in settings.model_fields_set and settings.camera:  # ignore the default, LSSTCam, which suits few sites
         camera_name = load_and_register_camera(settings.camera).name
-    elif is_folder:
+    elif folders:
         from rapid.cli.up_camera import find_folder_camera
 
-        _make_raws_folder(Path(raws))
-        camera_name = load_and_register_camera(find_folder_camera(Path(raws), settings.data)).name
+        _make_raws_folder(folders[0])
+        camera_name = load_and_register_camera(find_folder_camera(folders[0], settings.data)).name
     else:
         raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
     workers = settings.workers or min(os.cpu_count() or 2, len(load_and_register_camera(camera_name).detectors))
@@ -129,8 +129,8 @@ def up(
         from rapid.gather.seeing_monitor import SeeingMonitor
 
         SeeingMonitor(settings.seeing_monitor).check()
-    if is_folder:
-        _make_raws_folder(Path(raws))
+    for folder in folders:
+        _make_raws_folder(folder)
     settings = settings.model_copy(update={"camera": camera_name, "raws": raws})
     should_start_redis = redis == "" or "redis_url" not in settings.model_fields_set
     if redis is None and not should_start_redis:

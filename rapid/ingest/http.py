@@ -22,9 +22,10 @@ from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.files import FileRule, find_rule
 from rapid.ingest.models import KafkaRecord
-from rapid.outside.arrival.bucket import BucketSource
+from rapid.outside.arrival.bucket import notify_buckets
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.notification import MAX_BODY_BYTES, NotificationReceipt, ObjectCreated, parse_notification
+from rapid.outside.arrival.source import RawSource, list_buckets
 from rapid.stores.products.s3 import S3Location
 
 log = structlog.get_logger()
@@ -62,7 +63,7 @@ class NotificationEndpoint:
     Parameters
     ----------
     source
-        The watched bucket, if any. Notifications of its raws are passed to it, instead of being queued in Redis.
+        The watched source, if any. Notifications of raws in its buckets are passed to it, instead of being queued in Redis.
     """
 
     def __init__(
@@ -71,12 +72,12 @@ class NotificationEndpoint:
         job_queue: AsyncJobQueue,
         settings: NotificationSettings,
         *,
-        source: BucketSource | None = None,
+        source: RawSource | None = None,
     ) -> None:
         self._camera = camera
         self._job_queue = job_queue
         self._settings = settings
-        self._watched_bucket = source
+        self._watched_buckets = list_buckets(source)
 
     async def accept(self, body: bytes | str, *, given: str = "") -> NotificationReceipt:
         """Accept one notification. ``given`` is the secret from the request's header, if it has one.
@@ -96,8 +97,8 @@ class NotificationEndpoint:
                 n_watched += 1
             elif (uri := self._make_uri(notification)) is not None:
                 uris.append(uri)
-        if n_watched and self._watched_bucket is not None:
-            await asyncio.to_thread(self._watched_bucket.notify, body)
+        if n_watched:
+            await asyncio.to_thread(notify_buckets, self._watched_buckets, body)
         await self._job_queue.execute(store.queue_files, uris)
         n_unrelated = len(created_objects) - n_watched - len(uris)
         return NotificationReceipt(
@@ -105,31 +106,22 @@ class NotificationEndpoint:
         )
 
     def _is_in_watched_bucket(self, created_object: ObjectCreated) -> bool:
-        source = self._watched_bucket
-        if source is None or created_object.bucket != source.location.bucket or self._has_rule(created_object.key):
-            return False
-        prefix = f"{source.location.path}/" if source.location.path else ""
-        return (
-            created_object.key.startswith(prefix)
-            and classify_file(created_object.key, self._camera) is not FileKind.OTHER
-        )
+        is_watched = any(bucket.watches(created_object) for bucket in self._watched_buckets)
+        return is_watched and not self._has_rule(created_object.key)
 
     def _has_rule(self, key: str) -> bool:
         return find_rule(key, self._settings.rules, self._camera.name) is not None
 
     def _make_uri(self, created_object: ObjectCreated) -> str | None:
         """Return the URI of an object to ingest; None if its bucket is not accepted, or it is no raw and matches no rule."""
-        watched_bucket = self._watched_bucket.location.bucket if self._watched_bucket is not None else None
-        if created_object.bucket not in self._settings.buckets and created_object.bucket != watched_bucket:
+        watched = {bucket.location.bucket: bucket.location for bucket in self._watched_buckets}
+        if created_object.bucket not in self._settings.buckets and created_object.bucket not in watched:
             return None
         is_raw = classify_file(created_object.key, self._camera) is FileKind.RAW
         if "\n" in created_object.key or not (is_raw or self._has_rule(created_object.key)):
             return None
-        endpoint = (
-            self._watched_bucket.location.endpoint_url
-            if self._watched_bucket is not None
-            else self._settings.endpoint_url
-        )
+        server = watched.get(created_object.bucket) or next(iter(watched.values()), self._settings)
+        endpoint = server.endpoint_url
         return S3Location(created_object.bucket, endpoint_url=endpoint).uri(created_object.key)
 
     async def accept_batch(self, body: bytes, *, given: str = "") -> NotificationReceipt:

@@ -43,7 +43,7 @@ def make_alert_settings(settings: RoleSettings) -> "AlertSettings":
     """Return the settings with which a head evaluates alert rules."""
     from rapid.head.alerts.settings import AlertSettings
 
-    locations = (str(settings.data), settings.products, settings.results, settings.raws)
+    locations = (str(settings.data), settings.products, settings.results, *settings.raw_locations)
     paths = (location.removeprefix("file://").removeprefix("sqlite:///") for location in locations if location)
     alert_config = read_alerts(settings)
     return AlertSettings(

@@ -4,6 +4,7 @@ import asyncio
 from concurrent.futures import CancelledError
 from typing import TYPE_CHECKING
 
+from rapid.base.text.locations import split_locations
 from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.kafka.models import parse_kafka
@@ -106,7 +107,6 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.ingest.other_files import NonRawFileSource
     from rapid.ingest.role import IngestBatchSettings, Ingester
     from rapid.ingest.store import embargo_butler_queue
-    from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.source import open_source
     from rapid.outside.butler.uris import set_butler_s3_endpoint
 
@@ -117,7 +117,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     raws = _get_raws_location(settings)
     camera = load_and_register_camera(settings.camera)
     rules = load_rules(settings.ingest_rules)
-    for url in (raws, settings.ingest_files):
+    for url in (*split_locations(raws), settings.ingest_files):
         set_butler_s3_endpoint(url)
     secret = settings.ingest_secret.get_secret_value() if settings.ingest_secret is not None else None
     writer = make_writer(settings, camera, rules)
@@ -153,9 +153,8 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
             batching=IngestBatchSettings(settings.ingest_batch, settings.ingest_linger_s),
             metrics=get_served_metrics(IngestMetrics),
         )
-        bucket = source if isinstance(source, BucketSource) else None
         endpoint = NotificationEndpoint(
-            camera, job_queue, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=bucket
+            camera, job_queue, NotificationSettings(frozenset(buckets), rules=rules, secret=secret), source=source
         )
         routers: tuple[APIRouter, ...] = (ingest_router(endpoint),)
         kafka_relay = make_notification_relay(settings, camera, endpoint)
@@ -165,7 +164,7 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
 
         try:
             probes = (
-                make_location_probe("raws", settings.raws),
+                *(make_location_probe("raws", url) for url in settings.raw_locations),
                 make_location_probe("Butler repository", settings.butler),
             )
             await run_with_health(

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.ingest.http import NotificationEndpoint
     from rapid.outside.arrival.bucket import BucketSource
+    from rapid.outside.arrival.source import MergedSource
     from rapid.outside.kafka.relay import RecordRelay
 
 
@@ -43,7 +44,9 @@ def make_notification_relay(
     )
 
 
-def make_raws_relay(settings: RoleSettings, camera: "Camera", source: "BucketSource") -> "RecordRelay | None":
+def make_raws_relay(
+    settings: RoleSettings, camera: "Camera", source: "BucketSource | MergedSource"
+) -> "RecordRelay | None":
     """Return the relay that passes bucket notifications to a head; None if no such topic is configured."""
     config = parse_kafka(settings.kafka)
     if config is None or not config.notifications:

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from rapid.base.http.access import Access
     from rapid.definitions.camera.models import Camera
-    from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
+    from rapid.head.exposures import EnqueuedRawsStore
     from rapid.outside.arrival.models import IsProcessedCheck
     from rapid.outside.arrival.source import RawSource
     from rapid.outside.gaia.cache import GaiaCache
@@ -107,22 +107,39 @@ async def run_with_health(
             await run()
 
 
+def _choose_oldest_night(
+    settings: RoleSettings, camera: "Camera", enqueued_raws: "EnqueuedRawsStore"
+) -> Callable[[], int] | None:
+    """Return a function that gives the oldest night to watch; None for all nights. This blocks on the database."""
+    from rapid.outside.arrival.recent_nights import follow_current_night
+
+    night = settings.oldest_night
+    if night == "current":
+        return follow_current_night(camera, enqueued_raws.list_enqueued_in_night)
+    return None if night is None else lambda: night
+
+
 def _open_source(
-    settings: RoleSettings, camera: "Camera", is_done: "IsProcessedCheck", read_enqueued_raws: "EnqueuedRawsReader"
+    settings: RoleSettings,
+    camera: "Camera",
+    enqueued_raws: "EnqueuedRawsStore",
+    get_oldest_night: Callable[[], int] | None,
 ) -> "RawSource":
-    """Return the source of raws: a directory, a bucket, or a Butler repository into which they are ingested."""
+    """Return the source of raws: directories, buckets, or a Butler repository into which they are ingested."""
     from rapid.outside.arrival.recent_nights import skip_older
     from rapid.outside.arrival.source import open_source
 
-    if settings.oldest_night:
-        is_done = skip_older(is_done, camera, settings.oldest_night)
+    is_done: IsProcessedCheck = enqueued_raws.is_processed
+    if get_oldest_night:
+        is_done = skip_older(is_done, camera, get_oldest_night)
     if not settings.raws.startswith("butler:"):
         return open_source(
             settings.raws,
             camera=camera,
             is_done=is_done,
             excluded_folders=settings.output_folders,
-            read_enqueued_raws=read_enqueued_raws,
+            get_oldest_night=get_oldest_night,
+            read_enqueued_raws=enqueued_raws.list_enqueued_in_night,
             reads_ends_only=True,
         )
     from rapid.ingest.butler_source import ButlerSource
@@ -180,6 +197,7 @@ async def run_head(
     from rapid.head.services.protocol import ServiceSettings
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.recent_nights import RecentNightsSource
+    from rapid.outside.arrival.source import MergedSource
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
@@ -191,17 +209,20 @@ async def run_head(
     camera = load_and_register_camera(settings.camera)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     enqueued_raws = EnqueuedRawsStore(camera, results)
-    source = source or _open_source(settings, camera, enqueued_raws.is_processed, enqueued_raws.list_enqueued_in_night)
+    get_oldest_night = await open_with_retries(
+        lambda: asyncio.to_thread(_choose_oldest_night, settings, camera, enqueued_raws), stop
+    )
+    source = source or _open_source(settings, camera, enqueued_raws, get_oldest_night)
     # Bucket notifications arrive over HTTP at /notify, on the port of the health endpoints; listings find any that were missed.
     routers: tuple[APIRouter, ...] = ()
     raws_relay = None
-    if isinstance(source, BucketSource):
+    if isinstance(source, BucketSource | MergedSource):
         from rapid.outside.arrival.webhook import notify_router
 
         routers = (notify_router(source),)
         raws_relay = make_raws_relay(settings, camera, source)
-    if settings.oldest_night:
-        source = RecentNightsSource(source, settings.oldest_night)
+    if get_oldest_night:
+        source = RecentNightsSource(source, get_oldest_night)
     async with open_async_job_queue(settings, stop) as job_queue:
         await job_queue.connection.run(store_definition(camera.name))
         announcements = VisitAnnouncements(camera.name, job_queue)
@@ -249,7 +270,7 @@ async def run_head(
         async def run() -> None:
             await run_with_readers(readers, lambda: head.run(stop), stop)
 
-        probes = make_results_probe(results), make_raws_probe(settings.raws)
+        probes = make_results_probe(results), *map(make_raws_probe, settings.raw_locations)
         await run_with_health(
             settings,
             job_queue,

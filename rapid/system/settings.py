@@ -12,13 +12,14 @@ import secrets
 import socket
 import sys
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from pydantic import Field, SecretStr, ValidationInfo, field_validator
 from pydantic_core import PydanticCustomError
 
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.text.known_names import find_closest
+from rapid.base.text.locations import split_locations
 from rapid.base.text.site_files import is_yaml_name
 from rapid.config import (
     CONFIG_VARIABLE,
@@ -61,10 +62,15 @@ class RoleSettings(Settings, DisplayOptions):
         default=Path("rapid-data"),
         description="Data folder. It holds the results, products and calibs unless they are set separately.",
     )
-    raws: str = Field(default="", description="Where raws arrive: a folder, s3://bucket/prefix, or butler:REPOSITORY.")
-    oldest_night: int | None = Field(
+    raws: str = Field(
+        default="",
+        description="Where raws arrive: a folder, s3://bucket/prefix, or butler:REPOSITORY. Several absolute folders or "
+        "buckets are separated by commas.",
+    )
+    oldest_night: int | Literal["current"] | None = Field(
         default=None,
-        description="Oldest night whose raws the head processes automatically, such as 20261120; all nights if unset.",
+        description="Oldest night whose raws the head processes automatically, such as 20261120; all nights if unset. "
+        "With `current`, a first start begins with the current night, and a later one catches up on at most two nights.",
     )
     results_url: str = Field(
         default="", description="Database URL of the results store; SQLite in the data folder if empty."
@@ -460,8 +466,19 @@ class RoleSettings(Settings, DisplayOptions):
 
     @field_validator("oldest_night", mode="before")
     @classmethod
-    def _read_night(cls, night: Any) -> int | None:
+    def _read_night(cls, night: Any) -> int | str | None:
+        if str(night).strip().lower() == "current":
+            return "current"
         return parse_day(str(night)) if night else None
+
+    @field_validator("raws", mode="before")
+    @classmethod
+    def _join_locations(cls, value: Any) -> Any:
+        if isinstance(value, list) and all(isinstance(item, str) for item in value):
+            value = ",".join(item if ":" in item else str(Path(item).expanduser().absolute()) for item in value)
+        if isinstance(value, str) and re.search(r",\s*butler:|^butler:.*,\s*(/|s3)", value):
+            raise PydanticCustomError("raws", "a Butler repository must be the only location")
+        return value
 
     @field_validator("kafka", "publish_influx", "publish_sasquatch", "telemetry", mode="before")
     @classmethod
@@ -478,6 +495,11 @@ class RoleSettings(Settings, DisplayOptions):
     def metrics_address(self) -> str:
         """Address on which the metrics port listens."""
         return self.metrics_host or "0.0.0.0"
+
+    @property
+    def raw_locations(self) -> list[str]:
+        """The folders, buckets or repository in which raws arrive."""
+        return split_locations(self.raws)
 
     @property
     def results(self) -> str:

@@ -73,10 +73,11 @@ def make_file_probes(settings: RoleSettings, *, in_buckets: bool) -> list[StoreP
     Each host mounts the folders itself, so many roles probe them. A bucket looks the same from every host, so only the
     head and the gather probe buckets regularly.
     """
-    locations = {"raws": settings.raws, "calibs": str(settings.calibs), "products store": settings.products}
+    locations = [("raws", url) for url in settings.raw_locations]
+    locations += [("calibs", str(settings.calibs)), ("products store", settings.products)]
     return [
         make_location_probe(name, url)
-        for name, url in locations.items()
+        for name, url in locations
         if url and url.startswith(BUCKET_PREFIXES) == in_buckets
     ]
 

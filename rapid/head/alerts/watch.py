@@ -23,6 +23,7 @@ from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RefusedError, StoreError
+from rapid.head.alerts.absent_detectors import measure_absent_kinds
 from rapid.head.alerts.arrivals import (
     ArrivalTracker,
     MissingExposureFinder,
@@ -276,6 +277,10 @@ class AlertService(LeaderService):
                     now, [announcement for announcement in visits if announcement[1] >= started_ms]
                 )
                 self._monitor.engine.set_system_value(SystemValue.N_MISSING_EXPOSURES, {"": missing})
+                absent = measure_absent_kinds(
+                    self._camera, self._recent_exposures.all(), now, missing_after_s=self._settings.missing_after_s
+                )
+                self._monitor.engine.set_system_value(SystemValue.N_ABSENT_DETECTOR_KINDS, {"": absent})
                 rule_errors = [
                     f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())
                 ]

@@ -12,9 +12,9 @@ import math
 import threading
 import time
 from collections import OrderedDict, deque
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import structlog
@@ -23,7 +23,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
-from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
+from rapid.outside.arrival.bucket_listing import ALL_DAYS, ListedObject, list_all_objects, list_newest_objects
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
@@ -51,7 +51,7 @@ RETRY_S = 2.0
 """Delay before an unreadable object is retried [s]."""
 
 MAX_REMEMBERED_KEYS = 1_500_000
-"""Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; a season of LSSTCam)."""
+"""Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; eight nights of LSSTCam)."""
 
 MAX_WAIT_S = 3600.0
 """Maximum time for which the bucket watcher sleeps when no listing or retry is due [s]."""
@@ -87,6 +87,8 @@ class BucketSource:
         Time between two full listings of the bucket while notifications are arriving [s].
     n_days
         If given, only this number of the newest ``YYYYMMDD/`` folders is listed.
+    get_oldest_night
+        If given, the folders of days before the one that it returns are not listed.
     n_threads
         Number of objects read in parallel. Reading the headers of one object takes up to twenty short requests.
     secret
@@ -104,6 +106,7 @@ class BucketSource:
         camera: Camera | None = None,
         full_listing_interval_s: float = 60.0,
         n_days: int | None = None,
+        get_oldest_night: Callable[[], int] | None = None,
         n_threads: int = 16,
         secret: str | None = None,
         is_done: IsProcessedCheck | None = None,
@@ -113,6 +116,7 @@ class BucketSource:
         self._camera = camera
         self._full_listing_interval_s = full_listing_interval_s
         self._n_days = n_days
+        self._get_oldest_night = get_oldest_night or (lambda: 0)
         self._n_threads = n_threads
         self._secret = secret
         self._is_done = is_done
@@ -152,21 +156,20 @@ class BucketSource:
         presented_secret
             The secret that was sent in the HTTP header of the notification.
         """
-        created, receipt = parse_notification(body, secret=self._secret, presented_secret=presented_secret)
-        if receipt.n_bad or receipt.n_refused:
-            log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
-        watched_events = [
-            event for event in created if event.bucket == self.location.bucket and self._is_watched_key(event.key)
-        ]
-        with self._lock:
-            if watched_events and self._watcher is not None:
-                self.has_notifications = True
-                self._watcher.add_from_thread(watched_events)
-        return receipt
+        return notify_buckets([self], body, secret=self._secret, presented_secret=presented_secret)
 
-    def _is_watched_key(self, key: str) -> bool:
+    def watches(self, event: ObjectCreated) -> bool:
+        """Return whether a new object is a raw or a sidecar in the watched location."""
         prefix = f"{self.location.path}/" if self.location.path else ""
-        return key.startswith(prefix) and classify_file(key, self._camera) is not FileKind.OTHER
+        is_inside = event.bucket == self.location.bucket and event.key.startswith(prefix)
+        return is_inside and classify_file(event.key, self._camera) is not FileKind.OTHER
+
+    def add_created(self, events: list[ObjectCreated]) -> None:
+        """Queue watched objects for reading. It may be called from any thread."""
+        with self._lock:
+            if events and self._watcher is not None:
+                self.has_notifications = True
+                self._watcher.add_from_thread(events)
 
     def read(self, uri: str) -> bytes:
         """Return a raw's bytes."""
@@ -243,8 +246,9 @@ class BucketSource:
 
     def list_all(self) -> Iterator[ListedObject]:
         """List the whole bucket lazily, and yield its raws and sidecars, newest exposures first."""
+        days = range(self._get_oldest_night(), ALL_DAYS.stop)
         try:
-            for listed_object in list_all_objects(self.location, n_days=self._n_days):
+            for listed_object in list_all_objects(self.location, n_days=self._n_days, days=days):
                 if classify_file(listed_object.key, self._camera) is not FileKind.OTHER:
                     yield listed_object
         except S3_ERRORS as error:
@@ -457,6 +461,22 @@ class _BucketWatcher:
             if listing is not None:
                 listing.cancel()
         self._pool.shutdown(wait=False, cancel_futures=True)
+
+
+def notify_buckets(
+    buckets: Sequence[BucketSource], body: bytes | str, *, secret: str | None = None, presented_secret: str = ""
+) -> NotificationReceipt:
+    """Pass the records of a notification to the buckets that watch their objects. The others count as ignored."""
+    created, receipt = parse_notification(body, secret=secret, presented_secret=presented_secret)
+    if receipt.n_bad or receipt.n_refused:
+        log.warning("bad notification records", n_bad=receipt.n_bad, n_refused=receipt.n_refused)
+    taken: set[ObjectCreated] = set()
+    for bucket in buckets:
+        watched = [event for event in created if bucket.watches(event)]
+        bucket.add_created(watched)
+        taken.update(watched)
+    n_unwatched = sum(event not in taken for event in created)
+    return replace(receipt, n_taken=receipt.n_taken - n_unwatched, n_ignored=receipt.n_ignored + n_unwatched)
 
 
 def read_object(uri: str) -> bytes:

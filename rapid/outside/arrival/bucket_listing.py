@@ -22,6 +22,8 @@ N_NEWEST_EXPOSURES = 5
 UNDATED_SORT_KEY = 10**15
 """Sort key of a folder without a date in its name. It is listed first, because it may contain the newest raws."""
 
+ALL_DAYS = range(100_000_000)
+
 _DAY_FOLDER = re.compile(r"(?:19|20)\d{6}/$")
 
 
@@ -35,15 +37,23 @@ class ListedObject:
     is_listed: bool = False
 
 
-def list_all_objects(location: S3Location, *, n_days: int | None = None) -> Iterator[ListedObject]:
+def list_all_objects(
+    location: S3Location, *, n_days: int | None = None, days: range = ALL_DAYS
+) -> Iterator[ListedObject]:
     """Yield the objects below a location. Some of the newest ones are yielded twice.
 
     Parameters
     ----------
     n_days
         If given, list only this number of the newest day folders.
+    days
+        The days, as YYYYMMDD, whose folders may be listed.
     """
-    prefixes = _find_raw_prefixes(location)
+    prefixes = [
+        candidate
+        for candidate in _find_raw_prefixes(location)
+        if not (day := _DAY_FOLDER.search(candidate.prefix)) or int(day[0].rstrip("/")) in days
+    ]
     yield from _list_newest_exposures(location, prefixes)
     n_days_left = n_days
     for listing_prefix in prefixes:

@@ -13,18 +13,20 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
+from rapid.outside.arrival.bucket_listing import list_all_objects
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner, TimeNumberedRaw
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import END_OF_DAY_SEQ_NUM, UNDATED, NewestFirstFileIterator, parse_time_key
 from rapid.outside.arrival.source import open_source
-from rapid.stores.products.s3 import S3_ERRORS, as_rapid_error, client_for, is_s3_uri, parse_store_url
+from rapid.stores.products.s3 import S3_ERRORS, as_rapid_error, is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
 
 MAX_FOLDER_DEPTH = 3
@@ -74,7 +76,7 @@ class RawListing:
 
     def __init__(self, url: str, camera: Camera, read_enqueued_raws: EnqueuedRawsReader | None = None) -> None:
         self._read_enqueued_raws = read_enqueued_raws
-        self._url = url
+        self._urls = split_locations(url)
         self._camera = camera
         self._source = open_source(url, camera=camera)
         self._read_identity_cached = lru_cache(maxsize=HEADER_CACHE_SIZE)(self._read_identity)
@@ -93,9 +95,10 @@ class RawListing:
         StoreError, NotFoundError
             Raised if the store is unavailable or does not exist. An empty result would wrongly suggest that the raws are gone.
         """
-        return self._group_by_exposure(
-            self._list_night_objects(day_obs) if is_s3_uri(self._url) else self._list_night_files(day_obs), day_obs
-        )
+        files: dict[str, str | None] = {}
+        for url in self._urls:
+            files.update((self._list_night_objects if is_s3_uri(url) else self._list_night_files)(url, day_obs))
+        return self._group_by_exposure(files, day_obs)
 
     def exposure(self, exposure_id: int) -> ExposureRaws:
         """Return the current URIs of one exposure's raws. With Rubin's file names, this does not list the whole night.
@@ -106,20 +109,18 @@ class RawListing:
             As for `night`.
         """
         day_obs = exposure_id_to_day_obs(exposure_id)
-        found_by_name = (
-            {}
-            if is_s3_uri(self._url)
-            else self._group_by_exposure(dict.fromkeys(self._list_exposure_files(exposure_id)), day_obs)
-        )
+        folders = [] if any(map(is_s3_uri, self._urls)) else self._urls
+        named_files = {path: None for folder in folders for path in self._list_exposure_files(folder, exposure_id)}
+        found_by_name = self._group_by_exposure(named_files, day_obs)
         return (found_by_name or self.night(day_obs)).get(exposure_id, ExposureRaws())
 
-    def _group_by_exposure(self, files: Mapping[str, float | None], day_obs: int) -> dict[int, ExposureRaws]:
-        """Group the raws of a night by exposure id. ``files`` maps URIs to modification times, or to None if unknown."""
+    def _group_by_exposure(self, files: Mapping[str, str | None], day_obs: int) -> dict[int, ExposureRaws]:
+        """Group the raws of a night by exposure id. ``files`` maps URIs to ETags, or to None for files."""
         by_exposure: dict[int, ExposureRaws] = {}
         listed_raws = [
             raw
-            for uri, modified_s in files.items()
-            for raw in self._identify(uri, modified_s, day_obs)
+            for uri, etag in files.items()
+            for raw in self._identify(uri, etag, day_obs)
             if day_obs in {raw.day_obs, exposure_id_to_day_obs(raw.exposure_id)}
         ]
         exposure_numbers = SequenceNumberAssigner(self._camera, self._read_enqueued_raws)
@@ -136,7 +137,7 @@ class RawListing:
             (raws.guiders if raw.is_guider else raws.raws)[raw.detector] = uri
         return by_exposure
 
-    def _identify(self, uri: str, modified_s: float | None, day_obs: int) -> tuple[ListedRaw, ...]:
+    def _identify(self, uri: str, etag: str | None, day_obs: int) -> tuple[ListedRaw, ...]:
         """Return the raws in a file; an empty tuple if it is unreadable or its path has another night's date."""
         name = parse_name(uri, self._camera)
         if name is None or classify_file(uri, self._camera) is not FileKind.RAW:
@@ -145,15 +146,15 @@ class RawListing:
         if name.exposure_id is not None and detector is not None:
             day = name.day_obs or exposure_id_to_day_obs(name.exposure_id)
             return (ListedRaw(uri, day, name.exposure_id, detector, name.is_guider),)
-        if has_other_date(uri.removeprefix(self._url.rstrip("/")), day_obs):
+        if has_other_date(min((uri.removeprefix(url.rstrip("/")) for url in self._urls), key=len), day_obs):
             return ()
         try:
-            return self._read_identity_cached(uri, Path(uri).stat().st_mtime if modified_s is None else modified_s)
+            return self._read_identity_cached(uri, Path(uri).stat().st_mtime if etag is None else etag)
         except (RawError, NotFoundError, OSError):
             return ()  # the file watcher quarantines such a file and reports the reason
 
-    def _read_identity(self, uri: str, _modified_s: float) -> tuple[ListedRaw, ...]:
-        """Identify the raws in a file from its header. The time is only a cache key, so that a replaced file is reread."""
+    def _read_identity(self, uri: str, _version: float | str) -> tuple[ListedRaw, ...]:
+        """Identify the raws in a file from its header. The version is a cache key, so that a replaced file is reread."""
         header = self.read_header(uri)
         n_indications = header.fingerprint.n_processing_indications if header.fingerprint else 0
         timed_raw = SequenceNumberAssigner(self._camera).make_time_numbered_raw(header)
@@ -170,8 +171,8 @@ class RawListing:
             for detector_raw in header.parts or (header,)
         )
 
-    def _list_exposure_files(self, exposure_id: int) -> Iterator[str]:
-        root = url_to_path(self._url)
+    def _list_exposure_files(self, url: str, exposure_id: int) -> Iterator[str]:
+        root = url_to_path(url)
         if not root.is_dir():
             raise StoreError(f"raws cannot be listed: {root} is not a folder")
         day, number = exposure_id_to_day_obs(exposure_id), exposure_id_to_seq_num(exposure_id)
@@ -190,8 +191,8 @@ class RawListing:
                 if not name.startswith(".") and parse_time_key(name) == day * 1_000_000 + number:
                     yield f"{parent}/{name}"
 
-    def _list_night_files(self, day_obs: int) -> dict[str, None]:
-        root = url_to_path(self._url)
+    def _list_night_files(self, url: str, day_obs: int) -> dict[str, None]:
+        root = url_to_path(url)
         if not root.is_dir():
             raise StoreError(f"raws cannot be listed: {root} is not a folder")
         paths: list[str] = []
@@ -216,25 +217,13 @@ class RawListing:
             ]
         return [root]
 
-    def _list_night_objects(self, day_obs: int) -> dict[str, float]:
-        location = parse_store_url(self._url)
-        root_prefix = f"{location.path}/" if location.path else ""
-        pages = client_for(location).get_paginator("list_objects_v2")
-        # Try the Rubin Observatory's layout, CAMERA/DAY/, first; a bucket with another layout is listed completely.
-        day_prefixes = [f"{root_prefix}{self._camera.name}/{day}/" for day in sorted(_folder_days(day_obs))]
+    def _list_night_objects(self, url: str, day_obs: int) -> dict[str, str]:
+        location, days = parse_store_url(url), sorted(map(int, _folder_days(day_obs)))
         try:
-            for prefixes in (day_prefixes, [root_prefix]):
-                modified_by_uri = {
-                    location.uri(entry["Key"]): entry["LastModified"].timestamp()
-                    for prefix in prefixes
-                    for page in pages.paginate(Bucket=location.bucket, Prefix=prefix)
-                    for entry in page.get("Contents", ())
-                }
-                if modified_by_uri:
-                    return modified_by_uri
+            objects = list_all_objects(location, days=range(days[0], days[-1] + 1))
+            return dict(sorted((location.uri(entry.key), entry.etag) for entry in objects))
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="bucket", key=location.bucket) from error
-        return {}
 
 
 def find_detector_id(name: RawName | None, camera: Camera) -> int | None:

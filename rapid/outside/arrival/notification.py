@@ -58,7 +58,7 @@ class ObjectCreated:
 
 @dataclass(frozen=True)
 class NotificationReceipt:
-    """Numbers of records in a notification: accepted, not about a new object, invalid, and lacking the correct secret."""
+    """Numbers of records in a notification: accepted, not about a wanted new object, invalid, and lacking the correct secret."""
 
     n_taken: int = 0
     n_ignored: int = 0

@@ -1,37 +1,59 @@
 """Skip the raws of nights before a given one, for a watched folder or bucket that also holds old data."""
 
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from datetime import UTC, datetime, timedelta
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.source import RawSource
 
+MAX_CATCH_UP_NIGHTS = 2
+"""Number of past nights that a head which follows the current night still watches, to catch up after an outage."""
 
-def skip_older(is_done: IsProcessedCheck, camera: Camera, oldest_night: int) -> IsProcessedCheck:
+
+def follow_current_night(
+    camera: Camera, read_enqueued_raws: EnqueuedRawsReader, *, now: Callable[[], datetime] = lambda: datetime.now(UTC)
+) -> Callable[[], int]:
+    """Return a function that gives the oldest night to watch. This blocks on the database.
+
+    A first start begins with the current night. A later one also watches the last nights in which raws were enqueued.
+    The limit moves on with the date, so that listings do not grow with the bucket.
+    """
+
+    def night_before(n_days: int) -> int:
+        return camera.day_obs_at(now() - timedelta(days=n_days))
+
+    past_nights = map(night_before, range(MAX_CATCH_UP_NIGHTS, 0, -1))
+    first_night = next(filter(read_enqueued_raws, past_nights), night_before(0))
+    return lambda: max(first_night, night_before(MAX_CATCH_UP_NIGHTS))
+
+
+def skip_older(is_done: IsProcessedCheck, camera: Camera, get_oldest_night: Callable[[], int]) -> IsProcessedCheck:
     """Return ``is_done``, extended so that the file watcher does not even open files whose names show an older night."""
 
     def is_skipped(version: RawVersion) -> bool:
         name = parse_name(version.uri, camera)
-        return _is_older(name.exposure_id if name else None, oldest_night) or is_done(version)
+        return _is_older(name.exposure_id if name else None, get_oldest_night()) or is_done(version)
 
     return is_skipped
 
 
 class RecentNightsSource:
-    """Wraps a `RawSource` (a watched folder or bucket), and drops the arrivals of nights before ``oldest_night``."""
+    """Wraps a `RawSource` (a watched folder or bucket), and drops the arrivals of nights before the oldest one."""
 
-    def __init__(self, source: RawSource, oldest_night: int) -> None:
+    def __init__(self, source: RawSource, get_oldest_night: Callable[[], int]) -> None:
         self._source = source
-        self._oldest_night = oldest_night
+        self._get_oldest_night = get_oldest_night
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield the arrivals of recent nights, and those whose night is unknown."""
         arrivals = self._source.arrivals()
         try:
             async for arrival in arrivals:
-                if not _is_older(arrival.exposure_id, self._oldest_night):
+                if not _is_older(arrival.exposure_id, self._get_oldest_night()):
                     yield arrival
         finally:
             if isinstance(arrivals, AsyncGenerator):

@@ -1,20 +1,23 @@
 """The common interface to the directories and buckets in which raws arrive, and the function that reads a raw."""
 
+import asyncio
 import contextlib
 import functools
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
+from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_hdus, split_uri
 from rapid.errors import HeaderError, NotFoundError
-from rapid.outside.arrival.bucket import BucketSource, read_object
+from rapid.outside.arrival.bucket import BucketSource, notify_buckets, read_object
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource, read_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawArrived, RawHeader
+from rapid.outside.arrival.notification import NotificationReceipt
 from rapid.stores.products.s3 import is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
 
@@ -48,6 +51,53 @@ class RawSource(Protocol):
         ...
 
 
+class MergedSource:
+    """Several directories or buckets, which are watched together. The head recognises a raw that is in two of them."""
+
+    def __init__(self, sources: Sequence[BucketSource | DirectorySource]) -> None:
+        self.sources = sources
+
+    async def arrivals(self) -> AsyncIterator[Arrival]:
+        """Yield the arrivals of all sources as they come, so that one that is slow or unavailable delays no other."""
+        iterators = [source.arrivals() for source in self.sources]
+        waiting = {asyncio.ensure_future(anext(iterator)): iterator for iterator in iterators}
+        try:
+            while True:
+                done, _ = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+                for future in done:
+                    yield future.result()
+                    iterator = waiting.pop(future)
+                    waiting[asyncio.ensure_future(anext(iterator))] = iterator
+        finally:
+            for future in waiting:
+                future.cancel()
+            await asyncio.gather(*waiting, return_exceptions=True)
+            for iterator in iterators:
+                if isinstance(iterator, AsyncGenerator):
+                    await iterator.aclose()
+
+    def notify(self, body: bytes | str, *, presented_secret: str = "") -> NotificationReceipt:
+        """Receive an S3 event notification for any of the buckets."""
+        return notify_buckets(list_buckets(self), body, presented_secret=presented_secret)
+
+    def read(self, uri: str) -> bytes:
+        """Return a raw's bytes."""
+        return read_raw(uri)
+
+    def read_header(self, uri: str) -> RawHeader:
+        """Return the identity and header values of a raw, as read by the source that has it."""
+        for source in self.sources:
+            if uri.startswith(source.location.uri("") if isinstance(source, BucketSource) else f"{source.root}/"):
+                return source.read_header(uri)
+        raise NotFoundError("raw", uri)
+
+
+def list_buckets(source: object) -> list[BucketSource]:
+    """Return the buckets that a source watches."""
+    parts = source.sources if isinstance(source, MergedSource) else [source]
+    return [part for part in parts if isinstance(part, BucketSource)]
+
+
 def get_raw_header(arrival: RawArrived, source: object) -> RawHeader:
     """Return the header of an arrived raw. If the message lacks it, as one from a plugin may, read it from ``source``.
 
@@ -73,18 +123,19 @@ def open_source(
     settle_times: SettleTimes | None = None,
     full_listing_interval_s: float | None = None,
     n_days: int | None = None,
+    get_oldest_night: Callable[[], int] | None = None,
     is_done: IsProcessedCheck | None = None,
     excluded_folders: Iterable[Path] = (),
     read_enqueued_raws: EnqueuedRawsReader | None = None,
     reads_ends_only: bool = False,
 ) -> RawSource:
-    """Open the directory or bucket in which raws arrive.
+    """Open the directories or buckets in which raws arrive.
 
     Parameters
     ----------
     url
         A directory (``/path`` or ``file:///path``), ``s3://bucket/prefix?endpoint_url=http://...`` or
-        ``s3+http://host:port/bucket/prefix``.
+        ``s3+http://host:port/bucket/prefix``. Several are separated by commas.
     camera
         The camera that the raws must be from; by default, any known camera.
     settle_times
@@ -93,6 +144,8 @@ def open_source(
         Time between two full listings, which find any raw that events missed [s]. Default: 30 for a directory, 60 for a bucket.
     n_days
         List only this number of the newest ``YYYYMMDD/`` folders of a bucket; by default, all.
+    get_oldest_night
+        Returns the first day whose folder in a bucket is listed.
     is_done
         Called in a thread for each raw that existed before watching started. If it returns True, the raw is skipped.
     excluded_folders
@@ -107,24 +160,23 @@ def open_source(
     ConfigurationError
         Raised for any other URL.
     """
-    if is_s3_uri(url):
-        location = parse_store_url(url)
-        bucket = functools.partial(
-            BucketSource, location, camera=camera, n_days=n_days, is_done=is_done, reads_ends_only=reads_ends_only
-        )
-        return bucket() if full_listing_interval_s is None else bucket(full_listing_interval_s=full_listing_interval_s)
+    bucket = functools.partial(
+        BucketSource, n_days=n_days, get_oldest_night=get_oldest_night, reads_ends_only=reads_ends_only
+    )
     directory = functools.partial(
         DirectorySource,
-        url_to_path(url),
-        camera=camera,
         settle_times=settle_times,
-        is_done=is_done,
-        excluded_folders=excluded_folders,
+        excluded_folders=tuple(excluded_folders),
         read_enqueued_raws=read_enqueued_raws,
     )
-    return (
-        directory() if full_listing_interval_s is None else directory(full_listing_interval_s=full_listing_interval_s)
-    )
+    options: dict[str, Any] = {"camera": camera, "is_done": is_done}
+    if full_listing_interval_s is not None:
+        options["full_listing_interval_s"] = full_listing_interval_s
+    sources = [
+        bucket(parse_store_url(part), **options) if is_s3_uri(part) else directory(url_to_path(part), **options)
+        for part in split_locations(url) or [url]
+    ]
+    return sources[0] if len(sources) == 1 else MergedSource(sources)
 
 
 def read_raw(uri: str) -> bytes:

@@ -8,9 +8,10 @@ from rapid.base.http.access import extract_secret, make_wrong_secret_error
 from rapid.base.http.body_limit import read_request_body
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.notification import MAX_BODY_BYTES
+from rapid.outside.arrival.source import MergedSource
 
 
-def notify_router(source: BucketSource, *, path: str = "/notify") -> APIRouter:
+def notify_router(source: BucketSource | MergedSource, *, path: str = "/notify") -> APIRouter:
     """Return a router with one POST route that takes S3 event notifications.
 
     The route reports success even for invalid records. After an error response the S3 server would queue the

@@ -5,10 +5,11 @@ import asyncio
 from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 from rapid.outside.arrival.bucket import BucketSource
+from rapid.outside.arrival.source import MergedSource
 from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 
 
-async def announce_raws(source: BucketSource, record: KafkaMessage) -> RecordOutcome:
+async def announce_raws(source: BucketSource | MergedSource, record: KafkaMessage) -> RecordOutcome:
     """Tell a source of the new objects in a record. Raise `PayloadError` if it is not a notification."""
     receipt = await asyncio.to_thread(source.notify, record.value or b"")
     if receipt.n_bad:

@@ -70,6 +70,16 @@
   message: "Announced, but no raw has arrived: {detail}."
   action: Check the transfer of the raws, and repeat the lost exposures.
 
+- name: absent_detectors
+  description: >-
+    It fires when two exposures in a row have no raw of any science CCD, or of any wavefront sensor, after two minutes,
+    although the camera has read them out.
+  system: n_absent_detector_kinds
+  when: {min: 1}
+  severity: serious
+  message: "No raws of the {detail} arrive. The camera probably writes them to a bucket or folder that is not watched."
+  action: Add their location to RAPID_RAWS, or check their transfer and the permission to read them.
+
 - name: no_image
   description: >-
     It fires when no image has arrived for the time of the longest recent exposure plus a pause of at least five

@@ -56,6 +56,7 @@ class SystemValue(StrEnum):
     N_UNREADABLE_RAWS = "n_unreadable"
     N_FAILED_EXPOSURES = "n_failed_exposures"
     N_MISSING_EXPOSURES = "n_missing_exposures"
+    N_ABSENT_DETECTOR_KINDS = "n_absent_detector_kinds"
     N_NEW_DEAD_AMPS = "n_new_dead_amps"
     DISK_FREE_PERCENT = "disk_free_percent"
     N_TREND_ALARMS = "n_trend_alarms"

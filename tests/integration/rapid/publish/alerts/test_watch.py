@@ -14,6 +14,7 @@ from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestQueue
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.alerts.arrivals import MissingExposureFinder
 from rapid.head.alerts.settings import AlertSettings
@@ -148,6 +149,21 @@ async def test_an_announced_exposure_without_raws_raises_one_alert_until_a_raw_a
         assert "arrived: 000007." in (await night.wait_for_alert("missing_exposure")).trouble.text
         arriving.get(exposure_id).quarantine_reasons[94] = "truncated"
         await night.wait_for_alert("missing_exposure", "resolve")
+
+
+@pytest.mark.parametrize("has_sensor_list", [True, False])
+async def test_a_kind_of_ccd_that_never_arrives_raises_an_alert_until_it_does(night, has_sensor_list):
+    arriving = RecentExposures()
+    science = [detector.id for detector in CAMERA.detectors if detector.purpose == "SCIENCE"]
+    for exposure in map(arriving.get, (2026112000001, 2026112000002)):
+        exposure.stamp = ArrivalStamp(datetime.now(UTC), datetime.now(UTC))
+        exposure.uris = {(detector, False): "raw" for detector in ([94] if has_sensor_list else science)}
+        exposure.read_out_names = frozenset({"R22_S11", "R00_SW0"}) if has_sensor_list else None
+    async with night.head(arriving=arriving, missing_after_s=0.0):
+        text = (await night.wait_for_alert("absent_detectors")).trouble.text
+        assert text.startswith("No raws of the wavefront sensors arrive. The camera probably writes them to a bucket")
+        exposure.uris[191, False] = "raw"
+        await night.wait_for_alert("absent_detectors", "resolve")
 
 
 async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(results):
