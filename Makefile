@@ -11,7 +11,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
           rapid.display.app, astropy.coordinates, astropy.wcs, scipy.optimize, galsim, danish
 
 .DEFAULT_GOAL := help
-.PHONY: image-check help install demo docs reference wheel screenshots quick test test-long edges stack-test cluster-test rehearsal coverage lint bench bench-focal-plane chaos mutants lock clean
+.PHONY: image-check help install demo docs reference manifests wheel screenshots quick test test-long edges stack-test cluster-test rehearsal coverage lint bench bench-focal-plane chaos mutants lock clean
 
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
@@ -44,6 +44,9 @@ docs: install $(DOCS)/venv/.installed ## Render the manual into build/docs/html;
 
 reference: install ## Generate the lists in docs/reference again, after a change of help texts, settings or docstrings
 	@$(BIN)/python -m docs.generate
+
+manifests: install ## Generate the Kustomize folders again, after a change of the chart (needs helm)
+	@$(BIN)/python k8s/generate.py
 
 wheel: install ## Build the wheel into dist/
 	@rm -rf build/lib

@@ -27,6 +27,7 @@ CONTROL_PLANE = {
     "etcd": "etcd",
     "kube-apiserver": "kubernetes-server=1.33",
     "kube-controller-manager": "kubernetes-server=1.33",
+    "kube-scheduler": "kubernetes-server=1.33",
     "kubectl": "kubernetes-client=1.33",
 }
 """The Kubernetes programs that tests need, and their conda-forge packages."""

@@ -58,6 +58,12 @@ butler-postgres-credentials.txt:
     application: nublado
     key: postgres-credentials.txt
   if: butler.enabled
+read-only-aws-credentials.ini:
+  description: S3 credentials for shadow mode, in the profile of the Butler. They may write only to the products' bucket.
+  if: butler.readOnlyUser
+read-only-postgres-credentials.txt:
+  description: Password file for shadow mode, with a user who can only read the Butler's database.
+  if: butler.readOnlyUser
 rubintv-aws-credentials.ini:
   description: S3 credentials for RubinTV's bucket.
   copy:

@@ -7,7 +7,9 @@ imagePullSecrets: [pull-secret]
 userId: 73006
 
 settings:
-  RAPID_RAWS: s3://rubinobs-raw-lsstcam/LSSTCam
+  # The corner sensors have a bucket of their own (lsst-it/k8s-cookbook, 6e928a1b). Both hold months of raws.
+  RAPID_RAWS: s3://rubinobs-raw-lsstcam/LSSTCam,s3://rubinobs-wf-lsstcam
+  RAPID_OLDEST_NIGHT: current
   RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LSSTCam
   RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
   RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
@@ -84,24 +86,31 @@ roles:
 
 workers:
   science:
-    replicas: 27
+    # The quick look needs 27 workers. For a full-array pair within MTAOS's timeout, each CCD has its own.
+    replicas: 189
+    shadowReplicas: 27
     pools: [science]
     pinned: true
-    resources: {requests: {cpu: "1"}, limits: {ephemeral-storage: 2Gi}}
+    resources: {requests: {cpu: "1", memory: 4Gi}, limits: {memory: 8Gi, ephemeral-storage: 2Gi}}
   backlog:
     replicas: 4
+    resources: {requests: {memory: 4Gi}, limits: {memory: 8Gi}}
   wavefront:
     replicas: 8
     resources: {requests: {cpu: "4", memory: 6Gi}, limits: {memory: 8Gi}}
 
 autoscaler: elastic
 scalingPolicies:
-  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 50}
+  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 16}
   # MTAOS cannot wait for pods to start, so each half of a corner sensor keeps its worker during a pause.
-  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 8, max_workers: 32, drain_s: 300}
+  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 8, max_workers: 16, drain_s: 300}
+
+# All pods at their maximum number, and one more of each role during an upgrade.
+quota: {requests.cpu: "280", requests.memory: 960Gi}
 
 volumes:
-  calibs: {size: 500Gi, accessMode: ReadWriteMany} # Add the storageClass of a shared file system.
+  # The summit has no storage class that several nodes can mount.
+  calibs: {server: nfs-project.cp.lsst.org, path: /project/rapid/calibs}
 
 valkey:
   volume: {storageClass: rook-ceph-block}
@@ -135,3 +144,4 @@ telemetry:
 
 gafaelfawr:
   enabled: true
+  steerScope: "write:rapid" # Gafaelfawr must give this scope to the observers.

@@ -37,6 +37,22 @@ files:
 # -- User and group as which the roles run
 userId: 10001
 
+priorities:
+  # -- Priority of all pods but the backlog workers. Ordinary pods have 0. In shadow mode, it is at most -1.
+  current: 0
+  # -- Priority of the backlog workers, which never preempt
+  backlog: -10
+  # -- Whether our other pods may evict pods of any application that have a lower priority. Never in shadow mode.
+  preempt: false
+
+# -- Placement of all pods. A role, a group of workers and Valkey can each have their own.
+nodeSelector: {}
+affinity: {}
+tolerations: []
+
+# -- Limits of a ResourceQuota for the whole namespace, such as `requests.cpu`; there is none if it is empty
+quota: {}
+
 # -- Numbers and resources of the pods other than workers. Of two heads, one stands by. Never run two publishers.
 roles:
   head:
@@ -61,6 +77,7 @@ roles:
       limits: {cpu: "2", memory: 2Gi, ephemeral-storage: 2Gi}
 
 # -- The groups of workers. A pinned group divides the detectors among its replicas.
+# A group's optional `shadowReplicas` applies in shadow mode, until the duty active_optics is taken over.
 workers:
   science:
     replicas: 1
@@ -90,10 +107,14 @@ workers:
 # -- What scales the backlog workers: none, hpa, keda or elastic
 autoscaler: none
 
+# -- Maximum number of backlog workers for hpa and keda
+maxBacklogWorkers: 50
+
 # -- The policies of the autoscaler elastic, as for `rapid cluster elastic --policy`. If empty, it has its built-in ones.
 scalingPolicies: []
 
 # -- Claims for storage. Those for raws and products exist only if the settings name /raws and /products.
+# To use existing storage instead, give its `claimName`, or the `server` and `path` of NFS.
 volumes:
   calibs: {size: 50Gi, accessMode: ReadWriteOnce}
   raws: {size: 200Gi, accessMode: ReadWriteOnce}
@@ -142,6 +163,8 @@ butler:
   enabled: false
   # -- User of the Butler's database
   databaseUser: ""
+  # -- If set, pods get this user and the secrets read-only-* in shadow mode, until a duty needs to write
+  readOnlyUser: ""
   # -- Shares, each with name, mountPath, either the server and path of NFS or a claimName, and optionally readOnly
   mounts: []
 

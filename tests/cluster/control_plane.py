@@ -19,7 +19,7 @@ from kubernetes import client
 
 from rapid.board.dispatch.valkey import free_port
 
-PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kubectl")
+PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 """`make test` gets them from conda-forge if it can."""
 
 START_TIMEOUT_S = 300.0

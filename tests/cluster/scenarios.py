@@ -178,7 +178,7 @@ def test_a_node_is_drained_in_mid_job(night: ClusterNight) -> None:
     night.check()
 
 
-def test_on_a_full_node_the_backlog_worker_is_preempted(night: ClusterNight) -> None:
+def test_on_a_full_node_no_pod_is_preempted(night: ClusterNight) -> None:
     node = night.pod(BACKLOG).node
     night.kubectl("cordon", other_node(node))
     path = "{.items[*].spec.containers[*].resources.requests.cpu}"
@@ -187,14 +187,13 @@ def test_on_a_full_node_the_backlog_worker_is_preempted(night: ClusterNight) -> 
     container = {"name": "busy", "image": NEW, "command": ["sha256sum", "/dev/zero"]}
     spec = {
         "nodeName": node,
-        "priorityClassName": "rapid-current",
         "containers": [container | {"resources": {"requests": {"cpu": f"{free}m"}}}],
     }
     night.kubectl("run", "busy", f"--image={NEW}", f"--overrides={json.dumps({'spec': spec})}")
     night.kubectl("scale", "deployment/rapid-head", "--replicas=2")
-    night.kubectl("rollout", "status", "deployment/rapid-head")
-    assert not night.pod(BACKLOG).node
     night.check()
+    assert not night.kubectl("get", "events", "--field-selector=reason=Preempted", "-o=name").stdout
+    assert night.pod(BACKLOG).node == node
     night.kubectl("delete", "pod", "busy", "--now")
     night.wait_for_pods()
 

@@ -19,7 +19,7 @@ roles:
   display: {replicas: 1, resources: *little}
   publish: {resources: *little}
 workers:
-  science: {replicas: 1, resources: *little}
+  science: {replicas: 1, shadowReplicas: 1, resources: *little}
   backlog: {replicas: 1, resources: *little}
   wavefront: {replicas: 1, resources: *little}
 valkey: {resources: *little}

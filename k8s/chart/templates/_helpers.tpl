@@ -6,6 +6,7 @@ app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid
 {{/* The settings that all roles share. */}}
 {{- define "rapid.settings" -}}
 {{- range $name, $value := .Values.settings }}
+{{- if and (eq $name "RAPID_RAWS") (kindIs "slice" $value) }}{{ $value = join "," $value }}{{ end }}
 {{- if not (kindIs "invalid" $value) }}
 {{ $name }}: {{ kindIs "string" $value | ternary $value (toRawJson $value) | quote }}
 {{- end }}
@@ -31,13 +32,60 @@ storageClassName: {{ . }}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsNonRoot: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
-{{/* The fields that every pod has. The pods of an unreachable node are rescheduled after half a minute. */}}
+{{/* The priority class of "current" or "backlog" work, as JSON. In shadow mode, it is below that of every ordinary pod.
+Its name has the value and the policy, because Kubernetes lets neither change in an upgrade. */}}
+{{- define "rapid.priority" -}}
+{{- $all := .root.Values }}
+{{- $value := int (get $all.priorities .kind) }}
+{{- if $all.shadow }}{{ $value = min $value (eq .kind "current" | ternary -1 -10) }}{{ end }}
+{{- $preempts := and (eq .kind "current") $all.priorities.preempt (not $all.shadow) }}
+{{- $name := printf "rapid-%s-%s%s" .kind (toString $value | replace "-" "minus-") ($preempts | ternary "-preempting" "") }}
+{{- dict "name" $name "value" $value "policy" ($preempts | ternary "PreemptLowerPriority" "Never") | toJson }}
+{{- end }}
+
+{{/* Not empty if raws are read from the volume /raws. */}}
+{{- define "rapid.hasRawsVolume" -}}
+{{- regexFind `(^|[,\[ ])/raws([/,\] ]|$)` (toString .Values.settings.RAPID_RAWS) }}
+{{- end }}
+
+{{/* The source of a pod's volume: an NFS path, or a claim. */}}
+{{- define "rapid.share" -}}
+{{- if .server -}}
+nfs: {server: {{ quote .server }}, path: {{ quote .path }}}
+{{- else -}}
+persistentVolumeClaim: {claimName: {{ quote .claimName }}}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if pods may write to the observatory's Butler. */}}
+{{- define "rapid.mayWriteButler" -}}
+{{- if or (not .Values.shadow) (has "butler" .Values.duties) (has "active_optics" .Values.duties) }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if pods get the read-only credentials of the Butler. */}}
+{{- define "rapid.hasReadOnlyLogin" -}}
+{{- if and .Values.butler.readOnlyUser (not (include "rapid.mayWriteButler" .)) }}true{{ end }}
+{{- end }}
+
+{{/* The fields that every pod has. It takes root, the pod's own values, and for a worker also group. */}}
 {{- define "rapid.everyPod" -}}
+{{- $kind := eq (.group | default "") "backlog" | ternary "backlog" "current" }}
+{{- $placement := mergeOverwrite (pick .root.Values "nodeSelector" "affinity" "tolerations" | deepCopy) (pick .values "nodeSelector" "affinity" "tolerations") -}}
+priorityClassName: {{ (include "rapid.priority" (dict "root" .root "kind" $kind) | fromJson).name }}
 enableServiceLinks: false
+{{- range $field := list "nodeSelector" "affinity" }}
+{{- with get $placement $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+# The pods of an unreachable node are rescheduled after half a minute.
 tolerations:
   - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
   - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
-{{- with .Values.imagePullSecrets }}
+  {{- range $placement.tolerations }}
+  - {{ toJson . }}
+  {{- end }}
+{{- with .root.Values.imagePullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ . }}

@@ -4,12 +4,12 @@
 {{- $role := .role }}
 {{- $isIngest := eq $role "ingest" }}
 {{- $image := .values.image | default $all.image }}
-{{- $hasRaws := and (eq $all.settings.RAPID_RAWS "/raws") (ne $role "gather") }}
+{{- $hasRaws := and (include "rapid.hasRawsVolume" .root) (ne $role "gather") }}
 {{- $hasProducts := and (eq $all.settings.RAPID_PRODUCTS_URL "/products") (not $isIngest) }}
 {{- $hasCalibs := has $role (list "worker" "display" "publish") }}
 {{- $hasAlerts := has $role (list "head" "publish") }}
 {{- $hasButler := and $all.butler.enabled (has $role (list "worker" "gather" "publish")) }}
-{{- $mayWriteButler := or (not $all.shadow) (has "butler" $all.duties) (has "active_optics" $all.duties) }}
+{{- $mayWriteButler := include "rapid.mayWriteButler" .root }}
 {{- $builds := has "build" (.values.pools | default list) -}}
 metadata:
   labels: { {{- include "rapid.labels" . }}, app.kubernetes.io/component: {{ $role }}{{ with .group }}, rapid/group: {{ . }}{{ end }}}
@@ -17,12 +17,11 @@ metadata:
     prometheus.io/scrape: "true"
     checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) | sha256sum | quote }}
 spec:
-  priorityClassName: {{ eq (.group | default "") "backlog" | ternary "rapid-backlog" "rapid-current" }}
   serviceAccountName: rapid-{{ $role }}
   automountServiceAccountToken: false
   # Within RAPID_DRAIN_S, a stopping worker finishes or releases its job.
   terminationGracePeriodSeconds: {{ add (float64 $all.settings.RAPID_DRAIN_S | default 25 | ceil | int) 20 }}
-  {{- include "rapid.everyPod" .root | nindent 2 }}
+  {{- include "rapid.everyPod" . | nindent 2 }}
   securityContext:
     runAsNonRoot: true
     runAsUser: {{ int $all.userId }}
@@ -114,7 +113,8 @@ spec:
         {{- end }}
         {{- if $hasButler }}
         - {name: PGPASSFILE, value: /cache/pgpass}
-        - {name: PGUSER, value: {{ required "butler.databaseUser must be set" $all.butler.databaseUser | quote }}}
+        {{- $user := required "butler.databaseUser must be set" $all.butler.databaseUser }}
+        - {name: PGUSER, value: {{ empty (include "rapid.hasReadOnlyLogin" .root) | ternary $user $all.butler.readOnlyUser | quote }}}
         {{- end }}
       ports:
         - {name: http, containerPort: 9090}
@@ -176,7 +176,8 @@ spec:
     {{- end }}
     {{- range $name, $isMounted := dict "raws" $hasRaws "products" $hasProducts "calibs" $hasCalibs }}
     {{- if $isMounted }}
-    - {name: {{ $name }}, persistentVolumeClaim: {claimName: rapid-{{ $name }}}}
+    {{- $share := merge (dict) (get $all.volumes $name) (dict "claimName" (print "rapid-" $name)) }}
+    - {name: {{ $name }}, {{ include "rapid.share" $share }}}
     {{- end }}
     {{- end }}
     {{- if $hasAlerts }}
@@ -196,11 +197,7 @@ spec:
     {{- if $hasButler }}
     - {name: pgpass, secret: {secretName: rapid-observatory, items: [{key: pgpass, path: pgpass}]}}
     {{- range $all.butler.mounts }}
-    {{- if .claimName }}
-    - {name: {{ .name }}, persistentVolumeClaim: {claimName: {{ quote .claimName }}}}
-    {{- else }}
-    - {name: {{ .name }}, nfs: {server: {{ quote .server }}, path: {{ quote .path }}}}
-    {{- end }}
+    - {name: {{ .name }}, {{ include "rapid.share" . }}}
     {{- end }}
     {{- end }}
 {{- end }}

@@ -5,7 +5,7 @@ metadata: {name: rapid-worker-backlog}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: rapid-worker-backlog}
   minReplicas: 1
-  maxReplicas: 50
+  maxReplicas: {{ .Values.maxBacklogWorkers }}
   metrics:
     - type: Resource
       resource: {name: cpu, target: {type: Utilization, averageUtilization: 70}}
@@ -22,7 +22,7 @@ metadata: {name: rapid-worker-backlog}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: rapid-worker-backlog}
   minReplicaCount: 1
-  maxReplicaCount: 50
+  maxReplicaCount: {{ .Values.maxBacklogWorkers }}
   pollingInterval: 15
   cooldownPeriod: 300
   # If Prometheus is unavailable, run the usual number of workers.

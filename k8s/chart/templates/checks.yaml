@@ -17,6 +17,9 @@
 {{- if eq .gafaelfawr.viewScope .gafaelfawr.steerScope }}
 {{- fail "gafaelfawr.steerScope must differ from viewScope, or every viewer could make changes" }}
 {{- end }}
+{{- if gt (int .priorities.backlog) (int .priorities.current) }}
+{{- fail "priorities.backlog must not be above priorities.current" }}
+{{- end }}
 {{- if and .ingest.enabled .shadow (not (has "butler" .duties)) }}
 {{- fail "in shadow mode, ingest.enabled needs the duty butler" }}
 {{- end }}

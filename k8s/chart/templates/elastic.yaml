@@ -43,11 +43,10 @@ spec:
         checksum/policies: {{ toJson . | sha256sum | quote }}
         {{- end }}
     spec:
-      priorityClassName: rapid-current
       serviceAccountName: rapid-elastic
       automountServiceAccountToken: true
       terminationGracePeriodSeconds: 30
-      {{- include "rapid.everyPod" . | nindent 6 }}
+      {{- include "rapid.everyPod" (dict "root" . "values" dict) | nindent 6 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: {{ int .Values.userId }}

@@ -1,12 +1,18 @@
-apiVersion: scheduling.k8s.io/v1
-kind: PriorityClass
-metadata: {name: rapid-current}
-value: 100000
-description: Work on the newest exposure. It preempts backlog work when a node is full.
+{{- range $kind, $work := dict "current" "the newest exposure" "backlog" "older exposures and calib builds" }}
+{{- $class := include "rapid.priority" (dict "root" $ "kind" $kind) | fromJson }}
 ---
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
-metadata: {name: rapid-backlog}
-value: 10000
-preemptionPolicy: Never
-description: Work on older exposures and calib builds. It waits for free capacity and can be preempted.
+metadata: {name: {{ $class.name }}}
+value: {{ int $class.value }}
+preemptionPolicy: {{ $class.policy }}
+description: Work of Rapid Analysis on {{ $work }}.
+{{- end }}
+{{- with .Values.quota }}
+---
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: rapid}
+spec:
+  hard: {{ toJson . }}
+{{- end }}

@@ -15,10 +15,9 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
     spec:
-      priorityClassName: rapid-current
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
-      {{- include "rapid.everyPod" . | nindent 6 }}
+      {{- include "rapid.everyPod" (dict "root" . "values" .Values.valkey) | nindent 6 }}
       securityContext: {runAsNonRoot: true, runAsUser: 10002, runAsGroup: 10002, fsGroup: 10002, seccompProfile: {type: RuntimeDefault}}
       {{- if .Values.vault.enabled }}
       initContainers:

@@ -23,11 +23,14 @@
 {{- end }}
 {{- if .Values.butler.enabled }}
 {{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-observatory") }}
-    pgpass: '{{ include "rapid.entry" "butler-postgres-credentials.txt" }}'
-    aws: '{{ include "rapid.entry" "butler-aws-credentials.ini" }}'
+    {{- $login := empty (include "rapid.hasReadOnlyLogin" .) | ternary "butler" "read-only" }}
+    pgpass: '{{ include "rapid.entry" (print $login "-postgres-credentials.txt") }}'
+    aws: '{{ include "rapid.entry" (print $login "-aws-credentials.ini") }}'
     aws-publish: |
-      {{ include "rapid.entry" "butler-aws-credentials.ini" }}
+      {{ include "rapid.entry" (print $login "-aws-credentials.ini") }}
+      {{- if or (not .Values.shadow) (has "rubintv" .Values.duties) }}
       {{ include "rapid.entry" "rubintv-aws-credentials.ini" }}
+      {{- end }}
 {{- end }}
 {{- if has "pull-secret" .Values.imagePullSecrets }}
 ---

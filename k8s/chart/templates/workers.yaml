@@ -1,5 +1,8 @@
 {{- include "rapid.account" "worker" }}
 {{- range $group, $values := .Values.workers }}
+{{- if and $.Values.shadow (not (has "active_optics" $.Values.duties)) (hasKey $values "shadowReplicas") }}
+{{- $values = set (deepCopy $values) "replicas" $values.shadowReplicas }}
+{{- end }}
 {{- $selector := printf "app.kubernetes.io/component: worker, rapid/group: %s" $group }}
 ---
 apiVersion: apps/v1

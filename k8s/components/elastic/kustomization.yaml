@@ -1,6 +1,4 @@
-# Scale the worker groups with our own controller, by the predicted finish time, the cadence and the backlog's age.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-resources: [controller.yaml]
-images:
-  - {name: rapid, newName: ghcr.io/rapid-analysis/rapid, newTag: 0.4.0}
+resources: [objects.yaml]

@@ -1,4 +1,4 @@
-# Scale the backlog workers without KEDA, by their CPU usage, which is high while there is a backlog.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-resources: [autoscaler.yaml]
+resources: [objects.yaml]

@@ -1,4 +1,4 @@
-# Scale the backlog workers with KEDA, by the queue length. Use only one of keda, hpa and elastic, because they conflict.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-resources: [scaled-object.yaml]
+resources: [objects.yaml]

@@ -1,4 +1,4 @@
-# Permissions for `rapid cluster status|scale|restart|drain|rollout`. Bind people to one of the two roles.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-resources: [roles.yaml]
+resources: [objects.yaml]

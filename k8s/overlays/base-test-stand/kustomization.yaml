@@ -1,30 +1,42 @@
-# The base test stand: the summit's setup at a twentieth of the size, with an external Redis and KEDA.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: rapid-test
-resources: [../../base]
-components:
-  - ../../components/monitoring
-  - ../../components/keda
-  - ../../components/operator
+resources: [../../base, objects.yaml]
+components: [../../components/monitoring]
 configMapGenerator:
-  - name: rapid-settings
-    behavior: merge
-    literals:
-      - RAPID_CAMERA=LSSTComCam
-      - RAPID_RAWS=s3://base-raws/LSSTComCam
-      - RAPID_PRODUCTS_URL=s3://base-rapid-products/LSSTComCam
+- name: rapid-settings
+  behavior: merge
+  literals: [RAPID_CAMERA=LSSTComCam, 'RAPID_PRODUCTS_URL=s3://base-rapid-products/LSSTComCam', 'RAPID_RAWS=s3://base-raws/LSSTComCam']
 patches:
-  - path: smaller.yaml
-    target: {kind: StatefulSet, name: rapid-worker-science}
-replacements:
-  # KEDA must count the backlog of this namespace only.
-  - source: {kind: ScaledObject, fieldPath: metadata.namespace}
-    targets:
-      - {select: {kind: ScaledObject}, fieldPaths: [spec.triggers.0.metadata.query], options: {delimiter: '"', index: 1}}
-      - {select: {kind: ScaledObject}, fieldPaths: [spec.triggers.0.metadata.query], options: {delimiter: '"', index: 7}}
-replicas:
-  - {name: rapid-worker-science, count: 5}
-  - {name: rapid-worker-backlog, count: 1}
-  - {name: rapid-worker-wavefront, count: 1}
-  - {name: rapid-display, count: 1}
+- target: {kind: Deployment, name: rapid-display}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-display}
+    spec: {replicas: 1}
+- target: {kind: StatefulSet, name: rapid-worker-backlog}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-backlog}
+    spec: {replicas: 1}
+- target: {kind: StatefulSet, name: rapid-worker-science}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-science}
+    spec:
+      replicas: 5
+      template:
+        spec:
+          containers:
+          - name: rapid
+            env:
+            - {name: RAPID_PINNED, value: ordinal/5}
+- target: {kind: StatefulSet, name: rapid-worker-wavefront}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-wavefront}
+    spec: {replicas: 1}

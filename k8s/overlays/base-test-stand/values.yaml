@@ -1,4 +1,4 @@
-# The values with which the chart in k8s/chart gives the same objects as this overlay, after those of single-node.
+# The values of the chart that define this overlay, after those of single-node.
 settings:
   RAPID_CAMERA: LSSTComCam
   RAPID_RAWS: s3://base-raws/LSSTComCam

@@ -1,2 +1,2 @@
-# The values with which the chart in k8s/chart gives the same objects as this overlay, after those of single-node.
+# The values of the chart that define this overlay, after those of single-node.
 ingest: {enabled: true}

@@ -1,4 +1,4 @@
-# The values with which the chart in k8s/chart gives the same objects as this overlay.
+# The values of the chart that define this overlay.
 roles:
   head: {resources: {requests: {cpu: 250m}}}
   gather: {resources: {requests: {cpu: "1"}}}

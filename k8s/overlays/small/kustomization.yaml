@@ -1,16 +1,166 @@
-# For k3s or similar on two cores and 8 GB, with one worker for all pools and no autoscaler.
+# Generated from k8s/chart by `make manifests`. Do not edit.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: rapid
-resources: [../single-node]
+resources: [../../base, objects.yaml]
+configMapGenerator:
+- name: rapid-settings
+  behavior: merge
+  literals: [RAPID_PRODUCTS_URL=/products, RAPID_RAWS=/raws]
 patches:
-  - path: all-pools.yaml
-  - path: no-autoscaler.yaml
-  - path: less.yaml
-    target: {kind: Deployment}
-  - path: less.yaml
-    target: {kind: StatefulSet, name: rapid-valkey}
-replicas:
-  - {name: rapid-worker-science, count: 1}
-  - {name: rapid-worker-backlog, count: 0}
-  - {name: rapid-worker-wavefront, count: 0}
+- target: {kind: PersistentVolumeClaim, name: rapid-calibs}
+  patch: |
+    apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata: {name: rapid-calibs}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests: {storage: 50Gi}
+- target: {kind: Deployment, name: rapid-display}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-display}
+    spec:
+      replicas: 1
+      template:
+        spec:
+          containers:
+          - name: rapid
+            resources:
+              requests: {cpu: 100m}
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}
+- target: {kind: Deployment, name: rapid-gather}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-gather}
+    spec:
+      replicas: 1
+      template:
+        spec:
+          containers:
+          - name: rapid
+            resources:
+              requests: {cpu: 100m}
+            volumeMounts:
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+- target: {kind: Deployment, name: rapid-head}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-head}
+    spec:
+      replicas: 1
+      template:
+        spec:
+          containers:
+          - name: rapid
+            resources:
+              requests: {cpu: 100m}
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}
+- target: {kind: Deployment, name: rapid-publish}
+  patch: |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: rapid-publish}
+    spec:
+      template:
+        spec:
+          containers:
+          - name: rapid
+            resources:
+              requests: {cpu: 100m}
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}
+- target: {kind: StatefulSet, name: rapid-worker-backlog}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-backlog}
+    spec:
+      replicas: 0
+      template:
+        spec:
+          containers:
+          - name: rapid
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}
+- target: {kind: StatefulSet, name: rapid-worker-science}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-science}
+    spec:
+      replicas: 1
+      template:
+        spec:
+          containers:
+          - name: rapid
+            env:
+            - {name: RAPID_POOLS, value: 'science,build,wavefront'}
+            - {name: RAPID_PINNED, value: ''}
+            - {name: TMPDIR, value: /stacks}
+            resources:
+              limits: {ephemeral-storage: 6Gi}
+              requests: {cpu: 500m}
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+            - {name: stacks, mountPath: /stacks}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}
+          - name: stacks
+            emptyDir: {sizeLimit: 4Gi}
+- target: {kind: StatefulSet, name: rapid-worker-wavefront}
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: rapid-worker-wavefront}
+    spec:
+      replicas: 0
+      template:
+        spec:
+          containers:
+          - name: rapid
+            volumeMounts:
+            - {name: raws, mountPath: /raws, readOnly: true}
+            - {name: products, mountPath: /products}
+          volumes:
+          - name: products
+            persistentVolumeClaim: {claimName: rapid-products}
+          - name: raws
+            persistentVolumeClaim: {claimName: rapid-raws}

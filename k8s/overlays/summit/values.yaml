@@ -1,8 +1,9 @@
-# The values with which the chart in k8s/chart gives the same objects as this overlay, after those of single-node.
+# The values of the chart that define this overlay, after those of single-node.
 settings:
   RAPID_RAWS: s3://rubin-summit-raws/LSSTCam
   RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LSSTCam
   RAPID_PUBLISH_RUBINTV: s3://rubintv
+  RAPID_OLDEST_NIGHT: current
 roles:
   head: {replicas: 2}
   gather: {replicas: 2}

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,8 @@ import kubernetes_validate
 import pytest
 import redis
 import yaml
+from k8s.generate import list_arguments, make_files
+from kubernetes.utils import parse_quantity
 from typer.testing import CliRunner
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
@@ -33,16 +36,6 @@ from tests.support.neighbours import needs
 
 pytestmark = needs_helm
 
-BASES = {
-    "small": None,
-    "single-node": "small",
-    "single-node-butler": "single-node",
-    "base-test-stand": "single-node",
-    "summit": "single-node",
-    "summit-science-pipelines": "summit",
-}
-"""The overlay to whose values each overlay's own add. Those of ``small`` are the chart's defaults."""
-
 DEFINITIONS = {
     "GafaelfawrIngress": ("PHALANX_CHECKOUT", "applications/gafaelfawr/crds/ingress.yaml"),
     "VaultSecret": ("VAULT_OPERATOR_CHECKOUT", "charts/vault-secrets-operator/crds/ricoberger.de_vaultsecrets.yaml"),
@@ -58,11 +51,6 @@ DEFINITIONS = {
 """Where each custom resource is defined. Strimzi must be older than 1.0, as at the summit; 48c3632a39 will do."""
 
 
-def list_values(overlay: str) -> list[str]:
-    base = BASES[overlay]
-    return [] if base is None else [*list_values(base), f"--values={K8S / 'overlays' / overlay / 'values.yaml'}"]
-
-
 def find(objects, kind: str, name: str) -> list[dict]:
     return [item for item in objects if (item["kind"], item["metadata"]["name"]) == (kind, name)]
 
@@ -76,8 +64,6 @@ def normalise(value: Any, key: str = "") -> Any:
         return {item["name"]: normalise(item) for item in value}
     if isinstance(value, list):
         return [normalise(item) for item in value]
-    if key == "valkey.conf":
-        return [line for line in value.splitlines() if not line.startswith("#")]
     return re.sub(r"^(rapid-settings)-\w{10}$", r"\1", value) if key == "name" else value
 
 
@@ -98,12 +84,17 @@ def test_the_chart_passes_the_linter(arguments):
     assert process.returncode == 0, process.stdout
 
 
+def test_the_kustomize_folders_are_generated_from_the_chart():
+    files = make_files()
+    assert [path for path, text in files.items() if path.read_text() != text] == [], "run `make manifests`"
+    assert {*K8S.rglob("kustomization.yaml"), *K8S.rglob("objects.yaml")} <= files.keys()
+
+
 @needs_kubectl
 @pytest.mark.parametrize("overlay", OVERLAYS)
 def test_each_overlay_has_the_objects_of_the_chart(overlay):
     objects = render(K8S / "overlays" / overlay)
-    (namespace,) = {item["metadata"]["namespace"] for item in objects if item["kind"] == "Deployment"}
-    ours, charts = index(objects), index(render_chart(f"--namespace={namespace}", *list_values(overlay)))
+    ours, charts = index(objects), index(render_chart(*list_arguments(overlay)))
     assert ours.keys() == charts.keys()
     for key, item in charts.items():
         assert ours[key] == item, key
@@ -153,6 +144,10 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         ("roles.publish.replicas=2", "replicas"),
         ("workers.science.resources.requests.memroy=1Gi", "memroy"),
         ("telemetry.usr=x", "usr"),
+        ("priorities.backlog=5", "must not be above"),
+        ("volumes.calibs.path=null", "path"),
+        ("volumes.calibs.claimName=calibs", "server"),
+        ("tolerations[0].efect=NoSchedule", "efect"),
         ("duties={aos}", "active_optics"),
         ("settings.RAPID_SHADOW=true", "RAPID_SHADOW"),
         ("gafaelfawr.steerScope=read:image", "must differ"),
@@ -214,6 +209,8 @@ def test_the_roles_of_the_summit_accept_their_settings(read_settings):
     objects = render_chart(*SUMMIT)
     head, publish, display = (read_settings(objects, f"rapid-{role}") for role in ("head", "publish", "display"))
     assert all((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv))
+    assert (len(head.raw_locations), head.oldest_night) == (2, "current")
+    assert "admin" not in display.proxy_scope["scope"]
     assert publish.publish_sasquatch["namespace"].startswith("lsst.dm.")
     telemetry = read_table(TelemetryConfig, publish.telemetry, field="telemetry")
     assert telemetry.password.get_secret_value() == VAULT["efd-password"]
@@ -262,9 +259,64 @@ def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
     assert not any((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv, publish.publish_sasquatch))
     assert [service["metadata"].get("namespace") for service in find(objects, "Service", "redis-service")] == [None]
     for name, pod in list_pods(objects):
-        shares = {volume["name"] for volume in pod["volumes"] if "nfs" in volume}
+        shares = {volume["name"] for volume in pod["volumes"] if "nfs" in volume} - {"calibs"}
         assert all(mount["readOnly"] for mount in pod["containers"][0]["volumeMounts"] if mount["name"] in shares), name
     assert read_settings(render_chart(*SUMMIT, "--set=shadow=true,duties={consdb}"), "rapid-publish").publish_consdb
+
+
+def list_priorities(objects) -> dict[str, tuple[int, str]]:
+    """Return the priority and the preemption policy of each pod."""
+    classes = {item["metadata"]["name"]: item for item in objects if item["kind"] == "PriorityClass"}
+    by_pod = {name: classes[pod["priorityClassName"]] for name, pod in list_pods(objects)}
+    return {name: (item["value"], item["preemptionPolicy"]) for name, item in by_pod.items()}
+
+
+def test_pods_preempt_only_on_request_and_never_in_shadow_mode():
+    assert set(list_priorities(render_chart(*SUMMIT)).values()) == {(0, "Never"), (-10, "Never")}
+    eager = (*SUMMIT, "--set=priorities.current=1000000,priorities.backlog=50,priorities.preempt=true")
+    assert set(list_priorities(render_chart(*eager)).values()) == {(1_000_000, "PreemptLowerPriority"), (50, "Never")}
+    in_shadow = render_chart(*eager, "--set=shadow=true,duties={active_optics}")
+    assert set(list_priorities(in_shadow).values()) == {(-1, "Never"), (-10, "Never")}
+
+
+def test_the_placement_of_all_pods_and_of_one_group_are_values():
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}}
+    placement = "--set=nodeSelector.site=summit,tolerations[0].key=rapid,workers.backlog.nodeSelector.site=base"
+    for name, pod in list_pods(render_chart(*SUMMIT, placement, f"--set-json=affinity={json.dumps(affinity)}")):
+        assert pod["nodeSelector"] == {"site": "base" if name == "rapid-worker-backlog" else "summit"}
+        assert (pod["affinity"], pod["tolerations"][-1]) == (affinity, {"key": "rapid"})
+
+
+def test_the_quota_of_the_summit_bounds_the_autoscaler_and_leaves_room_for_an_upgrade():
+    objects = render_chart(*SUMMIT)
+    ((quota,), (scaling,)) = find(objects, "ResourceQuota", "rapid"), find(objects, "ConfigMap", "rapid-scaling")
+    sizes = {policy["group"]: policy["max_workers"] for policy in json.loads(scaling["data"]["policies.yaml"])}
+    needed = Counter()
+    for item in (item for item in objects if item["kind"] in {"Deployment", "StatefulSet"}):
+        n_pods = sizes.get(item["metadata"]["name"], item["spec"]["replicas"]) + (item["kind"] == "Deployment")
+        requests = item["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]
+        needed.update({name: n_pods * parse_quantity(requests[name]) for name in ("cpu", "memory")})
+    for name, amount in needed.items():
+        assert 1.0 <= parse_quantity(quota["spec"]["hard"][f"requests.{name}"]) / amount < 1.1, (name, amount)
+
+
+def test_the_summit_needs_no_shared_storage_class_and_calibs_can_be_on_an_existing_claim():
+    for objects, source in (
+        (render_chart(*SUMMIT), {"nfs": {"server": "nfs-project.cp.lsst.org", "path": "/project/rapid/calibs"}}),
+        (render_chart("--set=volumes.calibs.claimName=ours"), {"persistentVolumeClaim": {"claimName": "ours"}}),
+    ):
+        assert {"name": "calibs", **source} in dict(list_pods(objects))["rapid-worker-science"]["volumes"]
+        assert not find(objects, "PersistentVolumeClaim", "rapid-calibs")
+        assert "ReadWriteMany" not in json.dumps(objects)
+
+
+@pytest.mark.parametrize(("duty", "login"), [("consdb", "read-only"), ("active_optics", "butler")])
+def test_shadow_mode_has_only_read_only_credentials_until_a_duty_writes_to_the_butler(duty, login):
+    objects = render_chart(*SUMMIT, f"--set=shadow=true,butler.readOnlyUser=read-only,duties={{{duty}}}")
+    entries = set(re.findall(r"the-value-of-([\w-]+)-credentials", json.dumps(make_secrets(objects))))
+    assert entries == {f"{login}-aws", f"{login}-postgres"}
+    variables = dict(list_pods(objects))["rapid-gather"]["containers"][0]["env"]
+    assert {"name": "PGUSER", "value": login.replace("butler", "oods")} in variables
 
 
 def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_path):

@@ -20,7 +20,8 @@ from rapid.system.cluster.canary_comparison import Comparison
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.cluster.rollout import choose_canary, drain, restart, roll_out, wait_until_settled
 from rapid.system.elastic import run_elastic
-from tests.cluster.control_plane import OBSERVER, OPERATOR, ControlPlane, missing_programs
+from tests.cluster.chart import needs_helm, render_chart
+from tests.cluster.control_plane import ADMIN, OBSERVER, OPERATOR, ControlPlane, missing_programs
 from tests.cluster.faults import Fault, FaultProxy
 from tests.cluster.hollow_node import HollowNode
 from tests.cluster.manifests import K8S, OVERLAYS, render
@@ -199,6 +200,50 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
     cluster.remove(next(pod for pod in cluster.list_stateful_pods() if pod.group == BACKLOG))
     wait_until_settled(Cluster("rapid", plane.client()), BACKLOG, timeout_s=TIMEOUT_S)
     assert list_requested(plane, "rapid-elastic") == list_allowed("rapid-elastic")
+
+
+@needs_helm
+def test_the_scheduler_evicts_no_other_pod_for_ours_but_ours_for_the_observatory(plane: ControlPlane) -> None:
+    """A real scheduler places the pods that name it on one node, which has room for one of them."""
+
+    def create(*objects: dict) -> None:
+        plane.kubectl("apply", "--namespace=trial", "-f", "-", text=yaml.safe_dump_all(objects))
+
+    def make_pod(name: str, priority_class: str = "") -> dict:
+        container = {"name": "main", "image": "none"}
+        spec = {"schedulerName": "trial", "priorityClassName": priority_class, "containers": [container]}
+        spec |= {"tolerations": [{"operator": "Exists"}], "terminationGracePeriodSeconds": 0}
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+
+    def wait_for(name: str, condition: str) -> None:
+        plane.kubectl("wait", "--namespace=trial", f"pod/{name}", f"--for={condition}", f"--timeout={TIMEOUT_S:g}s")
+
+    eager = "--set=shadow=true,priorities.current=100000,priorities.preempt=true"
+    classes = [item for item in (*render_chart(), *render_chart(eager)) if item["kind"] == "PriorityClass"]
+    names = sorted({item["metadata"]["name"] for item in classes})
+    create(
+        *classes,
+        {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "full"}, "status": {"capacity": {"pods": "1"}}},
+    )
+    configuration = {
+        "apiVersion": "kubescheduler.config.k8s.io/v1",
+        "kind": "KubeSchedulerConfiguration",
+        "clientConnection": {"kubeconfig": str(plane.kubeconfig(ADMIN))},
+        "leaderElection": {"leaderElect": False},
+        "profiles": [{"schedulerName": "trial"}],
+    }
+    (path := plane.folder / "scheduler.json").write_text(json.dumps(configuration))
+    plane.run("kube-scheduler", f"--config={path}", "--secure-port=0")
+    create(make_pod("shadow", "rapid-current-minus-1"))
+    wait_for("shadow", "condition=PodScheduled")
+    create(make_pod("mount"))
+    wait_for("mount", "condition=PodScheduled")
+    create(*(make_pod(name, name) for name in names))
+    for name in names:
+        wait_for(name, "condition=PodScheduled=false")
+    pods = json.loads(plane.kubectl("get", "pods", "--namespace=trial", "-o=json").stdout)["items"]
+    assert [pod["metadata"]["name"] for pod in pods if pod["spec"].get("nodeName")] == ["mount"]
+    assert not any(pod["status"].get("nominatedNodeName") for pod in pods)
 
 
 def test_an_apply_names_who_has_changed_a_size_or_an_image(plane: ControlPlane, cluster: Cluster) -> None:

@@ -137,8 +137,7 @@ def test_every_container_has_time_to_start_on_a_full_node_and_to_drain(objects):
 
 
 def test_every_pod_has_a_budget_a_policy_and_a_priority(objects):
-    classes = {item["metadata"]["name"]: item["value"] for item in objects if item["kind"] == "PriorityClass"}
-    assert classes["rapid-current"] > classes["rapid-backlog"]
+    classes = {item["metadata"]["name"]: item for item in objects if item["kind"] == "PriorityClass"}
     budgets = [item["spec"]["selector"]["matchLabels"] for item in objects if item["kind"] == "PodDisruptionBudget"]
     denied = [
         item
@@ -154,8 +153,8 @@ def test_every_pod_has_a_budget_a_policy_and_a_priority(objects):
         if name != "rapid-elastic":
             assert any(budget.items() <= labels.items() for budget in budgets), name
         assert any(policy["spec"]["podSelector"]["matchLabels"].items() <= labels.items() for policy in denied), name
-        priority = item["spec"]["template"]["spec"]["priorityClassName"]
-        assert priority == ("rapid-backlog" if name == "rapid-worker-backlog" else "rapid-current")
+        priority = classes[item["spec"]["template"]["spec"]["priorityClassName"]]
+        assert (priority["value"], priority["preemptionPolicy"]) == (-10 if "backlog" in name else 0, "Never")
 
 
 def test_no_budget_keeps_a_node_from_being_drained(objects):

@@ -1,0 +1,31 @@
+# Generated from k8s/chart by `make manifests`. Do not edit.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: rapid-observer}
+rules:
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [list]
+- apiGroups: [apps]
+  resources: [statefulsets, deployments]
+  verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: rapid-operator}
+rules:
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [list, watch]
+- apiGroups: ['']
+  resources: [pods/eviction]
+  verbs: [create]
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [list]
+- apiGroups: [apps]
+  resources: [statefulsets]
+  verbs: [list, patch]
+- apiGroups: [apps]
+  resources: [statefulsets/scale]
+  verbs: [patch]

@@ -1,2 +1,0 @@
-- {op: replace, path: /spec/accessModes, value: [ReadWriteOnce]}
-- {op: replace, path: /spec/resources/requests/storage, value: 50Gi}

@@ -1,1 +1,0 @@
-- {op: replace, path: /spec/template/spec/containers/0/resources/requests/cpu, value: 100m}
