@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.errors import ConfigurationError
 
 
@@ -24,6 +25,7 @@ def acl(
         typer.Option("--neighbours", help="Also admit OCPS and RubinTV, which send a password without a user name."),
     ] = False,
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file instead of printing.")] = None,
+    force: ForceOption = False,
 ) -> None:
     """Print an ACL file for Redis or Valkey, with one user per role.
 
@@ -44,10 +46,7 @@ def acl(
     if output is None:
         print(text, end="")
         return
-    try:
-        output.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise ConfigurationError("output", f"{output}: {error.strerror}") from error
+    write_output(output, text, force=force, pattern=rb"(user default .*\n)?(user (rapid-\S+|default) on #.*\n)+\Z")
 
 
 def _read_or_create_password(folder: Path, role: str) -> str:

@@ -14,6 +14,7 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.stores import Stores, whoami
 from rapid.errors import ConfigurationError
 
@@ -108,6 +109,7 @@ def trend(
         ),
     ] = "",
     plot: Annotated[Path | None, typer.Option(help="Write a plot: .png, .svg or .pdf.")] = None,
+    force: ForceOption = False,
     alarms: Annotated[bool, typer.Option("--alarms", help="List alarms; exit status 3 if one is open.")] = False,
     include_closed: Annotated[
         bool, typer.Option("--all", help="With --alarms: also acknowledged and past ones.")
@@ -189,7 +191,7 @@ def trend(
         if plot is not None:
             from payloads.trend.plot import plot_map
 
-            plot.write_bytes(plot_map(camera_definition, drift, show=show, file_format=plot_format))
+            write_output(plot, plot_map(camera_definition, drift, show=show, file_format=plot_format), force=force)
         if as_json:
             print_json(drift)
         else:
@@ -219,7 +221,7 @@ def trend(
         camera_definition.name, metric, detector=detector_id, amp=amp, image_type=image_type, condition=condition, pipeline=pipeline,
         first_day=first_day, last_day=last_day,
     )  # fmt: skip
-    _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json)
+    _print_history(trend_search, camera_definition, histories, plot, plot_format, as_json=as_json, force=force)
 
 
 def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
@@ -291,6 +293,7 @@ def _print_history(
     plot_format: str,
     *,
     as_json: bool,
+    force: bool,
 ) -> None:
     from rapid.stores.trends.events import EventStore
 
@@ -300,7 +303,7 @@ def _print_history(
     if plot is not None:
         from payloads.trend.plot import plot_history
 
-        plot.write_bytes(plot_history(histories, events, file_format=plot_format))
+        write_output(plot, plot_history(histories, events, file_format=plot_format), force=force)
     if as_json:
         print_json(
             {

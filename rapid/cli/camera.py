@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.stores import register_site_camera
 
 
@@ -21,6 +22,7 @@ def camera(
     plot: Annotated[Path | None, typer.Option(help="Write a picture of the focal plane (PNG).")] = None,
     raws: Annotated[list[Path] | None, typer.Argument(help="With 'new': raws of the new camera, or folders.")] = None,
     new_name: Annotated[str, typer.Option("--name", help="With 'new': the camera's name; INSTRUME by default.")] = "",
+    force: ForceOption = False,
 ) -> None:
     """Show a camera: its detectors and amplifiers.
 
@@ -42,7 +44,7 @@ def camera(
     if plot is not None:
         from payloads.focal_plane.detectors import plot_camera
 
-        plot.write_bytes(plot_camera(definition))
+        write_output(plot, plot_camera(definition), force=force)
         print(f"wrote {plot}")
     if as_json:
         print_json(camera_to_json(definition))

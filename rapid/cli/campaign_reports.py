@@ -9,9 +9,9 @@ import typer
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.stores import Stores
-from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from rapid.board.campaign.missing_results import MissingResultsReport
@@ -74,6 +74,7 @@ def compare(
         ),
     ] = None,
     html: Annotated[Path | None, typer.Option(help="Also write the report as an HTML page.")] = None,
+    force: ForceOption = False,
     camera: CameraName = None,
     data: DataFolderOption = None,
     as_json: AsJson = False,
@@ -109,10 +110,7 @@ def compare(
     # is_same_word says whether both runs gave the exposure the same grade.
     changed_verdicts = [pair for pair in verdict_pairs if not pair.is_same_word]
     if html is not None:
-        try:
-            html.write_text(render_html(report, title=f"{after} compared with {before}"), encoding="utf-8")
-        except OSError as error:
-            raise ConfigurationError("html", f"{html}: {error.strerror}") from error
+        write_output(html, render_html(report, title=f"{after} compared with {before}"), force=force)
     if as_json:
         verdict_fields = {
             "n_verdicts": len(verdict_pairs),

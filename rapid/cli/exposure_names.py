@@ -46,12 +46,14 @@ def resolve_exposure(text: str, camera: str | None, data: Path | None = None) ->
 
 
 def _look_up(text: str, camera: str | None, data: Path | None) -> list[str]:
+    from rapid.outside.arrival.raw_locator import RawLocator
     from rapid.stores.results.named_exposures import find_named_exposures
 
     is_certainly_name = _NAME_THAT_IS_NO_ID.fullmatch(text.strip()) is not None
     try:
         with Stores(camera, data=data) as stores:
-            exposure_ids = find_named_exposures(stores.results, stores.camera.name, text)
+            identify_file = RawLocator(stores.camera, stores.results).identify
+            exposure_ids = find_named_exposures(stores.results, stores.camera.name, text, identify_file)
     except RapidError as error:
         if is_certainly_name or isinstance(error, RefusedError):
             raise

@@ -1,6 +1,5 @@
 """The options with which `rapid judge` and `rapid night keep` choose files by their grade, and the list that they print."""
 
-import os
 import re
 import sys
 from collections import Counter
@@ -15,7 +14,6 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_lists import FileList
 from rapid.cli.options import parse_path
-from rapid.errors import RefusedError
 
 
 class Grade(StrEnum):
@@ -43,7 +41,12 @@ GradesOption = Annotated[
     typer.Option("--grade", metavar="GRADE", help="Choose a grade: good, usable, bad or cannot_tell; may be repeated."),
 ]
 LinkOption = Annotated[
-    Path | None, typer.Option(parser=parse_path, metavar="FOLDER", help="Link to the chosen files from this folder.")
+    Path | None,
+    typer.Option(
+        parser=parse_path,
+        metavar="FOLDER",
+        help="Link to the chosen files from this folder, and remove the links of earlier runs.",
+    ),
 ]
 SkyOnlyOption = Annotated[
     bool,
@@ -110,29 +113,15 @@ class ChosenFileList(FileList):
 
 
 def link_files(files: Sequence[str], folder: Path) -> None:
-    """Create a symbolic link to each file. If file names repeat, the links get the files' subfolders too.
+    """Make a folder of links match a list of files, and say what else has changed or is in it."""
+    from rapid.outside.arrival.link_folders import update_links
 
-    Raises
-    ------
-    RefusedError
-        Raised before any link is made, if a file is not on this machine or if a link would replace something else.
-    """
-    if missing_files := [file for file in files if not Path(file).is_file()]:
-        raise RefusedError(
-            f"cannot find {pluralize(len(missing_files), 'raw')} among the local files, such as {missing_files[0]}; nothing is linked"
-        )
-    targets = [Path(file).absolute() for file in files]
-    has_duplicate_names = len({target.name for target in targets}) < len(targets)
-    links = {
-        folder / (target.relative_to(os.path.commonpath(targets)) if has_duplicate_names else target.name): target
-        for target in targets
-    }
-    new_links = {
-        link: target for link, target in links.items() if not (link.is_symlink() and link.readlink() == target)
-    }
-    if conflict := next((link for link in new_links if os.path.lexists(link)), None):
-        raise RefusedError(f"{conflict} exists and is not a link to its raw; nothing is linked. Choose an empty folder")
-    folder.mkdir(parents=True, exist_ok=True)
-    for link, target in new_links.items():
-        link.parent.mkdir(parents=True, exist_ok=True)
-        link.symlink_to(target)
+    removed, others = update_links(files, folder)
+    notes = [f"removed {pluralize(len(removed), 'link')} from {folder}, such as {link.name}" for link in removed[:1]]
+    notes += [
+        f"{folder} also has {pluralize(len(others), 'unlisted raw')}, such as {other.name}. Only the links that this "
+        "version has made are removed, so check the folder before you use it"
+        for other in others[:1]
+    ]
+    for note in notes:
+        print(f"rapid: {one_line(note)}", file=sys.stderr)

@@ -25,6 +25,7 @@ from rapid.cli.file_choice import (
     link_files,
 )
 from rapid.cli.file_lists import NullOption
+from rapid.cli.output_files import ForceOption, check_output, is_own_output
 from rapid.cli.stores import register_site_camera
 
 if TYPE_CHECKING:
@@ -56,6 +57,7 @@ def judge(
             "--report", help="Write the report of the night into the current folder, or into a given FILE.html."
         ),
     ] = False,
+    force: ForceOption = False,
     keep: KeepOption = False,
     rejects: RejectsOption = False,
     grades: GradesOption = None,
@@ -88,8 +90,11 @@ def judge(
     if as_csv + as_json + null > 1:
         raise typer.BadParameter("choose only one of --null, --csv and --json")
     chosen_grades = choose_grades(grades, keep=keep, rejects=rejects) or (KEPT_GRADES if null or link else None)
-    report_path = next((path for path in paths if report and path.suffix.lower() in {".html", ".htm"}), None)
-    if not (paths := [path for path in paths if path != report_path]):
+    # A pattern such as tonight/* may add other pages to the one that the user has typed after --report.
+    pages = [path for path in paths if path.suffix.lower() in {".html", ".htm"} and (report or is_own_output(path))]
+    if report_path := pages[-1] if report and pages else None:
+        check_output(report_path, force=force)
+    if not (paths := [path for path in paths if path not in pages]):
         raise typer.BadParameter("give the files or folders to judge")
     configure_logs(format_="text", level="ERROR")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
@@ -125,7 +130,7 @@ def judge(
     if nights:
         from rapid.cli.judge_report import write_report
 
-        print_note(f"the report is in {write_report(nights, output.problems, report_path)}")
+        print_note(f"the report is in {write_report(nights, output.problems, report_path, force=force)}")
     if link is not None:
         link_files(output.chosen_files, link)
     if output.has_errors:

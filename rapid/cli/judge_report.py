@@ -9,8 +9,8 @@ from pathlib import Path
 
 from payloads.night.contact_sheet import list_pictured
 from rapid.cli.judge_nights import read_nights
+from rapid.cli.output_files import write_output
 from rapid.definitions.camera.models import Camera
-from rapid.errors import RefusedError
 from rapid.gather.mosaics import add_mosaics
 from rapid.stores.nightlog.page import IllustratedReport, render_reports
 from rapid.stores.nightlog.report import night_report
@@ -54,7 +54,9 @@ def _draw_mosaics(
             exposure.picture = summary.products.get("mosaic_calibrated")
 
 
-def write_report(nights: Sequence[IllustratedReport], problems: Sequence[FileProblem], path: Path | None) -> Path:
+def write_report(
+    nights: Sequence[IllustratedReport], problems: Sequence[FileProblem], path: Path | None, *, force: bool
+) -> Path:
     """Write the nights that have exposures of the sky into one file, and return its path.
 
     Parameters
@@ -67,7 +69,7 @@ def write_report(nights: Sequence[IllustratedReport], problems: Sequence[FilePro
     Raises
     ------
     RefusedError
-        Raised if the file cannot be written.
+        Raised if the file is the user's own, or cannot be written.
     """
     nights = sorted([night for night in nights if night.report.exposures] or nights, key=lambda one: one.report.day_obs)
     unused = [f"{os.fsencode(one.path).decode(errors='replace')}: {one.message}" for one in problems if one.is_error]
@@ -76,11 +78,7 @@ def write_report(nights: Sequence[IllustratedReport], problems: Sequence[FilePro
         cameras = "+".join(list(dict.fromkeys(night.report.camera for night in nights))[:3])
         days = "-".join(dict.fromkeys(str(night.report.day_obs) for night in (nights[0], nights[-1])))
         path = Path(re.sub(r"[^\w+.-]", "_", f"{cameras}_{days}_report.html"))
-    try:
+    with contextlib.suppress(OSError):  # writing reports the error
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(render_reports(nights, with_handover=False), encoding="utf-8", errors="replace")
-    except OSError as error:
-        raise RefusedError(
-            f"cannot write the report {path}: {error.strerror}. Name another: --report FILE.html"
-        ) from error
+    write_output(path, render_reports(nights, with_handover=False), force=force)
     return path

@@ -13,7 +13,9 @@ from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
 from rapid.cli.output import print_json, print_list
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.stores import Stores
+from rapid.errors import RefusedError
 
 night_app = typer.Typer(
     help="Pause or end the night; print its report, its log, and its good or rejected raws.", no_args_is_help=True
@@ -28,6 +30,7 @@ def report(
     html: Annotated[
         Path | None, typer.Option(help="Write the report, with its timeline and the rejects, to this HTML file.")
     ] = None,
+    force: ForceOption = False,
     as_json: AsJson = False,
     link_to: Annotated[str, typer.Option(help="URL of the display that the HTML report links to.")] = "",
     camera: CameraName = None,
@@ -49,6 +52,8 @@ def report(
         if day_obs not in (nights := [day for day, _ in stores.results.nights(stores.camera.name)]):
             known = f" (known: {', '.join(map(str, nights[:10]))})" if nights else ""
             print(f"rapid: the night of {day_obs} has no exposures{known}", file=sys.stderr)
+            if html is not None and html.exists() and not force:
+                raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
         requirements = find_requirements(stores)
         hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
         if hindsight.problem:
@@ -59,7 +64,7 @@ def report(
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
         thumbnails = make_thumbnails(report_data, open_products(stores.settings.products))
-        html.write_text(render_report(report_data, link_to=link_to.rstrip("/"), pictures=thumbnails), encoding="utf-8")
+        write_output(html, render_report(report_data, link_to=link_to.rstrip("/"), pictures=thumbnails), force=force)
     if as_json:
         print_json(report_data)
         return

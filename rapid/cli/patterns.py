@@ -8,6 +8,7 @@ import typer
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, write_output
 
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
@@ -29,6 +30,7 @@ def patterns(
     plot: Annotated[
         Path | None, typer.Option(help="Write a picture (.png, .svg or .pdf); without an expression, of all patterns.")
     ] = None,
+    force: ForceOption = False,
 ) -> None:
     """Show the detectors that a pattern selects.
 
@@ -44,14 +46,14 @@ def patterns(
     # Join the arguments, so that a name with spaces needs no quotes, as in `rapid patterns 5 on a die`.
     text = " ".join(expression or [])
     if expression is not None:
-        _show_pattern(text, camera_definition, phase, as_json=as_json, plot=plot)
+        _show_pattern(text, camera_definition, phase, as_json=as_json, plot=plot, force=force)
     elif phase:
         raise typer.BadParameter("needs a pattern", param_hint="--phase")
     else:
-        _list_patterns(camera_definition, as_json=as_json, plot=plot)
+        _list_patterns(camera_definition, as_json=as_json, plot=plot, force=force)
 
 
-def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plot: Path | None) -> None:
+def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plot: Path | None, force: bool) -> None:
     from payloads.focal_plane.detectors import draw_text_map, plot_pattern
     from rapid.definitions.patterns import parse_pattern
 
@@ -64,7 +66,8 @@ def _show_pattern(text: str, camera: "Camera", phase: int, *, as_json: bool, plo
     phase_note = f" (phase {phase}, there are {n_phases})" if n_phases > 1 else ""
     document = _describe_selection(str(pattern), camera, phase, n_phases, detector_ids)
     if plot is not None:
-        _write_plot(plot, plot_pattern(camera, detector_ids, f"{pattern}{phase_note}", format=_get_plot_format(plot)))
+        image = plot_pattern(camera, detector_ids, f"{pattern}{phase_note}", format=_get_plot_format(plot))
+        write_output(plot, image, force=force)
         document["plot"] = str(plot)
     if as_json:
         print_json(document)
@@ -107,12 +110,12 @@ def _format_ranges(ids: frozenset[int]) -> str:
     return ",".join(str(first) if first == last else f"{first}-{last}" for first, last in find_consecutive_ranges(ids))
 
 
-def _list_patterns(camera: "Camera", *, as_json: bool, plot: Path | None) -> None:
+def _list_patterns(camera: "Camera", *, as_json: bool, plot: Path | None, force: bool) -> None:
     from payloads.focal_plane.detectors import plot_sheet
     from rapid.definitions.patterns import describe_patterns
 
     if plot is not None:
-        _write_plot(plot, plot_sheet(camera, format=_get_plot_format(plot)))
+        write_output(plot, plot_sheet(camera, format=_get_plot_format(plot)), force=force)
     rows = describe_patterns(camera)
     if as_json:
         print_json(rows)
@@ -139,10 +142,3 @@ def _check_plot(plot: Path | None) -> None:
 
 def _get_plot_format(plot: Path) -> str:
     return plot.suffix.removeprefix(".").lower()
-
-
-def _write_plot(plot: Path, image: bytes) -> None:
-    try:
-        plot.write_bytes(image)
-    except OSError as error:
-        raise typer.BadParameter(f"{plot} cannot be written: {error.strerror}", param_hint="--plot") from error

@@ -30,7 +30,7 @@ from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.stores.exclusions.decide import ExcludedComponents
-from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion, format_raw_key
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -60,7 +60,7 @@ class EnqueuedRawsRecord:
 
     def compare(self, raw_key: RawKey, version: RawVersion) -> RawRelation:
         """Return how a raw relates to the one enqueued for its detector: new, a duplicate, a replacement and so on."""
-        stored = self.enqueued_raws.contents.get(_format_raw_key(raw_key))
+        stored = self.enqueued_raws.contents.get(format_raw_key(raw_key))
         if stored is None:
             return RawRelation.NEW
         uncompressed = uncompressed_uri(version.uri)
@@ -81,7 +81,7 @@ class EnqueuedRawsRecord:
     def add(self, pipelines: Collection[str], versions: Mapping[RawKey, RawVersion]) -> bool:
         """Add enqueued raws; return whether anything is new."""
         added = {
-            _format_raw_key(raw_key): StoredRawVersion(
+            format_raw_key(raw_key): StoredRawVersion(
                 version.size_bytes, version.mtime_or_etag, version.fingerprint_text, hash_uri(version.uri)
             )
             for raw_key, version in versions.items()
@@ -239,7 +239,7 @@ class EnqueuedRawsStore:
         enqueued_raws = (
             completed_contents.values()
             if detector is None
-            else [completed_contents.get(_format_raw_key((detector, parsed_name.is_guider)))]
+            else [completed_contents.get(format_raw_key((detector, parsed_name.is_guider)))]
         )
         return (version.size_bytes, version.mtime_or_etag) in {
             (stored.size_bytes, stored.version_tag) for stored in enqueued_raws if stored is not None
@@ -337,7 +337,3 @@ class EnqueuedRawsStore:
         for exposure_id, enqueued_raws in rows.items():
             if self._unwritten_records[exposure_id].enqueued_raws is enqueued_raws:
                 del self._unwritten_records[exposure_id]
-
-
-def _format_raw_key(raw_key: RawKey) -> str:
-    return f"{raw_key[0]} guider" if raw_key[1] else str(raw_key[0])

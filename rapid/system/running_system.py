@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from rapid.base.text.locations import split_locations
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.fwhm_limit import read_fwhm_limit, share_fwhm_limit
@@ -23,7 +24,7 @@ FWHM_LIMIT_FILE = "max_fwhm_arcsec"
 """The file with the limit on the FWHM with which `rapid up` was last started."""
 
 LAST_START_FILE = "last_start.json"
-"""The file with the camera and the Redis server with which `rapid up` was last started. It outlasts the process too."""
+"""The file with the camera, folders and Redis server with which `rapid up` was last started. It outlasts the process too."""
 
 IMPORTED_CAMERAS_FILE = "imported_cameras"
 """The file with the names of the cameras in a results store that `rapid import` has created, one in each line."""
@@ -41,6 +42,7 @@ def write_running_settings(data: Path, settings: Mapping[str, str]) -> Iterator[
         path.touch(mode=0o600)  # the Redis URL may contain a password
         path.write_text(text, encoding="utf-8")
         last_start = {"camera": settings["camera"], "redis_url": strip_credentials(settings["redis_url"])}
+        last_start |= {"raws": strip_credentials(settings.get("raws", "")), "data": str(data.absolute())}
         (data / LAST_START_FILE).write_text(json.dumps(last_start), encoding="utf-8")
     try:
         yield
@@ -110,6 +112,16 @@ def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
         (camera,) = (data / IMPORTED_CAMERAS_FILE).read_text(encoding="utf-8").splitlines()
         return camera if is_packaged(camera) else None
     return None
+
+
+def recall_raw_folders(data: Path) -> list[Path]:
+    """Return the folders of raws of the last `rapid up`. Those that have moved with the data folder are in their new place."""
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        last_start = json.loads((data / LAST_START_FILE).read_text(encoding="utf-8"))
+        folders = [Path(raws) for raws in split_locations(last_start["raws"]) if raws.startswith("/")]
+        moved = [Path(os.path.normpath(data.absolute() / os.path.relpath(old, last_start["data"]))) for old in folders]
+        return [new if new.is_dir() else old for old, new in zip(folders, moved, strict=True)]
+    return []
 
 
 def check_data_folder(data: Path) -> None:

@@ -223,6 +223,12 @@ class ChildWorker:
             calibs=self._get_base_result_calibs(job, base_pipeline) if base_pipeline is not None else None,
             get_excluded_amps=get_excluded_amps,
         )
+        if run.result.exposure != job.batch.exposure_id:
+            # The camera has reused the file's name. The head may find where the job's raw has gone.
+            missing = NotFoundError(
+                "raw of exposure", job.batch.exposure_id, advice=f"{raw.uri} is another exposure now"
+            )
+            raise RawUnavailableError(missing, raw.uri)
         if input_provenances:
             # A build that reuses existing master calibs does not read its input raws, so take their recorded checksums.
             recorded_checksums = {

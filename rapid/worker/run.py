@@ -383,6 +383,10 @@ class PipelineRunner:
             if str(exposure_id) not in checksums:  # a payload may load an input more than once
                 checksums[str(exposure_id)] = self._compute_checksum(raw)
             frame, info = make_frame(raw, camera=camera)
+            if info.exposure_id != exposure_id:
+                raise PayloadError(
+                    f"the raw of exposure {exposure_id}, {raw.uri}, has been replaced by another exposure"
+                )
             if info.readout_mode != build_frame.info.readout_mode:
                 modes = [mode or "the default" for mode in (info.readout_mode, build_frame.info.readout_mode)]
                 raise PayloadError(f"exposure {exposure_id} has the readout mode {modes[0]}, the newest one {modes[1]}")

@@ -24,6 +24,7 @@ from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.outside.arrival.inspect_file import read_stat_signature
+from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
@@ -49,6 +50,8 @@ class DetectorInput:
 
     Attributes
     ----------
+    uri
+        The URI of its raw; None if the file at the recorded place is another one, and the raw has not been found.
     version
         A string that changes when the detector is reprocessed or its raw is replaced.
     result
@@ -58,7 +61,7 @@ class DetectorInput:
     exposure: int
     detector: int
     pipeline: str
-    raw_uri: str
+    uri: str | None
     version: str
     result: DetectorResult | None = None
 
@@ -68,6 +71,13 @@ class DetectorInput:
         provenance = result.provenance
         version = _digest(provenance.raw_sha256, provenance.config_hash, result.run, result.finished_at)
         return cls(result.exposure, result.detector, result.pipeline, provenance.raw, version, result)
+
+    @property
+    def raw_uri(self) -> str:
+        """The URI of its raw. Raises `NotFoundError` if the raw has been replaced by another file."""
+        if self.uri is None:
+            raise NotFoundError("raw of exposure", self.exposure, advice="Its file has been replaced by another one")
+        return self.uri
 
     @property
     def products(self) -> Mapping[str, str]:
@@ -97,10 +107,19 @@ class DetectorInputFinder:
     ----------
     listing
         Lists the raw files on disk or in a bucket, for those that the job queue no longer has. None if not configured.
+    raws
+        The locations of the raws, as in the settings.
     """
 
     def __init__(
-        self, archive: NightArchive, *, reader: EventReader, results: ResultsStore, listing: Listing | None, run: str
+        self,
+        archive: NightArchive,
+        *,
+        reader: EventReader,
+        results: ResultsStore,
+        listing: Listing | None,
+        run: str,
+        raws: str = "",
     ) -> None:
         self._archive = archive
         self._camera = archive.camera
@@ -108,6 +127,9 @@ class DetectorInputFinder:
         self._results = results
         self._raw_listing = listing
         self._run = run
+        # Rubin's folders have millions of files, whose names let the listing find an exposure without a search.
+        self._folders = [] if has_rubin_headers(self._camera) else list_folders(raws)
+        self._locator = RawLocator(self._camera, results)
         self._unprocessed_inputs: LruCache[int, tuple[float, dict[int, DetectorInput]]] = LruCache(MAX_CACHED_EXPOSURES)
         self._listed_uris: LruCache[int, tuple[float, Mapping[int, str]]] = LruCache(MAX_CACHED_EXPOSURES)
         self._listing_task: asyncio.Task[None] | None = None
@@ -162,9 +184,9 @@ class DetectorInputFinder:
         """Return the WCS in the header of a raw; None if it has none, or cannot be read now. This call blocks."""
         if has_rubin_headers(self._camera):
             return None
-        uri = detector_input.raw_uri
-        folder = split_uri(uri)[0].rpartition("/")[0] or "."
         try:
+            uri = detector_input.raw_uri
+            folder = split_uri(uri)[0].rpartition("/")[0] or "."
             with self._wcs_lock:  # Held during the read, because a compressed raw is expanded in memory.
                 return self._wcs_cache.fetch(
                     (uri, detector_input.version),
@@ -175,10 +197,16 @@ class DetectorInputFinder:
 
     async def with_current_uri(self, detector_input: DetectorInput) -> DetectorInput:
         """Return the input with the current URI of its raw, which may have been moved or compressed."""
-        if self._raw_listing is None or await asyncio.to_thread(_get_raw_version, detector_input.raw_uri) is not None:
+        if (result := detector_input.result) is None:
             return detector_input
-        listed_uris = await self._get_listed_uris(detector_input.exposure) or {}
-        return replace(detector_input, raw_uri=listed_uris.get(detector_input.detector, detector_input.raw_uri))
+        (raw,) = await self._reader.query_results(lambda: self._locator.describe([result]))
+        if await asyncio.to_thread(self._locator.is_in, raw, raw.file):
+            return detector_input
+        uri = (await self._get_listed_uris(detector_input.exposure) or {}).get(detector_input.detector)
+        if uri is not None and await asyncio.to_thread(self._locator.is_in, raw, split_uri(uri)[0]):
+            return replace(detector_input, uri=uri)
+        is_replaced = await asyncio.to_thread(_get_raw_version, raw.file) is not None
+        return replace(detector_input, uri=None) if is_replaced else detector_input
 
     async def _read_results(self, exposure_id: int, detector: int | None = None) -> list[DetectorResult]:
         camera = self._camera
@@ -253,11 +281,20 @@ class DetectorInputFinder:
     async def _refresh_listing(self, listing: Listing, exposure_id: int) -> None:
         raws: Mapping[int, str] = {}
         try:
-            raws = (await asyncio.to_thread(listing.exposure, exposure_id)).raws
+            raws = await asyncio.to_thread(self._find_raws, listing, exposure_id)
         except RapidError as error:
             log.warning("raws cannot be listed", exposure_id=exposure_id, error=error.message)
         finally:
             self._listed_uris[exposure_id] = (time.monotonic(), raws)
+
+    def _find_raws(self, listing: Listing, exposure_id: int) -> dict[int, str]:
+        """Return the URIs of an exposure's raws. Those that were measured are recognised by their content."""
+        listed = listing.exposure(exposure_id)
+        locator = RawLocator(self._camera, self._results, self._folders, lambda _: listed)
+        measured = (raw for raw in locator.list_measured(exposure_id, run=self._run) if raw.result.pipeline != "guider")
+        return listed.raws | {
+            raw.result.detector: raw.uri_in(file) for raw in measured if (file := locator.locate(raw))
+        }
 
 
 def _get_raw_version(uri: str) -> str | None:

@@ -45,7 +45,7 @@ from rapid.display.images.models import (
     ProcessingStage,
 )
 from rapid.display.images.raw_counts import read_raw_image, read_segment_areas
-from rapid.errors import PayloadError, RapidError
+from rapid.errors import NotFoundError, PayloadError, RapidError
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.results.store import open_results
@@ -84,6 +84,8 @@ class ImageMaker:
         """
         start = time.perf_counter()
         camera = load_camera(task.camera)
+        if task.raw_uri is None:
+            raise NotFoundError("raw", "as measured", advice="Its file has been replaced by another one")
         raw = RawInput(uri=task.raw_uri, data=read_raw(task.raw_uri))
         frame, exposure_info = make_frame(raw, camera=camera)
         if not task.has_pixels:
@@ -118,7 +120,7 @@ class ImageMaker:
             unit=unit,
             applied=list(frame.applied),
             calibs=dict(frame.calib_ids),
-            notes=["the raw has been replaced or compressed since it was measured"] if is_raw_replaced else [],
+            notes=["the raw has been compressed or its header edited since it was measured"] if is_raw_replaced else [],
             cards=cards | {"BUNIT": unit.replace("e⁻", "electron"), "PICTURE": task.correction.value},
             amps={amp: {name: levels.get(name) for name in AMP_METRIC_NAMES} for amp, levels in frame.amps.items()},
             segments=segments,

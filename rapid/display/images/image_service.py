@@ -101,7 +101,7 @@ class ImageService:
             results_url=self.settings.results_url,
             calibs_path=self.settings.calibs_path or Path("calibs"),
             templates=self.settings.templates,
-            raw_uri=detector_input.raw_uri,
+            raw_uri=detector_input.uri,
             raw_sha256=detector_input.result.provenance.raw_sha256 if detector_input.result else None,
             version=detector_input.version,
             camera=self.camera.name,

@@ -57,7 +57,7 @@ class ImageTask(FrozenModel):
     results_url: str
     calibs_path: Path
     templates: Path | None = Field(description="Folder of the template images for image subtraction.")
-    raw_uri: str
+    raw_uri: str | None = Field(description="None if the raw has been replaced by another file.")
     raw_sha256: str | None = Field(description="Checksum of the raw that was processed; None if it was not processed.")
     version: str = Field(description="Changes when the detector is processed again or its raw is replaced.")
     camera: str

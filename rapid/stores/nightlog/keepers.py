@@ -1,11 +1,9 @@
 """Select the exposures that are worth keeping, by their verdicts with hindsight and the observers' overrides."""
 
-from collections.abc import Collection
 from dataclasses import dataclass
 from pathlib import Path
 
 from payloads.verdict.verdict import Judgement
-from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.names import name_exposure
 from rapid.stores.nightlog.hindsight import judge_whole_night
 from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summaries, select_main_pipeline_summaries
@@ -76,9 +74,3 @@ def graded_exposures(
 
 def _read_grade(summary: ExposureSummary) -> Judgement:
     return summary.verdict.judgement if summary.verdict else Judgement.CANNOT_TELL
-
-
-def list_raw_files(results: ResultsStore, camera: str, exposure_id: int) -> Collection[str]:
-    """Return the paths or URIs of the raws from which an exposure was processed."""
-    detector_results = results.results(exposure_id, camera=camera, run="prompt")
-    return sorted({split_uri(result.provenance.raw)[0] for result in detector_results})

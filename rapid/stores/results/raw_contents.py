@@ -46,6 +46,11 @@ class EnqueuedRaws:
     contents: dict[str, StoredRawVersion] = field(default_factory=dict)
 
 
+def format_raw_key(raw_key: tuple[int, bool]) -> str:
+    """Return the key in `EnqueuedRaws.contents` for a detector, and whether the raw is a guider file."""
+    return f"{raw_key[0]} guider" if raw_key[1] else str(raw_key[0])
+
+
 def _document_to_raws(document: dict[str, Any]) -> EnqueuedRaws:
     contents = {detector: StoredRawVersion(*content) for detector, content in document["raws"].items()}
     return EnqueuedRaws(frozenset(document["pipelines"]), contents)

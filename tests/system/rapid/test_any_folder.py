@@ -82,7 +82,7 @@ def test_a_mixed_folder_needs_no_set_up(tmp_path):
         process = run_rapid("night", "keep", "--camera", "Small", "--link", "keepers", "--json", cwd=tmp_path)
         process.check_returncode()
     assert [exposure["files"] for exposure in json.loads(process.stdout)] == [[str(raws / "light.fits")]]
-    assert [link.readlink() for link in (tmp_path / "keepers").iterdir()] == [raws / "light.fits"]
+    assert [link.readlink() for link in (tmp_path / "keepers").glob("[!.]*")] == [raws / "light.fits"]
     judged = run_rapid("night", "judge", "--camera", "Small", cwd=tmp_path).stdout
     assert re.findall(r"(?m)^(\S+\.fits) ", judged) == list(lights)
     assert judged.endswith("in the night of 20261120.\n")

@@ -115,7 +115,7 @@ def test_raws_that_were_moved_and_compressed_since_are_found(exposure, serve, tm
     address = serve(exposure.settings.model_copy(update={"raws_url": str(tmp_path / "archive")}))
     read_states(address, exposure)
     image = get(address, f"{exposure.exposure_id}/detectors/{MIDDLE}/image").json()
-    assert image["notes"] == ["the raw has been replaced or compressed since it was measured"]
+    assert image["notes"] == ["the raw has been compressed or its header edited since it was measured"]
 
 
 def test_many_unprocessed_ccds_load_only_on_request(make_stage, serve, open_page, tmp_path, monkeypatch):

@@ -1,0 +1,271 @@
+"""Find the files of an exposure, and the exposure of a file.
+
+A path does not identify a raw: cameras reuse their file names, and observers sort, archive and restore their files. The
+path in a result is therefore only the first place to look, and a file counts only if it has the content that was
+measured. The check reads nothing of a file that is untouched since then, and otherwise its `Fingerprint`.
+"""
+
+import hashlib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from pathlib import Path
+
+from rapid.base.text.locations import split_locations
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
+from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.errors import NotFoundError, RawError, RefusedError
+from rapid.outside.arrival.compressed_copies import uncompressed_uri
+from rapid.outside.arrival.decide import FileKind, classify_file
+from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
+from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
+from rapid.outside.arrival.inspect_file import inspect_file, read_stat_signature
+from rapid.outside.arrival.link_folders import find_link_folder
+from rapid.outside.arrival.listing import ExposureRaws
+from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.newest_first import NewestFirstFileIterator
+from rapid.outside.arrival.source import open_source, read_raw
+from rapid.stores.products.s3 import is_s3_uri
+from rapid.stores.products.store import url_to_path
+from rapid.stores.results.models import DetectorResult
+from rapid.stores.results.raw_contents import EnqueuedRawStore, StoredRawVersion, format_raw_key
+from rapid.stores.results.store import ResultsStore
+
+N_CACHED_HEADERS = 256
+"""Number of files whose headers are kept. The detectors of one exposure ask for the same files."""
+
+TIME_RESOLUTION_NS = 2_000_000_000
+"""Largest change of a modification time by a move or a restore [ns]. FAT and zip files store even seconds."""
+
+
+@dataclass(frozen=True)
+class MeasuredRaw:
+    """A raw as it was when it was measured.
+
+    Attributes
+    ----------
+    version
+        Its size, modification time and fingerprint; None if only the checksum in its result is known.
+    """
+
+    result: DetectorResult
+    version: StoredRawVersion | None
+
+    @property
+    def file(self) -> str:
+        """The path or URL from which it was read."""
+        return _to_file(self.result.provenance.raw)
+
+    def uri_in(self, file: str) -> str:
+        """Return its URI in another file, with the fragment that selects its detector or gives its number."""
+        uri = self.result.provenance.raw
+        return file + uri.removeprefix(split_uri(uri)[0])
+
+
+class _FolderIndex:
+    """The raws below a folder, by name and by size."""
+
+    def __init__(self, folder: Path, camera: Camera) -> None:
+        self._by_name: dict[str, dict[str, int]] = {}
+        self._by_size: dict[int, dict[str, int]] = {}
+        for file in NewestFirstFileIterator(str(folder), lambda _folder, _name: False):
+            if classify_file(file, camera) is FileKind.RAW and (signature := read_stat_signature(file)):
+                self._by_name.setdefault(_plain_name(file), {})[file] = signature.modified_ns
+                self._by_size.setdefault(signature.size_bytes, {})[file] = signature.modified_ns
+
+    def list_candidates(self, raw: MeasuredRaw) -> list[str]:
+        """Return the files with the name of a raw, or else its size and time. The likeliest is first."""
+        tag, size_bytes = (raw.version.version_tag, raw.version.size_bytes) if raw.version else ("", 0)
+        modified_ns = int(tag) if tag.isdecimal() else 0
+        namesakes = self._by_name.get(_plain_name(raw.file), {})
+        times_ns = namesakes | {
+            file: time_ns
+            for file, time_ns in self._by_size.get(size_bytes, {}).items()
+            if abs(time_ns - modified_ns) <= TIME_RESOLUTION_NS
+        }
+        ranks = {
+            file: (file != raw.file, file not in namesakes, abs(ns - modified_ns)) for file, ns in times_ns.items()
+        }
+        return sorted(ranks, key=ranks.__getitem__)
+
+
+class RawLocator:
+    """Finds raws by their content. It lists a folder at most once, so make a new one for a later search. Methods block.
+
+    Parameters
+    ----------
+    folders
+        Absolute folders to search at any depth. Of several copies of a raw, the one in the first folder is preferred.
+    list_exposure
+        Returns the present URIs of an exposure's raws in places that are not searched as folders, such as a bucket.
+    site
+        The folder of the data folder. If a raw's folder is gone, one of its name is assumed to have moved here too.
+    """
+
+    def __init__(
+        self,
+        camera: Camera,
+        results: ResultsStore,
+        folders: Sequence[Path] = (),
+        list_exposure: Callable[[int], ExposureRaws] | None = None,
+        *,
+        site: Path | None = None,
+    ) -> None:
+        self._camera, self._results, self._folders, self._site = camera, results, folders, site
+        self._list_exposure = list_exposure and lru_cache(maxsize=1)(list_exposure)
+        self._indices: dict[Path, _FolderIndex] = {}
+        self._read_header = lru_cache(maxsize=N_CACHED_HEADERS)(self._read_header_of_version)
+
+    def list_measured(self, exposure_id: int, *, run: str = "prompt", detector: int | None = None) -> list[MeasuredRaw]:
+        """Return the raws from which an exposure's results were made. An imported exposure has none."""
+        results = self._results.results(exposure_id, camera=self._camera.name, run=run, detector=detector)
+        return self.describe(
+            [one for one in results if one.provenance.raw and not is_calib_build_pipeline(one.pipeline)]
+        )
+
+    def describe(self, results: Sequence[DetectorResult]) -> list[MeasuredRaw]:
+        """Return the raws of some results of one exposure, each raw once."""
+        store = EnqueuedRawStore(self._results.engine)
+        versions = store.get(self._camera.name, results[0].exposure).contents if results else {}
+        raws = {}
+        for result in results:
+            key = format_raw_key((result.detector, result.pipeline == "guider"))
+            version = versions.get(key)
+            fingerprint = Fingerprint.from_text(version.fingerprint) if version else None
+            is_of_retake = fingerprint and fingerprint.begin != (result.begin.isoformat() if result.begin else "")
+            raws[key] = MeasuredRaw(result, None if is_of_retake else version)
+        return list(raws.values())
+
+    def locate(self, raw: MeasuredRaw) -> str | None:
+        """Return the path or URL of the file that has a raw now, rather than of a link to it; None if it is not found."""
+        link = None
+        for file in self._list_candidates(raw):
+            is_link = Path(file).is_symlink()
+            if not (link and is_link) and self.is_in(raw, file):
+                if not is_link:
+                    return file
+                link = file
+        return link
+
+    def _list_candidates(self, raw: MeasuredRaw) -> Iterator[str]:
+        recorded, is_object = Path(raw.file), is_s3_uri(raw.file)
+        # After a site has been copied, the recorded path leads to the files of the original.
+        if is_object or all(map(recorded.is_relative_to, self._folders[:1])):
+            yield raw.file
+        if self._list_exposure is not None:
+            listed = self._list_exposure(raw.result.exposure)
+            uri = (listed.guiders if raw.result.pipeline == "guider" else listed.raws).get(raw.result.detector)
+            yield from [_to_file(uri)] if uri else []
+        for folder in self._folders:
+            yield from self._search(folder, raw)
+        if not is_object:
+            yield raw.file
+            parts = recorded.parent.parts
+            moved = [self._site.joinpath(*parts[start:]) for start in range(1, len(parts))] if self._site else []
+            for folder in [folder for folder in (recorded.parent, *moved) if folder.is_dir()][:1]:
+                yield from self._search(folder, raw)
+
+    def _search(self, folder: Path, raw: MeasuredRaw) -> Iterator[str]:
+        if folder not in self._indices:
+            self._indices[folder] = _FolderIndex(folder, self._camera)
+        return (file for file in self._indices[folder].list_candidates(raw) if not find_link_folder(Path(file)))
+
+    def is_in(self, raw: MeasuredRaw, file: str) -> bool:
+        """Return whether a file has a raw. It may have been compressed, and its header may have been added to."""
+        result = raw.result
+        if is_s3_uri(file):
+            if (name := parse_name(file, self._camera)) is not None and name.exposure_id is not None:
+                return name.exposure_id == result.exposure
+            header = self._read_header(file, None)
+            return header is not None and header.info.begin == result.begin
+        try:
+            status = Path(file).stat()
+        except OSError:
+            return False
+        # Programs can set a file's modification time, but not its ctime.
+        is_untouched = (
+            file == raw.file and result.finished_at and status.st_ctime < as_utc(result.finished_at).timestamp()
+        )
+        state = (status.st_size, str(status.st_mtime_ns))
+        if is_untouched and raw.version and state == (raw.version.size_bytes, raw.version.version_tag):
+            return True
+        version = (status.st_ino, status.st_ctime_ns)
+        if (header := self._read_header(file, version)) is None:
+            return False
+        if (has_content := _compare_content(header, file, raw)) is not None:
+            return has_content
+        return bool(is_untouched) or _read_checksum(raw.uri_in(file), version) == result.provenance.raw_sha256
+
+    def _read_header_of_version(self, file: str, _version: object) -> RawHeader | None:
+        """Return the header of a raw; None if it is not one. The version is a cache key, so that a new file is read."""
+        if not is_s3_uri(file):
+            snapshot = inspect_file(file, kind=FileKind.RAW, camera=self._camera)
+            return snapshot.header if snapshot else None
+        try:
+            return open_source(file, camera=self._camera).read_header(file)
+        except (RawError, NotFoundError):
+            return None
+
+    def identify(self, path: Path) -> int | None:
+        """Return the id of the exposure in a file, which need not be processed yet; None if it is no raw of the camera.
+
+        Raises
+        ------
+        RefusedError
+            Raised if another file was measured under that id.
+        """
+        file = str(path.absolute())
+        if (header := self._read_header_of_version(file, None)) is None:
+            return None
+        numbers = SequenceNumberAssigner(self._camera, make_enqueued_raws_reader(self._results, self._camera))
+        info = numbers.assign(header).info
+        measured = self.list_measured(info.exposure_id, detector=info.detector)
+        if measured and not any(self.is_in(raw, file) for raw in measured):
+            raise RefusedError(
+                f"{path} is not the raw that was measured as exposure {info.exposure_id}, {measured[0].file}. "
+                "If you mean that exposure, give its id"
+            )
+        return info.exposure_id
+
+
+def list_folders(raws: str) -> list[Path]:
+    """Return the folders among the locations in the setting ``raws``."""
+    locations = (location for location in split_locations(raws) if not is_s3_uri(location))
+    return [url_to_path(location).absolute() for location in locations if not location.startswith("butler:")]
+
+
+def _compare_content(header: RawHeader, file: str, raw: MeasuredRaw) -> bool | None:
+    """Return whether a file has the pixels and the start of a measured raw; None if only its checksum can tell."""
+    result, found = raw.result, header.fingerprint
+    if found is None or result.detector not in {part.info.detector for part in header.parts or (header,)}:
+        return False
+    stored_text = raw.version.fingerprint if raw.version else ""
+    stored, is_same_start = Fingerprint.from_text(stored_text), header.info.begin == result.begin
+    if stored is not None and found.pixel_digest == stored.pixel_digest:
+        # Blank frames have equal pixels. The same bytes give another start after the camera's time zone is corrected.
+        return is_same_start or found.end_bytes_digest == stored.end_bytes_digest
+    if is_same_content(found.to_text(), stored_text):
+        return True
+    if not is_same_start:
+        return False
+    if result.begin and _plain_name(file) == _plain_name(raw.file) and Path(file).name != extract_file_name(raw.file):
+        # Compression by fpack changes all bytes, so that only the name and the header are left to compare.
+        return stored is None or found.n_processing_indications <= stored.n_processing_indications
+    return None if stored is None else False
+
+
+@lru_cache(maxsize=N_CACHED_HEADERS)
+def _read_checksum(uri: str, _version: object) -> str:
+    return hashlib.sha256(read_raw(uri)).hexdigest()
+
+
+def _to_file(uri: str) -> str:
+    file = split_uri(uri)[0]
+    return str(url_to_path(file)) if file.startswith("file://") else file
+
+
+def _plain_name(file: str) -> str:
+    return uncompressed_uri(extract_file_name(file))
