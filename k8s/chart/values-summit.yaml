@@ -22,10 +22,33 @@ settings:
   AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
   LSST_RESOURCES_S3_PROFILE_butler: https://s3-butler.cp.lsst.org
   DAF_BUTLER_REPOSITORY_INDEX: /project/data-repos.yaml
+  PGCONNECT_TIMEOUT: "10"
   USER: rapid # The image has no entry for this user id.
 
 files:
   pipelines:
+    # The catalogue, its columns and the pointing error are those of config/lsstCam in lsst/obs_lsst (0e84d755).
+    quicklook.yaml: |
+      pipelines:
+        - name: quicklook
+          version: "1-monster"
+          description: The quick look, with zero points and astrometry from the observatory's reference catalogue.
+          steps:
+            - payload: isr
+            - payload: quality
+              config:
+                max_pointing_error_arcsec: 300
+                reference_catalogue:
+                  repository: LSSTCam
+                  collections: [LSSTCam/defaults]
+                  dataset_type: the_monster_20250219
+                  flux_columns:
+                    u: monster_ComCam_u_flux
+                    g: monster_ComCam_g_flux
+                    r: monster_ComCam_r_flux
+                    i: monster_ComCam_i_flux
+                    z: monster_ComCam_z_flux
+                    y: monster_ComCam_y_flux
     # The summit's own pipelines (lsst-ts/donut_viz, 3998b2f) define its Zernike terms and its set point.
     wavefront.yaml: |
       pipelines:
@@ -51,7 +74,8 @@ files:
         - name: wavefront_fam
           version: "1"
           description: The wavefront of the science detectors in an intra/extra-focal pair, by ts_wep with Danish.
-          pool: wavefront
+          pool: science
+          urgent: true
           time_limit_s: 300
           steps:
             - payload: butler_pipeline
@@ -59,7 +83,6 @@ files:
                 repository: LSSTCam
                 collections: [LSSTCam/defaults]
                 output_chain: LSSTCam/runs/quickLook
-                n_cores: 4
                 pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#step1a-detectors
                 visit_pipeline: $DONUT_VIZ_DIR/pipelines/production/lsstCamScienceSensorRapidAnalysisPipeline_Danish.yaml#step1b-visits
                 visit_overrides:
@@ -119,7 +142,8 @@ valkey:
 neighbours:
   enabled: true
   namespaces: [uws, rubintv]
-  aliasNamespace: rapid-analysis
+  # LATISS stays with the present system, whose pods need their own redis-service. So there is no aliasNamespace.
+  otherCameras: [LATISS]
 
 vault:
   enabled: true

@@ -136,6 +136,8 @@ neighbours:
   enabled: false
   # -- Their namespaces. Those with the label rapid/may-post are admitted too.
   namespaces: []
+  # -- Other cameras for which OCPS may push requests. This deployment does not read them.
+  otherCameras: []
   # -- Another namespace in which redis-service leads here. It is left alone in shadow mode.
   aliasNamespace: ""
 

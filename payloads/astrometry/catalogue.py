@@ -158,6 +158,13 @@ def separation_deg(
     return np.asarray(np.degrees(2 * np.arcsin(np.sqrt(np.clip(haversine, 0.0, 1.0)))))
 
 
+def select_stars(stars: CatalogueStars, ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:
+    """Return the stars within a circle that have a magnitude, brightest first."""
+    is_selected = np.isfinite(stars.mag) & (separation_deg(ra_deg, dec_deg, stars.ra_deg, stars.dec_deg) <= radius_deg)
+    order = np.flatnonzero(is_selected)[np.argsort(stars.mag[is_selected], kind="stable")]
+    return CatalogueStars(stars.ra_deg[order], stars.dec_deg[order], stars.mag[order])
+
+
 class ReferenceCatalogue:
     """An open catalogue directory, which keeps the latest tiles in memory.
 
@@ -202,10 +209,8 @@ class ReferenceCatalogue:
             ras.append(np.asarray(table["ra_deg"], dtype=np.float64))
             decs.append(np.asarray(table["dec_deg"], dtype=np.float64))
             mags.append(np.ma.filled(np.ma.asarray(table[column], dtype=np.float64), np.nan))
-        ra, dec, mag = np.concatenate(ras), np.concatenate(decs), np.concatenate(mags)
-        is_selected = np.isfinite(mag) & (separation_deg(ra_deg, dec_deg, ra, dec) <= radius_deg)
-        order = np.flatnonzero(is_selected)[np.argsort(mag[is_selected], kind="stable")]
-        return CatalogueStars(ra[order], dec[order], mag[order])
+        stars = CatalogueStars(np.concatenate(ras), np.concatenate(decs), np.concatenate(mags))
+        return select_stars(stars, ra_deg, dec_deg, radius_deg)
 
     def _tile(self, zone: int, tile: int) -> "tables.Table | None":
         table = self._tiles.fetch((zone, tile), lambda: self._read(zone, tile))

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.astrometry.butler_catalogue import ButlerCatalogue, ButlerCatalogueConfig
 from payloads.astrometry.catalogue import (
     GAIA_BANDS,
     METADATA_FILE,
@@ -190,7 +191,7 @@ class StarCalibrator:
     Parameters
     ----------
     catalogue
-        The catalogue's directory. If None, stars get positions from the header and there is no zero point. It is
+        The catalogue's directory, or its place in a Butler. If None, stars get positions from the header and there is no zero point. It is
         opened at its first use, and tried again after each failure, so that it may be added during the night.
     values
         Zero points and extinction coefficients of the instruments under a clear sky.
@@ -202,18 +203,20 @@ class StarCalibrator:
 
     def __init__(
         self,
-        catalogue: Path | None,
+        catalogue: Path | ButlerCatalogueConfig | None,
         values: ReferenceValues,
         *,
         max_pointing_error_arcsec: float,
         use_astrometry_net: bool = False,
     ) -> None:
         self._sky_folder = Path(folder) if (folder := os.environ.get(SKY_FOLDER_VARIABLE)) else None
-        self._configured_directory = catalogue and catalogue.expanduser()
+        self._configured_directory = catalogue.expanduser() if isinstance(catalogue, Path) else None
         self._solver = PlateSolver(
             self._sky_folder, use_astrometry_net=use_astrometry_net, max_pointing_error_arcsec=max_pointing_error_arcsec
         )
-        self._catalogue: ReferenceCatalogue | None = None
+        self._catalogue: ReferenceCatalogue | ButlerCatalogue | None = None
+        if isinstance(catalogue, ButlerCatalogueConfig):
+            self._catalogue = ButlerCatalogue(catalogue)
         self._reference_values = values
         self._max_pointing_error_arcsec = max_pointing_error_arcsec
         self.solution: AstrometricSolution | None = None
@@ -238,7 +241,8 @@ class StarCalibrator:
         bands
             Possible bands of the exposure; bands missing in the catalogue are ignored.
         """
-        if self._directory is None:
+        # A Butler is not read ahead, because every worker would download the whole field.
+        if self._directory is None or isinstance(self._catalogue, ButlerCatalogue):
             return
         catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(self._directory)
         for band in bands & set(catalogue.metadata.bands):
@@ -296,10 +300,10 @@ class StarCalibrator:
         stars["ra_deg"], stars["dec_deg"] = ra.tolist(), dec.tolist()
         return metrics
 
-    def _open_catalogue(self, frame: Frame) -> tuple[ReferenceCatalogue | None, str | None]:
+    def _open_catalogue(self, frame: Frame) -> tuple[ReferenceCatalogue | ButlerCatalogue | None, str | None]:
         """Return the catalogue, or a note on why the configured one cannot be used."""
         if (directory := self._directory) is None:
-            return None, None
+            return self._catalogue, None
         try:
             catalogue = self._catalogue = self._catalogue or ReferenceCatalogue(directory)
         except ConfigurationError as error:
@@ -388,7 +392,13 @@ class StarCalibrator:
         detector_centre = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
         point = solution.pointing.to_plane(*detector_centre)
         shift = (match.apply(point) - point)[0]
+        stars, references, catalogue = match.point_indices, match.reference_indices, solution.catalogue
+        dec_deg = catalogue.dec_deg[references]
+        east_deg = (solution.ra_deg[stars] - catalogue.ra_deg[references] + 180.0) % 360.0 - 180.0
+        offsets_arcsec = 3600.0 * np.hypot(east_deg * np.cos(np.radians(dec_deg)), solution.dec_deg[stars] - dec_deg)
         return {
+            "astrometry_offset_mean_arcsec": float(offsets_arcsec.mean()) if len(stars) else None,
+            "astrometry_offset_std_arcsec": float(offsets_arcsec.std()) if len(stars) else None,
             "pointing_offset_ra_arcsec": float(shift[0]),
             "pointing_offset_dec_arcsec": float(shift[1]),
             "pointing_rotation_deg": match.rotation_deg,

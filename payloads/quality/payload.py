@@ -9,6 +9,7 @@ import numpy as np
 from pydantic import Field
 
 from payloads import quantiles
+from payloads.astrometry.butler_catalogue import ButlerCatalogueConfig
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
 from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric, PayloadConfig
@@ -77,8 +78,9 @@ class QualityConfig(PayloadConfig):
     detection_sigma: float = Field(default=5.0, gt=0, description="Detection threshold in units of the sky noise.")
     bin_factor: int | None = Field(default=None, ge=1, le=16, description="Binning for sky and detection [px].")
     aperture_fwhm: float = Field(default=2.0, gt=0, description="Radius of the flux aperture, in FWHM.")
-    reference_catalogue: Path | None = Field(
-        default=None, description="Directory of a reference catalogue; needed for zero points."
+    reference_catalogue: Path | ButlerCatalogueConfig | None = Field(
+        default=None,
+        description="Directory of a reference catalogue, or its place in a Butler; needed for zero points.",
     )
     reference_values: Path | None = Field(
         default=None, description="Clear-sky zero points and extinctions (YAML); default: those of the package."

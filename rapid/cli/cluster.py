@@ -342,26 +342,31 @@ def plan(
 
     Example: rapid cluster plan --camera LSSTCam --cadence 34
 
-    The plan comes from simulating a night with measured costs, both with and without the failure of a node.
+    The plan comes from simulating a night with measured costs, both with and without the failure of a node. For a
+    camera with corner sensors, it includes their wavefronts and those of a full-array pair.
     """
     from dataclasses import asdict
 
+    from rapid.definitions.camera.models import DetectorPurpose
     from rapid.definitions.patterns.pattern import parse_pattern
-    from replay.simulated.cluster_plan import ClusterLoad, Nodes, plan_cluster
-    from replay.simulated.job_costs import load_costs
+    from replay.simulated.cluster_plan import WAVEFRONT_DEADLINE_S, ClusterLoad, Nodes, plan_cluster, plan_wavefronts
+    from replay.simulated.job_costs import load_costs, load_wavefront_costs
 
     camera_definition = Stores(camera).camera
     n_detectors = len(parse_pattern(pattern).detectors(camera_definition))
     costs = load_costs(pipeline, costs_from, camera_definition)
-    cluster_plan = plan_cluster(
-        ClusterLoad(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival),
-        costs,
-        Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover),
-        latency_s=latency,
-        workers=workers,
-    )
+    demand = ClusterLoad(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival)
+    nodes = Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover)
+    n_halves = sum(detector.purpose is DetectorPurpose.WAVEFRONT for detector in camera_definition.detectors)
+    cluster_plan = plan_cluster(demand, costs, nodes, latency_s=latency, workers=workers, wavefront_workers=n_halves)
+    wavefronts, wavefront_costs = None, load_wavefront_costs(costs_from, camera_definition)
+    if n_halves:
+        whole = demand.model_copy(update={"detectors": len(camera_definition.science_ids)})
+        wavefronts = plan_wavefronts(whole, wavefront_costs, nodes, n_halves=n_halves, workers=cluster_plan.workers)
     if as_json:
-        print_json({"costs": costs.model_dump(), **asdict(cluster_plan)})
+        print_json(
+            {"costs": costs.model_dump(), **asdict(cluster_plan), "wavefronts": wavefronts and asdict(wavefronts)}
+        )
         return
     normal_latency, latency_after_failure = cluster_plan.latency, cluster_plan.after_node_failure
     other_pods = ", ".join(f"{n} {role}" for role, n in cluster_plan.pods.items() if role != "worker")
@@ -383,6 +388,16 @@ def plan(
         f"node lost   {pluralize(cluster_plan.lost_workers, 'worker')} down for {failover:g} s: the worst exposure after {latency_after_failure.worst_s:.1f} s, "
         f"{latency_after_failure.n_late} incomplete when the next one starts"
     )
+    if wavefronts:
+        print(
+            f"corners     wavefronts after {wavefronts.corners_s:.0f} s, or {wavefronts.corners_after_loss_s:.0f} s with a "
+            f"worker lost, at {wavefront_costs.core_s:.1f} s for each CCD ({wavefront_costs.source})"
+        )
+        needed = f"{wavefronts.pair_workers} workers" if wavefronts.pair_workers else "no number of workers"
+        print(
+            f"full array  a pair takes {wavefronts.pair_s:.0f} s; {needed} would finish within the "
+            f"{WAVEFRONT_DEADLINE_S:g} s of the active optics"
+        )
     for line in cluster_plan.advice:
         print(f"advice      {line}")
 

@@ -1,9 +1,11 @@
 """`rapid sinks compare`: compare a night's results with those that another system has written to ConsDB."""
 
 import sys
+import textwrap
 import threading
 import time
 from datetime import UTC, datetime
+from itertools import groupby
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -40,6 +42,7 @@ def compare(
     from rapid.config import load_settings
     from rapid.publish.consdb_comparison import ConsDBReader, compare_night
     from rapid.publish.rubintv.channels import load_catalogue
+    from rapid.stores.products.store import open_products
     from rapid.system.settings import RoleSettings
 
     with Stores(camera, data=data) as stores:
@@ -52,7 +55,14 @@ def compare(
         token = settings.publish_consdb_token
         reader = ConsDBReader(url, instrument, token=token.get_secret_value() if token else "")
         appeared_at = watch(reader, night, duration_s=watch_s) if watch_s else {}
-        report = compare_night(results, reader, camera=name, day_obs=night, appeared_at=appeared_at)
+        report = compare_night(
+            results,
+            reader,
+            camera=name,
+            day_obs=night,
+            appeared_at=appeared_at,
+            products=open_products(settings.products),
+        )
     if not (report.n_common or report.only_ours or report.only_theirs):
         raise NotFoundError("night", night, name)
     if as_json:
@@ -95,6 +105,11 @@ def format_comparison(report: "NightComparison") -> str:
     for entry in report.columns:
         values = (entry.our_median, entry.their_median, entry.median_difference, entry.scatter)
         lines.append(f"{entry.column:<{width}} {entry.n_exposures:>5} " + " ".join(f"{x:>11.4g}" for x in values))
+    for owner, names in (("they", report.columns_only_theirs), ("we", report.columns_only_ours)):
+        lines += ["", f"Columns that only {owner} fill:{'' if names else ' none'}"]
+        for table, group in groupby((name.split(".") for name in names), key=lambda parts: parts[0]):
+            text = f"{table}: {', '.join(column for _, column in group)}"
+            lines += textwrap.wrap(text, 100, initial_indent="  ", subsequent_indent="    ")
     return "\n".join(lines)
 
 

@@ -513,8 +513,8 @@ metrics:
   # PipelineTasks
   lsst_n_quanta: {title: Quanta, description: "Number of quanta that a pipeline of PipelineTasks ran."}
   lsst_*_cpu_s: {title: "CPU time of *", decimals: 2, description: "Processor time of a task."}
-  astrometry_offset_mean_arcsec: {title: Mean astrometric offset, description: "Mean distance of the stars from their catalogue positions, from calibrateImage."}
-  astrometry_offset_std_arcsec: {title: Scatter of the astrometric offsets, description: "Standard deviation of the stars' distances from their catalogue positions, from calibrateImage."}
+  astrometry_offset_mean_arcsec: {title: Mean astrometric offset, description: "Mean distance of the stars from their catalogue positions."}
+  astrometry_offset_std_arcsec: {title: Scatter of the astrometric offsets, description: "Standard deviation of the stars' distances from their catalogue positions."}
   psf_model_area_px2: {title: PSF area, decimals: 1, description: "Effective area of the PSF model of calibrateImage."}
   psf_model_radius_range_px: {title: Range of the PSF radius, description: "Largest minus smallest trace radius of the PSF model on the detector."}
   psf_residual_e1: {title: PSF residual e1, decimals: 4, around: 0, description: "Median of the stars' e1 minus that of the PSF model."}

@@ -421,7 +421,7 @@ def plan_batches(
         unannounced = dict.fromkeys(frozenset(uris) - batch_detectors, "arrived but was not announced")
         deferred = (
             {detector: reason for detector, reason in backlog_reasons.items() if detector in batch_detectors}
-            if is_science
+            if is_science and not pipeline.urgent
             else {}
         )
         batch_excluded = {

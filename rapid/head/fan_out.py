@@ -240,6 +240,7 @@ class FanOut:
                     superseded=plan.superseded,
                     excluded=plan.excluded,
                     pool=plan.pool,
+                    is_urgent=pipeline.urgent,
                     info=metadata,
                     config=merge_config(exposure.exclusions.config_for(pipeline), choice.config_for(pipeline)),
                     control=dict(choice.control),

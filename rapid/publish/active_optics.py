@@ -3,7 +3,8 @@
 It is separate from the destination `rapid.publish.butler`, so that the tables are not queued behind large images.
 
 MTAOS waits until it has a table for every corner. So a corner without a wavefront gets a table without values, whether
-the other tables come from our fit or from the observatory's ``ts_wep``.
+the other tables come from our fit or from the observatory's ``ts_wep``. The CCDs of a full-array pair get none: MTAOS
+counts their tables to decide whether enough of them have a wavefront.
 """
 
 import json
@@ -121,7 +122,7 @@ class ActiveOptics(ResultsDestination):
         self._butler_thread.submit(self._put, data).result()
 
     def complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
-        """Give a table without values to each of these detectors that has none. Raises as `send` does."""
+        """Give a table without values to each of these corners that has none. Raises as `send` does."""
         self._butler_thread.submit(self._complete, camera, visit, detectors).result()
 
     def prepare(self, camera: str) -> None:  # noqa: ARG002 - the repository has all cameras
@@ -146,7 +147,7 @@ class ActiveOptics(ResultsDestination):
         awaited = set(document["corners"])
         if document["report"]:
             report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
-            awaited |= {find_site_detector(camera, site).id for site in report.sites}
+            awaited |= {find_site_detector(camera, site).id for site in report.sites} & list_corners(camera).keys()
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)
                 tables = self._make_tables(report, camera, visit, document.get("rotator_deg"))

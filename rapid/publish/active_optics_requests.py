@@ -2,13 +2,13 @@
 
 MTAOS never reads the answer to a request. It only polls the Butler repository, and gives up after 75 s. So a request that
 is refused, or whose head, raws, workers or gather are missing, is answered there too, with tables that have no values.
-The active publisher writes them. While there is none, the gathers do.
+The active publisher writes them. While there is none, the gathers do. A full-array pair is not answered in this
+way, because MTAOS uses the CCDs that are ready at its timeout, if there are enough.
 """
 
 import asyncio
 import contextlib
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import partial
 
 import structlog
@@ -16,11 +16,11 @@ import structlog
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import has_active_publisher
-from rapid.board.requests.models import Combine, RequestSpec, RequestState
+from rapid.board.requests.models import RequestSpec, RequestState
 from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, read_pushed
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.board.requests.unread import read_unread
-from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, RapidError
 from rapid.publish.active_optics import ActiveOptics, list_corners
 from rapid.publish.threads import in_thread
@@ -36,30 +36,13 @@ MAX_REQUEST_AGE_S = 300.0
 POLL_INTERVAL_S = 2.0
 """Time between two readings of the requests [s]. No event announces a push that no head collects."""
 
-LISTS_OF_MTAOS = (ACTIVE_OPTICS_LIST, "DONUTPAIR")
 
-
-@dataclass(frozen=True)
-class AwaitedTables:
-    """The tables that MTAOS polls for after a request."""
-
-    visit: int
-    detectors: tuple[int, ...]
-
-
-def find_awaited_tables(spec: RequestSpec | None, camera: Camera) -> AwaitedTables | None:
-    """Return the tables that a pushed request is waiting for; None if it is not a request for a wavefront."""
-    if spec is None or not spec.select.exposures:
+def find_awaited_visit(spec: RequestSpec | None) -> int | None:
+    """Return the visit whose corners a pushed request is waiting for; None for any other request."""
+    if spec is None or not spec.select.exposures or spec.label != f"{ACTIVE_OPTICS_LIST} from the OCS":
         return None
-    if spec.label == f"{ACTIVE_OPTICS_LIST} from the OCS":
-        detectors = tuple(list_corners(camera))
-    elif spec.combine is Combine.DONUT_PAIR:
-        detectors = tuple(item.id for item in camera.detectors if item.purpose is DetectorPurpose.SCIENCE)
-    else:
-        return None
-    # A pair is pushed as "intra,extra", and its tables belong to the extra-focal exposure.
     visit = spec.select.exposures[-1]
-    return AwaitedTables(visit, detectors) if isinstance(visit, int) else None
+    return visit if isinstance(visit, int) else None
 
 
 class RequestDeadlines:
@@ -84,9 +67,9 @@ class RequestDeadlines:
         self._requests = AsyncRequestQueue(job_queue.connection, camera.name)
         self._may_send = may_send
         self._deadline_ms = round(1000 * deadline_s)
-        self._due_ms: dict[AwaitedTables, int] = {}
-        """When the tables are due. It is kept, because a head that returns dates a request by when it collects it."""
-        self._answered: set[AwaitedTables] = set()
+        self._due_ms: dict[int, int] = {}
+        """When the tables of each visit are due. It is kept, because a head that returns dates a request by when it collects it."""
+        self._answered: set[int] = set()
         self._are_lists_readable = True
 
     async def run(self) -> None:
@@ -101,28 +84,28 @@ class RequestDeadlines:
         """Complete the tables of the requests that are due."""
         now_ms = await self._job_queue.now_ms()
         # In this order, a push that a head collects meanwhile is seen twice rather than not at all.
-        unread = [(awaited, now_ms + self._deadline_ms) for awaited in await self._list_unread()]
-        due_ms: dict[AwaitedTables, int] = {}
-        for awaited, at_ms in (*unread, *await self._list_recorded(now_ms)):
-            due_ms[awaited] = min(at_ms, due_ms.get(awaited, at_ms), self._due_ms.get(awaited, at_ms))
+        unread = [(visit, now_ms + self._deadline_ms) for visit in await self._list_unread()]
+        due_ms: dict[int, int] = {}
+        for visit, at_ms in (*unread, *await self._list_recorded(now_ms)):
+            due_ms[visit] = min(at_ms, due_ms.get(visit, at_ms), self._due_ms.get(visit, at_ms))
         self._due_ms = due_ms
         self._answered &= due_ms.keys()
-        pending = [awaited for awaited in due_ms if awaited not in self._answered]
+        pending = [visit for visit in due_ms if visit not in self._answered]
         if not pending or not await self._is_responsible():
             return
         # Opening the repository takes seconds, for which there is no time after the deadline.
         await self._try(partial(self._destination.prepare, self._camera.name))
-        for awaited in pending:
-            complete = partial(self._destination.complete, self._camera.name, awaited.visit, awaited.detectors)
-            if due_ms[awaited] <= now_ms and await self._try(complete, exposure_id=awaited.visit):
-                self._answered.add(awaited)
+        for visit in pending:
+            complete = partial(self._destination.complete, self._camera.name, visit, list_corners(self._camera))
+            if due_ms[visit] <= now_ms and await self._try(complete, exposure_id=visit):
+                self._answered.add(visit)
 
     async def _is_responsible(self) -> bool:
         return self._may_send() if self._may_send else not await self._job_queue.execute(has_active_publisher)
 
-    async def _list_unread(self) -> list[AwaitedTables]:
-        """Return the tables of the pushes that no head has read. Lists that cannot be read do not stop the other answers."""
-        keys_by_kind = {kind: PushedList(kind).key(self._camera.name) for kind in LISTS_OF_MTAOS}
+    async def _list_unread(self) -> list[int]:
+        """Return the visits of the pushes that no head has read. Lists that cannot be read do not stop the other answers."""
+        keys_by_kind = {ACTIVE_OPTICS_LIST: PushedList(ACTIVE_OPTICS_LIST).key(self._camera.name)}
         try:
             unread = await self._job_queue.execute(read_unread, keys_by_kind)
         except RapidError as error:
@@ -131,19 +114,19 @@ class RequestDeadlines:
             self._are_lists_readable = False
             return []
         self._are_lists_readable = True
-        tables = []
+        visits = []
         for kind, value in unread:
             with contextlib.suppress(BadRequestError):  # it names no visit
-                tables.append(find_awaited_tables(read_pushed(kind, value), self._camera))
-        return list(filter(None, tables))
+                visits.append(find_awaited_visit(read_pushed(kind, value)))
+        return list(filter(None, visits))
 
-    async def _list_recorded(self, now_ms: int) -> list[tuple[AwaitedTables, int]]:
-        """Return the tables of the recent requests that a head has accepted or refused, and when they are due [ms]."""
+    async def _list_recorded(self, now_ms: int) -> list[tuple[int, int]]:
+        """Return the visits of the recent requests that a head has accepted or refused, and when they are due [ms]."""
         return [
-            (awaited, record.created_ms + (0 if record.state is RequestState.REFUSED else self._deadline_ms))
+            (visit, record.created_ms + (0 if record.state is RequestState.REFUSED else self._deadline_ms))
             for record in (*await self._requests.recent(), *await self._requests.recent(refused=True))
             if record.source == "ocs" and now_ms - record.created_ms <= 1000 * MAX_REQUEST_AGE_S
-            if (awaited := find_awaited_tables(record.spec, self._camera))
+            if (visit := find_awaited_visit(record.spec))
         ]
 
     async def _try(self, write: Callable[[], None], **facts: int) -> bool:

@@ -5,7 +5,7 @@ ConsDB does not record when a row was written. So the other system's delay is kn
 
 import re
 import statistics
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
 
 from pydantic import Field
@@ -17,15 +17,20 @@ from rapid.documents import FrozenModel
 from rapid.publish.consdb_queries import ConsDBQueries, finite_or_null
 from rapid.publish.consdb_rows import load_columns, make_tables
 from rapid.publish.science_detectors import is_science_summary
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
 TABLES = ("visit1_quicklook", "exposure_quicklook")
 """The tables that are compared. They have one row for each exposure."""
 
+CCD_TABLES = ("ccdvisit1_quicklook", "ccdexposure_quicklook")
+"""The tables of which only the filled columns are compared."""
+
 COUNT_COLUMN = "n_inputs"
 """The column that is filled once the detectors of a visit are summarised. Other writers create the row earlier."""
 
 
+_IDENTITY = re.compile(r".*_id|day_obs|seq_num|detector")
 _NOT_COMPARED = re.compile(r".*_(id|min|max|mean)")
 
 Numbers = dict[int, dict[str, float]]
@@ -59,6 +64,8 @@ class NightComparison(FrozenModel):
     only_ours: list[int] = Field(description="Sequence numbers.")
     only_theirs: list[int] = Field(description="Sequence numbers.")
     columns: list[ColumnComparison]
+    columns_only_ours: list[str] = Field(description="Columns that only we fill, for the exposures of both systems.")
+    columns_only_theirs: list[str] = Field(description="Columns that only the other system fills, for these exposures.")
     our_delay: Delays | None = Field(description="Until the summary; of the watched exposures if there are any.")
     their_delay: Delays | None = Field(description="Until the row was seen; None unless rows were seen to appear.")
 
@@ -69,6 +76,16 @@ class ConsDBReader(ConsDBQueries):
     def list_summarised(self, day_obs: int) -> set[int]:
         """Return the sequence numbers of a night's exposures that have been summarised."""
         return {seq_num for seq_num, row in self._select(TABLES[0], [COUNT_COLUMN], day_obs).items() if row}
+
+    def list_filled_columns(self, day_obs: int, seq_nums: Collection[int]) -> set[str]:
+        """Return the columns that have a value in any of these exposures, or in any of their CCDs."""
+        filled: set[str] = set()
+        where = f"day_obs = {day_obs:d} AND seq_num IN ({', '.join(f'{number:d}' for number in seq_nums)})"
+        for table in (*TABLES, *CCD_TABLES) if seq_nums else ():
+            names = [name for name in self.read_schema(table) if not _IDENTITY.fullmatch(name)]
+            (counts,) = self.select(table, [f'count("{name}") AS "{name}"' for name in names], where=where)
+            filled |= {f"{table}.{name}" for name, count in zip(names, counts, strict=True) if count}
+        return filled
 
     def read(self, day_obs: int, columns: set[str]) -> Numbers:
         """Return a night's values in those of the columns that exist."""
@@ -89,7 +106,13 @@ class ConsDBReader(ConsDBQueries):
 
 
 def compare_night(
-    results: ResultsStore, consdb: ConsDBReader, *, camera: str, day_obs: int, appeared_at: Mapping[int, datetime]
+    results: ResultsStore,
+    consdb: ConsDBReader,
+    *,
+    camera: str,
+    day_obs: int,
+    appeared_at: Mapping[int, datetime],
+    products: ProductsStore | None = None,
 ) -> NightComparison:
     """Compare the rows that we would write with those in ConsDB.
 
@@ -97,32 +120,47 @@ def compare_night(
     ----------
     appeared_at
         By sequence number, when the rows were seen to appear that did so while ConsDB was watched.
+    products
+        The store with our Zernikes.
     """
-    ours, ended_at, summarised_at = _read_our_night(results, camera, day_obs)
+    ours, filled, ended_at, summarised_at = _read_our_night(results, products, camera, day_obs)
     names = {name for row in ours.values() for name in row}
     theirs = consdb.read(day_obs, names | {COUNT_COLUMN})
     watched = {seq_num: summarised_at[seq_num] for seq_num in appeared_at.keys() & summarised_at.keys()}
+    common = sorted(ours.keys() & theirs.keys())
+    our_columns = {name for seq_num in common for name in filled[seq_num]}
+    their_columns = consdb.list_filled_columns(day_obs, common)
     return NightComparison(
         day_obs=day_obs,
-        n_common=len(ours.keys() & theirs.keys()),
+        n_common=len(common),
         only_ours=sorted(ours.keys() - theirs.keys()),
         only_theirs=sorted(theirs.keys() - ours.keys()),
         columns=list(_compare_columns(sorted(names), ours, theirs)),
+        columns_only_ours=sorted(our_columns - their_columns),
+        columns_only_theirs=sorted(their_columns - our_columns),
         our_delay=_summarise_delays(watched or summarised_at, ended_at),
         their_delay=_summarise_delays(appeared_at, ended_at),
     )
 
 
 def _read_our_night(
-    results: ResultsStore, camera: str, day_obs: int
-) -> tuple[Numbers, dict[int, datetime], dict[int, datetime]]:
-    """Return by sequence number our values, the end of the exposure, and the time of its first whole summary."""
+    results: ResultsStore, products: ProductsStore | None, camera: str, day_obs: int
+) -> tuple[Numbers, dict[int, set[str]], dict[int, datetime], dict[int, datetime]]:
+    """Return by sequence number our values, the filled columns, the exposure's end, and its first whole summary's time."""
+    filled: dict[int, set[str]] = {}
     columns, numbers, ended_at, summarised_at = load_columns(), Numbers(), {}, {}
     for summary in results.summaries(camera, day_obs=day_obs, limit=None):
         if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished or summary.imported_from is not None:
             continue
         detector_results = results.results(summary.exposure, camera=camera, run=summary.run, pipeline=summary.pipeline)
-        tables = make_tables(summary, detector_results, columns, None)
+        tables = make_tables(summary, detector_results, columns, products)
+        filled.setdefault(summary.seq_num, set()).update(
+            f"{table}.{name}"
+            for table in (*TABLES, *CCD_TABLES)
+            for row in tables.get(table, {}).values()
+            for name, value in row.items()
+            if value is not None and not _IDENTITY.fullmatch(name)
+        )
         numbers.setdefault(summary.seq_num, {}).update(
             (name, float(value))
             for table in TABLES
@@ -139,7 +177,7 @@ def _read_our_night(
         ]
         if times:
             summarised_at[summary.seq_num] = min(times)
-    return numbers, ended_at, summarised_at
+    return numbers, filled, ended_at, summarised_at
 
 
 def _compare_columns(names: list[str], ours: Numbers, theirs: Numbers) -> Iterable[ColumnComparison]:

@@ -52,7 +52,10 @@ TASK_STATISTICS_COLUMNS = {
     "psf_trace_radius_delta": "psf_model_radius_range_px",
     "max_dist_to_nearest_psf": "psf_star_max_distance_px",
 }
-"""Metrics by column, for the summary statistics that only the observatory's task ``calibrateImage`` measures."""
+"""Metrics by column, for the summary statistics of the observatory's task ``calibrateImage``.
+
+Our quick look measures only the first two, and only with a reference catalogue.
+"""
 
 
 def effective_time(metrics: Mapping[str, Metric], fiducial: Fiducial, *, exposure_s: float) -> dict[str, float | None]:

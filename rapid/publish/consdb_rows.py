@@ -215,7 +215,7 @@ def add_effective_time(
 
 
 def add_task_statistics(results: list[DetectorResult], columns: ConsDBColumns) -> ConsDBColumns:
-    """Add the columns that only ``calibrateImage`` measures, if the results come from it.
+    """Add those of `TASK_STATISTICS_COLUMNS` that the results have.
 
     Other pipelines of the exposure write to the same rows, and would clear these columns if they named them.
     """

@@ -87,6 +87,12 @@ ROLES = (
 )
 """The resource requests in the Kustomize overlay for the summit; docs/reference/benchmarks.md has the measurements."""
 
+WAVEFRONT_WORKER = RoleResources(name="wavefront", pods=1, cores=4.0, memory_gb=6.442)
+"""The resource requests of a wavefront worker in the chart's values for the summit."""
+
+WAVEFRONT_DEADLINE_S = 60.0
+"""Time within which wavefronts must be fitted [s]. The active optics gives up after 75 s."""
+
 MIN_EXPOSURES = 3
 """Minimum number of exposures for estimating the scatter of job times from one exposure to the next."""
 
@@ -142,6 +148,45 @@ class ClusterPlan:
     after_node_failure: Latency
     sheds: bool
     advice: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class WavefrontPlan:
+    """The times from the first raw to the wavefronts, for 99 % of the exposures [s].
+
+    Attributes
+    ----------
+    corner_workers
+        Number of wavefront workers: one for each half of a corner sensor.
+    corners_after_loss_s
+        The longest time if one of these workers is lost.
+    pair_s
+        The time for both exposures of a full-array pair on the science workers.
+    pair_workers
+        Number of science workers that meet `WAVEFRONT_DEADLINE_S` for a pair; None if no number does.
+    """
+
+    corner_workers: int
+    corners_s: float
+    corners_after_loss_s: float
+    pair_s: float
+    pair_workers: int | None
+
+
+def plan_wavefronts(
+    demand: ClusterLoad, costs: JobCosts, nodes: Nodes, *, n_halves: int, workers: int
+) -> WavefrontPlan:
+    """Return the plan for a camera's corner sensors, and for a pair of the load's detectors on its science workers."""
+    corners = demand.model_copy(update={"detectors": n_halves})
+    # Pairs are rare. As the worst case, both exposures wait at once.
+    pair = demand.model_copy(update={"detectors": 2 * demand.detectors, "cadence_s": 86_400.0})
+    return WavefrontPlan(
+        corner_workers=n_halves,
+        corners_s=simulate_latency(corners, costs, n_halves).p99_s,
+        corners_after_loss_s=simulate_latency(corners, costs, n_halves, lost_workers=1, nodes=nodes).worst_s,
+        pair_s=simulate_latency(pair, costs, workers, n_exposures=60).p99_s,
+        pair_workers=_find_min_workers(pair, costs, WAVEFRONT_DEADLINE_S, seed=1),
+    )
 
 
 def simulate_latency(
@@ -271,6 +316,7 @@ def plan_cluster(
     *,
     latency_s: float | None = None,
     workers: int | None = None,
+    wavefront_workers: int = 0,
     seed: int = 1,
 ) -> ClusterPlan:
     """Return the smallest sufficient number of workers, or the plan for a given number.
@@ -281,6 +327,8 @@ def plan_cluster(
         Maximum latency for 99 % of the exposures [s]; half the cadence by default.
     workers
         Use this number of workers instead of the smallest sufficient one.
+    wavefront_workers
+        Number of workers for the corner sensors, which need room on the nodes too.
 
     Raises
     ------
@@ -301,8 +349,9 @@ def plan_cluster(
     elif workers > demand.detectors:
         advice.append(f"{workers - demand.detectors} more workers than detectors; the extra workers are idle")
     worker_gb = costs.memory_gb * (1 + demand.spare_processes) + WORKER_PARENT_GB
-    cores = workers + sum(role.pods * role.cores for role in ROLES)
-    memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in ROLES)
+    roles = (*ROLES, WAVEFRONT_WORKER.model_copy(update={"pods": wavefront_workers})) if wavefront_workers else ROLES
+    cores = workers + sum(role.pods * role.cores for role in roles)
+    memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in roles)
     n_nodes = _count_nodes(nodes, workers, worker_gb, cores=cores, memory_gb=memory_gb)
     n_lost_workers = math.ceil(workers / n_nodes)
     latency = simulate_latency(demand, costs, workers, seed=seed)
@@ -319,7 +368,7 @@ def plan_cluster(
         )
     return ClusterPlan(
         workers=workers,
-        pods={"worker": workers, **{role.name: role.pods for role in ROLES}},
+        pods={"worker": workers, **{role.name: role.pods for role in roles}},
         cores=cores,
         memory_gb=memory_gb,
         nodes=n_nodes,

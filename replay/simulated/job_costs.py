@@ -22,6 +22,8 @@ BUILT_IN_COSTS = {
         memory_gb=0.65,
         source="bench/bench_calibs.py, 4k x 4k CCDs with calibs",
     ),
+    # 5.9 s for the summit's ISR, and 3.1 s of our own fit for each CCD. The fit of ts_wep has not been measured.
+    "wavefront": JobCosts(core_s=9.0, memory_gb=5.0, source="the summit's ISR and our fit"),
 }
 """Measured as docs/reference/benchmarks.md describes under "Kubernetes"; other machines differ."""
 
@@ -74,6 +76,14 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
         source=f"{len(detector_results)} jobs in {results_url}",
         exposures=[result.exposure for result in detector_results],
     )
+
+
+def load_wavefront_costs(results_url: str, camera: Camera) -> JobCosts:
+    """Return the costs of the pipeline ``wavefront``: those in a results store if it has any, or else the built-in ones."""
+    try:
+        return load_costs("wavefront", results_url, camera)
+    except ConfigurationError:
+        return BUILT_IN_COSTS["wavefront"]
 
 
 def measure_gather_s(summaries: Iterable[ExposureSummary], results: Iterable[DetectorResult]) -> float | None:

@@ -34,6 +34,9 @@ spec:
             {{- end }}
             {{- if .Values.neighbours.enabled }}
             - --neighbours
+            {{- range .Values.neighbours.otherCameras }}
+            - --camera={{ . }}
+            {{- end }}
             {{- end }}
           env:
             - {name: RAPID_CAMERA_PATH, value: /site/cameras}

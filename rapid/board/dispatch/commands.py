@@ -66,6 +66,9 @@ LEADER_ELECTION_NAMES = {
 }
 """For each role that elects a leader: the Lua functions that acquire and resign, and the list that wakes a standby."""
 
+URGENT_LEAD = 20
+"""Number of later exposures before whose jobs an urgent batch goes. By then, nobody waits for it any more."""
+
 
 class JobQueueCommands(WorkerCommands):
     """The operations on one instrument's job queue."""
@@ -97,6 +100,7 @@ class JobQueueCommands(WorkerCommands):
             n_summarized_detectors = len(spec.finished) if spec.version else 0
         options = {  # the Lua function `post` stores these in the batch's hash
             "order": chronological_key(spec.key.exposure_id) if spec.order is None else spec.order,
+            "lead": URGENT_LEAD if spec.is_urgent else 0,
             "pool": spec.pool,
             "forced": int(spec.priority is Priority.BACKLOG),  # backlog even if it is the newest exposure
             "gather_ms": spec.gather_timeout_ms,

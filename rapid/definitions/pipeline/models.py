@@ -54,6 +54,10 @@ class Pipeline(FrozenModel):
     description: str = Field(description="What it does, in one sentence.")
     steps: tuple[Step, ...] = Field(min_length=1, description="Payloads in the order in which they run.")
     pool: str = Field(default="science", pattern=NAME, description="Worker group that may take its jobs.")
+    urgent: bool = Field(
+        default=False,
+        description="Whether its jobs go before all others, even those of the next exposures, and are never postponed.",
+    )
     time_limit_s: float = Field(default=120.0, gt=0, description="Timeout for one detector [s].")
     builds: str | None = Field(default=None, description="Kind of calib this pipeline builds from several exposures.")
     verifies: ImageTypeName | None = Field(

@@ -4,8 +4,9 @@ The layout is that of ``CalcZernikesTask`` in lsst-ts/ts_wep (commit ad6b3cf1). 
 ``Model._poll_butler_outputs`` and ``WavefrontCollection.pop`` in lsst-ts/ts_mtaos (commit a41ea6f).
 """
 
+import math
 import tempfile
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -27,7 +28,13 @@ CONTROLLED_NOLL_INDICES = (*range(4, 20), *range(22, 27))
 
 DIMENSIONS = ("instrument", "visit", "detector")
 STAMPS_DATASET_TYPE = "donutStamps"
-"""The dataset type of donut cut-outs. MTAOS fails without it, so an empty one is written; MTAOS then skips the radii."""
+"""Donut cut-outs without radii. MTAOS fails without any, so our fit writes empty ones; it then skips all radii."""
+
+PAIRED_STAMPS_DATASET_TYPES = ("donutStampsIntra", "donutStampsExtra")
+"""The cut-outs of ``ts_wep``. MTAOS stops its loop if the median of the corners' radii shows a large defocus."""
+
+MIN_MEASURED_CORNERS = 3
+"""Number of wavefronts with which MTAOS may correct. Its log names this limit, but it counts only the tables' rows."""
 
 EMPTY_STAMPS_HEADER = {
     "STAMPCLS": "lsst.meas.algorithms.stamps.Stamps",
@@ -41,7 +48,7 @@ EMPTY_STAMPS_HEADER = {
 
 STORAGE_CLASSES = {
     ZERNIKES_DATASET_TYPE: "AstropyQTable",
-    **dict.fromkeys((STAMPS_DATASET_TYPE, "donutStampsIntra", "donutStampsExtra"), "StampsBase"),
+    **dict.fromkeys((STAMPS_DATASET_TYPE, *PAIRED_STAMPS_DATASET_TYPES), "StampsBase"),
 }
 """The dataset types that MTAOS asks for, as ``ts_wep`` defines them."""
 
@@ -84,11 +91,18 @@ def _make_table(
     return table
 
 
+def _has_wavefront(table: QTable) -> bool:
+    """Return whether the row ``average`` of a table has values, so that the controller uses it."""
+    average, names = table[table["label"] == "average"], table.meta.get("deviation_columns", ())
+    return bool(len(average) and len(names)) and all(np.isfinite(average[name][0]) for name in names)
+
+
 class ZernikeTables:
     """Writes ``zernikes`` tables to a chained collection. Use it from one thread only.
 
     Measurements go to a run at the front of the chain. *Placeholders*, the tables without values, go to a run at its end,
-    so that they never hide a measurement, whoever writes it and however late.
+    so that they never hide a measurement, whoever writes it and however late. A placeholder has a row of NaN if
+    MTAOS can safely continue with the other corners. Otherwise it has no row, and MTAOS refuses the exposure.
     """
 
     def __init__(self, root: str, chain: str) -> None:
@@ -129,57 +143,95 @@ class ZernikeTables:
 
     def put(self, instrument: str, visit: int, tables: Mapping[int, QTable], *, keep_existing: bool) -> None:
         """Store the measured tables of a visit, by detector."""
-        self._put(self._run, instrument, visit, tables, keep_existing=keep_existing)
+        data_ids = self._expand(instrument, visit, tables)
+        # The stamps are written first, because MTAOS reads them with the tables.
+        self._put_empty_stamps(self._run, data_ids.values())
+        self._put_tables(
+            self._run, {data_ids[key]: table for key, table in tables.items()}, keep_existing=keep_existing
+        )
 
-    def complete(self, instrument: str, visit: int, detectors: Iterable[int]) -> list[int]:
-        """Store a placeholder for each of these detectors that has no measurement; return the detectors that got one."""
+    def complete(self, instrument: str, visit: int, corners: Iterable[int]) -> list[int]:
+        """Store a placeholder for each of these corners that has no measurement; return the corners that got one."""
         data_id = {"instrument": instrument, "visit": visit}
         refs = self.butler.query_datasets(ZERNIKES_DATASET_TYPE, self._chain, data_id=data_id, explain=False)
         measured = {ref.dataId["detector"]: ref for ref in refs if ref.run != self._placeholders.name}
         placeholders = {ref.dataId["detector"]: ref for ref in refs if ref.run == self._placeholders.name}
-        missing = {*detectors, *placeholders} - measured.keys()
+        missing = self._expand(instrument, visit, {*corners, *placeholders} - measured.keys())
         if not missing:
             return []
+        tables = [self.butler.get(ref) for ref in measured.values()]
         # MTAOS stacks the tables of a visit, so they must all have the same terms.
-        noll = self._read_terms(measured.values()) or list(CONTROLLED_NOLL_INDICES)
-        if self._read_terms(placeholders.values()) == noll:
-            missing -= placeholders.keys()
+        terms = (table.meta.get("noll_indices", ()) for table in tables)
+        noll = next(([int(j) for j in noll] for noll in terms if len(noll)), CONTROLLED_NOLL_INDICES)
+        placeholder = make_placeholder_table(instrument, noll)
+        has_enough = sum(map(_has_wavefront, tables)) >= MIN_MEASURED_CORNERS
+        if not (has_enough and self._put_neutral_stamps([ref.dataId for ref in measured.values()], missing.values())):
+            placeholder = placeholder[:0]
+        for corner in missing.keys() & placeholders.keys():
+            stored = self.butler.get(placeholders[corner])
+            if (len(stored), stored.colnames) == (len(placeholder), placeholder.colnames):
+                del missing[corner]
         if missing:
-            tables = dict.fromkeys(missing, make_placeholder_table(instrument, noll))
-            self._put(self._placeholders, instrument, visit, tables, keep_existing=False)
+            self._put_tables(self._placeholders, dict.fromkeys(missing.values(), placeholder), keep_existing=False)
         return sorted(missing)
 
-    def _read_terms(self, refs: Iterable[Any]) -> list[int]:
-        """Return the Noll indices of the first table that names them; empty if none does."""
-        terms = (self.butler.get(ref).meta.get("noll_indices", ()) for ref in refs)
-        return next(([int(j) for j in noll] for noll in terms if len(noll)), [])
+    def _expand(self, instrument: str, visit: int, detectors: Iterable[int]) -> dict[int, Any]:
+        expand = self.butler.registry.expandDataId
+        return {detector: expand(instrument=instrument, visit=visit, detector=detector) for detector in detectors}
 
-    def _put(
-        self, run: OutputRun, instrument: str, visit: int, tables: Mapping[int, QTable], *, keep_existing: bool
-    ) -> None:
-        """Store tables in a run. The stamps are written first, because MTAOS reads them with the tables."""
-        data_ids = {
-            detector: self.butler.registry.expandDataId(instrument=instrument, visit=visit, detector=detector)
-            for detector in tables
-        }
-        self._put_empty_stamps(
-            [run.make_ref(self._types[STAMPS_DATASET_TYPE], data_id) for data_id in data_ids.values()]
-        )
-        datasets = [
-            Dataset(run.make_ref(self._types[ZERNIKES_DATASET_TYPE], data_ids[key]), table)
-            for key, table in tables.items()
-        ]
+    def _put_tables(self, run: OutputRun, tables: Mapping[Any, QTable], *, keep_existing: bool) -> None:
+        dataset_type = self._types[ZERNIKES_DATASET_TYPE]
+        datasets = [Dataset(run.make_ref(dataset_type, data_id), table) for data_id, table in tables.items()]
         run.write(datasets, keep_existing=keep_existing)
 
-    def _put_empty_stamps(self, refs: list[Any]) -> None:
+    def _put_neutral_stamps(self, measured: Collection[Any], missing: Collection[Any]) -> bool:
+        """Give the missing corners stamps that leave MTAOS's check of the defocus as it is; return whether there are such.
+
+        MTAOS skips the check if any corner lacks a radius. So a corner without stamps of its own gets a copy of those of
+        the corner with the median defocus, which does not move the median.
+        """
+        stamps = {data_id: refs for data_id in (*measured, *missing) if (refs := self._find_paired_stamps(data_id))}
+        if not stamps:  # the fit has no radii at all
+            self._put_empty_stamps(self._placeholders, missing)
+            return True
+        by_defocus = [(self._read_signed_radius_px(refs), refs) for refs in stamps.values()]
+        if not all(math.isfinite(radius_px) for radius_px, _ in by_defocus) or not stamps.keys() >= set(measured):
+            return False
+        _, median_refs = sorted(by_defocus, key=lambda entry: entry[0])[len(by_defocus) // 2]
+        for ref in median_refs:
+            copies = [self._placeholders.make_ref(ref.datasetType, key) for key in missing if key not in stamps]
+            self._ingest_stamps(self.butler.getURI(ref), copies)
+        return True
+
+    def _find_paired_stamps(self, data_id: Any) -> list[Any]:
+        """Return the intra-focal and the extra-focal stamps of a corner; nothing unless it has both."""
+        refs = [
+            self.butler.find_dataset(name, data_id, collections=self._chain) for name in PAIRED_STAMPS_DATASET_TYPES
+        ]
+        return [] if None in refs else refs
+
+    def _read_signed_radius_px(self, refs: list[Any]) -> float:
+        """Return the larger radius of a corner's donuts, negative if it is the extra-focal one; NaN if there is none."""
+        radii_px = []
+        for ref in refs:
+            with self.butler.getURI(ref).as_local() as local:
+                radius_px = fits.getheader(local.ospath).get("RADIUS")
+            radii_px.append(radius_px if isinstance(radius_px, int | float) and radius_px > 0 else 0.0)
+        intra_px, extra_px = radii_px
+        return (intra_px if intra_px > extra_px else -extra_px) or math.nan
+
+    def _put_empty_stamps(self, run: OutputRun, data_ids: Iterable[Any]) -> None:
         """Store collections of no stamps. Their Python class needs the Science Pipelines, so the file is written here."""
         primary = fits.PrimaryHDU()
         primary.header.update(EMPTY_STAMPS_HEADER)
-        has_science_pipelines = find_spec("lsst.obs") is not None
-        formatter = None if has_science_pipelines else FORMATTERS["RapidImage"]
         with tempfile.TemporaryDirectory(prefix="rapid-butler-") as folder:
             path = Path(folder, "stamps.fits")
             primary.writeto(path)
-            missing_refs = [ref for ref, is_stored in self.butler.stored_many(refs).items() if not is_stored]
-            files = [daf_butler().FileDataset(str(path), [ref], formatter=formatter) for ref in missing_refs]
-            self.butler.ingest(*files, transfer="copy")
+            self._ingest_stamps(path, [run.make_ref(self._types[STAMPS_DATASET_TYPE], data_id) for data_id in data_ids])
+
+    def _ingest_stamps(self, path: object, refs: list[Any]) -> None:
+        """Copy a file into those of the datasets that are not stored yet."""
+        formatter = None if find_spec("lsst.obs") else FORMATTERS["RapidImage"]
+        missing_refs = [ref for ref, is_stored in self.butler.stored_many(refs).items() if not is_stored]
+        files = [daf_butler().FileDataset(str(path), [ref], formatter=formatter) for ref in missing_refs]
+        self.butler.ingest(*files, transfer="copy")

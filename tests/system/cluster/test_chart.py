@@ -233,9 +233,10 @@ def test_the_wavefront_pipelines_of_the_summit_load_and_get_their_cores(tmp_path
     (files,) = find(objects, "ConfigMap", "rapid-pipelines")
     (tmp_path / "wavefront.yaml").write_text(files["data"]["wavefront.yaml"])
     registry = load_pipeline_registry([tmp_path])
-    (worker,) = dict(list_pods(objects))["rapid-worker-wavefront"]["containers"]
-    for name in ("wavefront", "wavefront_fam"):
-        (step,) = registry.get(name).steps
+    for name, group in (("wavefront", "wavefront"), ("wavefront_fam", "science")):
+        pipeline, (worker,) = registry.get(name), dict(list_pods(objects))[f"rapid-worker-{group}"]["containers"]
+        assert (pipeline.pool, pipeline.urgent) == (group, name == "wavefront_fam")
+        (step,) = pipeline.steps
         config = ButlerPipelineConfig.model_validate(step.config)
         assert str(config.n_cores) == worker["resources"]["requests"]["cpu"]
         assert config.output_chain == "LSSTCam/runs/quickLook"
@@ -254,7 +255,8 @@ def test_the_autoscaler_of_the_summit_keeps_the_wavefront_workers_during_a_pause
 
 
 def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
-    objects = render_chart(*SUMMIT, "--set=shadow=true")
+    objects = render_chart(*SUMMIT, "--set=shadow=true,neighbours.aliasNamespace=rapid-analysis")
+    assert find(objects, "StatefulSet", "rapid-worker-science")[0]["spec"]["replicas"] == 27
     publish = read_settings(objects, "rapid-publish")
     assert not any((publish.publish_aos, publish.publish_consdb, publish.publish_rubintv, publish.publish_sasquatch))
     assert [service["metadata"].get("namespace") for service in find(objects, "Service", "redis-service")] == [None]
@@ -338,6 +340,9 @@ def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_pat
                 assert role.ping()
         with redis.Redis("127.0.0.1", port, password=VAULT["redis-password"]) as ocps:
             assert ocps.lpush("LSSTCam-FROM-OCS_CWFS", "2026112000012") == 1
+            assert ocps.lpush("LATISS-FROM-OCS_FOCUSSWEEP", "2026112000012") == 1
+    assert len(find(objects, "Service", "redis-service")) == 1, "LATISS's pods keep the present system's Redis"
+    objects = render_chart(*SUMMIT, "--set=neighbours.aliasNamespace=rapid-analysis")
     service, alias = find(objects, "Service", "redis-service")
     assert service["spec"]["ports"] == [{"name": "redis", "port": 6379, "targetPort": "redis"}]
     assert alias["metadata"]["namespace"] == "rapid-analysis"

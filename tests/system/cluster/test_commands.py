@@ -1,5 +1,6 @@
 """`rapid cluster plan`, which needs no cluster."""
 
+import json
 import re
 
 import pytest
@@ -41,3 +42,13 @@ def test_a_plan_names_pods_cores_memory_latencies_and_the_loss_of_a_node():
     assert status == 0
     for label in ("pods ", "2 head", "cores ", "memory ", "nodes ", "redis ", "p50", "p90", "p99", "node lost"):
         assert label in output
+
+
+def test_the_plan_of_a_camera_with_corner_sensors_includes_its_wavefronts():
+    document = json.loads(plan("--camera", "LSSTCam", "--workers", "27", "--json")[1])
+    wavefronts = document["wavefronts"]
+    assert document["pods"]["wavefront"] == wavefronts["corner_workers"] == 8
+    assert document["cores"] > 27 + 8 * 4
+    assert wavefronts["corners_s"] < wavefronts["corners_after_loss_s"] < 60.0 < wavefronts["pair_s"]
+    _, output = plan("--camera", "LSSTCam", "--workers", str(wavefronts["pair_workers"]))
+    assert int(re.search(r"a pair takes (\d+) s", output)[1]) <= 60

@@ -243,7 +243,7 @@ def test_the_scheduler_evicts_no_other_pod_for_ours_but_ours_for_the_observatory
         wait_for(name, "condition=PodScheduled=false")
     pods = json.loads(plane.kubectl("get", "pods", "--namespace=trial", "-o=json").stdout)["items"]
     assert [pod["metadata"]["name"] for pod in pods if pod["spec"].get("nodeName")] == ["mount"]
-    assert not any(pod["status"].get("nominatedNodeName") for pod in pods)
+    assert not any(pod["status"].get("nominatedNodeName") for pod in pods if pod["metadata"]["name"] in names)
 
 
 def test_an_apply_names_who_has_changed_a_size_or_an_image(plane: ControlPlane, cluster: Cluster) -> None:

@@ -139,7 +139,10 @@ redis.register_function('rapid_v1_post', function(keys, args)
         string.format('%.0f|%.0f', order, c.now + NEWEST_TTL_MS))
       c.newest[options.pool] = order
     end
-    redis.call('HSET', key, 'spec', args[2], 'info', args[3], 'order', order, 'pool', options.pool, 'forced', options.forced,
+    update_pair_state(c, options)
+    -- An urgent batch is sorted as if it were newer, but does not turn the exposures that it overtakes into backlog.
+    options.order = order + (options.lead or 0)
+    redis.call('HSET', key, 'spec', args[2], 'info', args[3], 'order', options.order, 'pool', options.pool, 'forced', options.forced,
       'backlog_age_ms', options.backlog_age_ms,
       'posted_ms', c.now, 'gather_ms', options.gather_ms, 'regather_ms', options.regather_ms,
       'deadline_ms', c.now + options.deadline_ms, 'max_attempts', options.max_attempts, 'ttl_ms', options.ttl_ms,
@@ -149,9 +152,11 @@ redis.register_function('rapid_v1_post', function(keys, args)
     redis.call('ZADD', P .. 'recent', c.now, batch)
     redis.call('ZREMRANGEBYRANK', P .. 'recent', 0, -1 - MAX_RECENT_BATCHES)
     count(c, 'posted')
-    update_pair_state(c, options)
-  elseif options.final == 1 then
-    redis.call('HSET', key, 'final', 1)
+  else
+    options.order = options.order + (options.lead or 0)
+    if options.final == 1 then
+      redis.call('HSET', key, 'final', 1)
+    end
   end
   local expected, raws = decode_detector_list(args[5]), cjson.decode(args[6])
   local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])

@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import numpy as np
 import pytest
+from astropy.io import fits
 from lsst.daf.butler import Butler
 
 from payloads.focus.joint_documents import NOLL_INDICES, PARTNER_METRIC, JointReport, SiteWavefront
@@ -53,6 +54,9 @@ def read_um(
         for ref in butler.query_datasets("zernikes", where=f"visit in ({visit})", explain=False):
             table = butler.get("zernikes", dataId=ref.dataId)
             assert table.meta["noll_indices"] == list(terms)
+            if not len(table):  # MTAOS does not count it
+                values[ref.dataId["detector"]] = []
+                continue
             average = table[table["label"] == "average"][0]
             values[ref.dataId["detector"]] = [average[name].to_value("um") for name in table.meta[columns]]
             assert not butler.exists("donutStampsIntra", data_id=ref.dataId)
@@ -111,11 +115,13 @@ def test_a_corner_without_a_wavefront_gets_a_table_without_values_until_it_has_o
     repository.define_visit(VISIT)
     ended = {"detectors": corner_states()}
     repository.send(repository.summary_with(make_report(), 7, products={}, **ended))  # no corner has a donut
-    assert np.isnan(list(read_um(repository).values())).all()
-    assert sorted(read_um(repository)) == [191, 195, 199, 203]
+    assert read_um(repository) == {191: [], 195: [], 199: [], 203: []}
+    two_corners = make_report(sites=dict(list(CORNERS.items())[2:]))
+    repository.send(repository.summary_with(two_corners, 7, run="request-0-0", **ended))
+    assert [detector for detector, values in sorted(read_um(repository).items()) if not values] == [191, 195]
     three_corners = {name: angles for name, angles in CORNERS.items() if name != "R04"}
     repository.send(repository.summary_with(make_report(sites=three_corners), 7, run="request-1-0", **ended))
-    assert [detector for detector, values in read_um(repository).items() if np.isnan(values).all()] == [195]
+    assert [detector for detector, values in read_um(repository).items() if np.isnan(values[0])] == [195]
     repository.send(repository.summary_with(make_report(), 7, run="request-2-0", **ended))
     repository.destination.complete("LSSTCam", VISIT, [191, 195, 199, 203])
     assert np.isfinite(list(read_um(repository).values())).all()
@@ -150,6 +156,18 @@ def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
         refs = butler.query_datasets("zernikes", CHAIN)
         assert [butler.get(ref).meta["noll_indices"] for ref in refs] == 4 * [terms]
         assert [ref.dataId["detector"] for ref in refs if ref.run == "ts_wep"] == [191]
+
+
+@pytest.mark.parametrize(("last_radii_px", "n_rows"), [((60.0, 80.0), 1), ((None, None), 0)])
+def test_a_placeholder_among_tables_of_ts_wep_has_the_stamps_of_the_median_corner(repository, last_radii_px, n_rows):
+    repository.define_visit(VISIT)
+    repository.put_as_ts_wep(VISIT, {191: (90.0, 50.0), 195: (75.0, 60.0), 199: last_radii_px})
+    for _ in range(2):
+        repository.destination.complete("LSSTCam", VISIT, [191, 195, 199, 203])
+    with Butler.from_config(repository.root, collections=[CHAIN], instrument="LSSTCam") as butler:
+        assert len(butler.get("zernikes", visit=VISIT, detector=203)) == n_rows
+        stamps = butler.query_datasets("donutStampsIntra", visit=VISIT, detector=203, explain=False)
+        assert [fits.getval(butler.getURI(ref).ospath, "RADIUS") for ref in stamps] == n_rows * [75.0]
 
 
 def test_a_filter_that_is_registered_during_the_night_gets_its_tables(repository):

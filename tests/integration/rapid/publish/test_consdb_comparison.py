@@ -22,6 +22,7 @@ NIGHT = 20261120
 END = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
 END_TAI = "2026-11-21T03:00:37"
 COLUMNS = {"visit1_quicklook": ["n_inputs", "psf_sigma_median"], "exposure_quicklook": ["postisr_pixel_median_median"]}
+COLUMNS |= {"ccdvisit1_quicklook": ["zero_point", "psf_area"], "ccdexposure_quicklook": ["postisr_pixel_median"]}
 THEIR_VISITS = [(1, 189, 1.9), (2, 189, 1.8), (3, 189, math.inf), (5, 189, 2.0), (6, None, None)]
 
 
@@ -32,6 +33,8 @@ def consdb_url() -> Iterator[str]:
         for table, names in COLUMNS.items():
             database.execute(f"CREATE TABLE cdb_lsstcam.{table} (day_obs, seq_num, {', '.join(names)})")
         database.executemany("INSERT INTO visit1_quicklook VALUES (20261120, ?, ?, ?)", THEIR_VISITS)
+        their_ccds = [(1, 32.1, None), (5, 32.1, 50.0)]
+        database.executemany("INSERT INTO ccdvisit1_quicklook VALUES (20261120, ?, ?, ?)", their_ccds)
         database.execute("PRAGMA query_only = ON")
 
         def answer(request) -> tuple[int, str]:
@@ -64,10 +67,14 @@ def test_the_report_has_differences_missing_exposures_and_delays(night, consdb_u
     assert (width.n_exposures, width.our_median, width.median_difference) == (2, 2.0, pytest.approx(0.15))
     assert (report.our_delay.median_s, report.their_delay.median_s) == (2.0, 40.0)
 
+    assert report.columns_only_theirs == ["ccdvisit1_quicklook.zero_point"]
+    assert "ccdvisit1_quicklook.psf_sigma" in report.columns_only_ours
+
     settings = {"RAPID_SHADOW": "true", "RAPID_PUBLISH_CONSDB": consdb_url, "RAPID_READ_ONLY_BUTLER": ""}
     result = CliRunner().invoke(app, ["sinks", "compare", str(NIGHT), "--data", str(tmp_path)], env=settings)
     assert "Our delay:   median 2.5 s, at most 4.0 s (n = 4)\nTheir delay: unknown" in result.output
     assert "psf_sigma_median     2           2        1.85        0.15" in result.output
+    assert "Columns that only they fill:\n  ccdvisit1_quicklook: zero_point\n" in result.output
 
 
 def test_only_rows_that_are_seen_to_appear_get_a_time(monkeypatch):

@@ -16,16 +16,22 @@ from unittest.mock import MagicMock, patch
 import batoid
 import numpy as np
 import pytest
+import redis
+from astropy.io import fits
+from lsst.daf.butler import Butler
 
 from payloads.focus.joint import fit_sites
 from payloads.focus.joint_documents import STAMPS_PRODUCT, JointReport
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.store import load_camera
+from rapid.publish.active_optics_requests import RequestDeadlines
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
 from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, make_report
 from tests.support.corner_frames import corner_frames
 from tests.support.traced_donuts import nominal_telescope, wavefront_um
+from tests.support.valkey import serve_valkey
 
 CHECKOUTS = [Path(os.environ.get(name, "/nowhere")) for name in ("MTAOS_CHECKOUT", "OFC_CHECKOUT")]
 pytestmark = [
@@ -52,6 +58,10 @@ def import_observatory():
         sys.modules[name] = types.ModuleType(name)
         sys.modules[name].__path__ = [str(folder)]
     sys.modules.update({name: MagicMock() for name in MOCKED_MODULES})
+    utility = sys.modules["lsst.ts.mtaos.utility"]
+    utility.timeit = lambda function: function
+    for name in ("NotEnoughRAOutputsError", "NotEnoughWaveFrontDataError"):
+        setattr(utility, name, type(name, (Exception,), {}))
     with patch.object(lsst, "__path__", [*lsst.__path__, *(str(path / "python/lsst") for path in CHECKOUTS)]):
         yield importlib.import_module("lsst.ts.mtaos.model"), importlib.import_module("lsst.ts.ofc")
     for name in sys.modules.keys() - before:
@@ -98,11 +108,10 @@ def place_terms(terms, wavefronts_um) -> np.ndarray:
     return rows_um
 
 
-@pytest.mark.parametrize("n_measured", [3, 0])
-async def test_mtaos_does_not_wait_for_corners_without_donuts(observatory, tmp_path, n_measured):
+async def test_mtaos_corrects_at_once_with_three_corners(observatory, tmp_path):
     mtaos, ofc = observatory
     repository = AosRepository(tmp_path)
-    report = make_report(sites=dict(list(CORNERS.items())[:n_measured]))
+    report = make_report(sites=dict(list(CORNERS.items())[:3]))
     summary = repository.summary_with(report, 7, detectors=corner_states())
     repository.define_visit(summary.exposure)
     with closing(repository.destination):
@@ -113,14 +122,77 @@ async def test_mtaos_does_not_wait_for_corners_without_donuts(observatory, tmp_p
     collection.pop()
     by_sensor = collection.getListOfWavefrontErrorAvgInTakenData()
     sensor_ids, terms, wavefronts_um = model.get_sensor_ids_wfe_from_data_container(by_sensor)
-    assert (len(sensor_ids), np.isfinite(wavefronts_um).all(axis=1).sum()) == (4, n_measured)
+    assert (len(sensor_ids), np.isfinite(wavefronts_um).all(axis=1).sum()) == (4, 3)
 
     controller = ofc.OFC(ofc.OFCData("lsst"))
     controller.ofc_data.zn_selected = terms[0]
-    with nullcontext() if n_measured else pytest.raises(ValueError, match="not enough values"):
-        controller.calculate_corrections(place_terms(terms[0], wavefronts_um), sensor_ids, "r", rotation_angle=0.0)
+    controller.calculate_corrections(place_terms(terms[0], wavefronts_um), sensor_ids, "r", rotation_angle=0.0)
     assert np.isfinite(controller.lv_dof).all()
-    assert controller.lv_dof.any() == bool(n_measured)
+    assert controller.lv_dof.any()
+
+
+@pytest.mark.parametrize("n_measured", [0, 1, 2])
+async def test_mtaos_refuses_fewer_than_three_corners(observatory, tmp_path, n_measured):
+    mtaos, repository = observatory[0], AosRepository(tmp_path)
+    report = make_report(sites=dict(list(CORNERS.items())[:n_measured]))
+    summary = repository.summary_with(report, 7, detectors=corner_states())
+    repository.define_visit(summary.exposure)
+    with closing(repository.destination):
+        repository.send(summary)
+    model = make_model(mtaos, repository)
+    model.intra_id = summary.exposure
+    with pytest.raises(mtaos.NotEnoughWaveFrontDataError, match=f"Only {n_measured} non-empty"):
+        await model._poll_butler_outputs("lsst", timeout=75.0, poll_interval=0.0)
+
+
+async def test_mtaos_refuses_an_overdue_pair_with_too_few_ccds(observatory, tmp_path):
+    mtaos, repository, visit = observatory[0], AosRepository(tmp_path), 2026112000007
+    repository.define_visit(visit)
+    with (
+        closing(repository.destination),
+        serve_valkey(tmp_path / "valkey") as valkey,
+        redis.Redis.from_url(valkey.url) as ocps,
+    ):
+        repository.put_as_ts_wep(visit, dict.fromkeys(range(5), (66.0, 66.0)))
+        ocps.lpush("LSSTCam-FROM-OCS_DONUTPAIR", f"{visit - 1},{visit}")
+        async with AsyncJobQueue(valkey.url, "LSSTCam") as queue:
+            await RequestDeadlines(repository.destination, queue, CAMERA, may_send=None, deadline_s=0.0).answer_due()
+    model = make_model(mtaos, repository)
+    model.intra_id, model.extra_id = visit - 1, visit
+    with pytest.raises(mtaos.NotEnoughRAOutputsError):
+        await model._poll_butler_outputs("lsst", timeout=0.1, poll_interval=0.0)
+
+
+class ButlerWithStamps:
+    """A Butler that reads the metadata of stamps, whose Python class needs the Science Pipelines."""
+
+    def __init__(self, *arguments, **options) -> None:
+        self._butler = Butler.from_config(*arguments, **options)
+        self.query_datasets, self.exists = self._butler.query_datasets, self._butler.exists
+
+    def get(self, name: str, **options):
+        if name.startswith("donutStamps"):
+            return types.SimpleNamespace(metadata=fits.getheader(self._butler.getURI(name, **options).ospath))
+        return self._butler.get(name, **options)
+
+
+@pytest.mark.parametrize(("radius_px", "is_stopped"), [(95.0, True), (67.0, False)])
+async def test_a_placeholder_keeps_the_stop_for_a_large_defocus(observatory, tmp_path, radius_px, is_stopped):
+    mtaos, repository, visit = observatory[0], AosRepository(tmp_path), 2026112000007
+    repository.define_visit(visit)
+    with closing(repository.destination):
+        repository.put_as_ts_wep(visit, {191: (radius_px, 50.0), 195: (radius_px + 1.0, 50.0), 199: (66.5, 66.0)})
+        repository.destination.complete("LSSTCam", visit, [191, 195, 199, 203])
+    model, collection = make_model(mtaos, repository), mtaos.WavefrontCollection("deviation_columns", 1)
+    vars(model).update(intra_id=visit, wavefront_errors=collection, dz_threshold_min=300.0)
+    model._calculate_corrections, model._clear_wfe_collections = MagicMock(), MagicMock()
+    mtaos.LsstCam().getCamera().get().getCenter.return_value = (0.0, 0.0)
+    with patch.object(mtaos, "Butler", ButlerWithStamps):
+        collection.append(*await model._poll_butler_outputs("lsst", timeout=75.0, poll_interval=0.0))
+    collection.pop()
+    with pytest.raises(RuntimeError, match="Large defocus detected") if is_stopped else nullcontext():
+        model.calculate_corrections(raise_on_large_defocus=True)
+    assert model._calculate_corrections.called is not is_stopped
 
 
 @pytest.mark.slow("traces and fits the donuts of three exposures")

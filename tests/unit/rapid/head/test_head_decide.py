@@ -76,6 +76,19 @@ def test_the_image_type_chooses_the_pipeline(image_type: ImageType, pipeline: st
     assert [batch.pipeline for batch in plan(make_header(94, image_type=image_type))] == pipeline.split()
 
 
+def test_the_jobs_of_an_urgent_pipeline_are_not_postponed():
+    packaged = default_pipeline_registry()
+    pipelines = tuple(item.model_copy(update={"urgent": item.name == "wavefront_fam"}) for item in packaged.pipelines)
+    batches = plan_batches(
+        [make_header(94, image_type=ImageType.CWFS)],
+        camera=LSSTCAM,
+        registry=packaged.model_copy(update={"pipelines": pipelines}),
+        expected=frozenset({94}),
+        backlog_reasons={94: "load shedding"},
+    )
+    assert {batch.pipeline: list(batch.superseded) for batch in batches} == {"donut": [94], "wavefront_fam": []}
+
+
 def test_wavefront_sensors_of_a_science_image_are_batches_that_expect_what_came():
     batches = {batch.pipeline: batch for batch in plan(make_header(94), make_header(191), make_header(192))}
     assert sorted(batches) == ["donut", "quicklook", "wavefront"]

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import pytest
 
 from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind, Priority, WorkerMode
+from rapid.board.dispatch.models import BatchKey, EventKind, Priority, WorkerMode
 from rapid.errors import LeaseLostError, NotFoundError, RefusedError
 from rapid.stores.results.models import DetectorState
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
@@ -33,6 +33,17 @@ def test_a_job_says_what_to_run_and_for_how_long(board: JobQueue) -> None:
     assert (job.config, job.inputs, job.time_limit_ms) == ({"isr": {"flat": False}}, (1, 2), 5_000)
     assert (job.attempt, job.priority, job.lease_ms) == (1, Priority.CURRENT, LEASE_MS)
     assert 0 <= job.claimed_ms - job.posted_ms < 5_000
+
+
+def test_an_urgent_batch_goes_before_newer_exposures_which_stay_current(board: JobQueue) -> None:
+    pair = [BatchKey(run="prompt", exposure_id=2026112000000 + n, pipeline="wavefront_fam") for n in (1, 2)]
+    for seq_num, key in enumerate(pair, 1):
+        board.post(make_spec(seq_num, [94, 95], arrived=[94], key=key, is_urgent=True))
+        board.post(make_spec(seq_num, [94]))
+    assert board.post(make_spec(3, [94])).priority is Priority.CURRENT
+    assert board.post(make_spec(1, [94, 95], key=pair[0], is_urgent=True)).priority is Priority.CURRENT
+    order = [job.removeprefix("prompt.20261120").rpartition(".")[0] for job in run_all(board)]
+    assert order == [f"0000{n}.wavefront_fam" for n in (2, 1, 1)] + [f"0000{n}.quicklook" for n in (3, 2, 1)]
 
 
 def test_posting_is_idempotent(board: JobQueue) -> None:

@@ -13,7 +13,7 @@ from rapid.board.dispatch.leadership import Leadership
 from rapid.board.requests.pushed import read_pushed
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.store import load_camera
-from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_tables
+from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_visit
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
@@ -116,9 +116,7 @@ async def test_a_request_that_no_head_reads_is_answered_with_the_rights_of_a_rol
 
 
 @pytest.mark.parametrize(
-    ("kind", "seq_nums", "n_tables"), [("CWFS", [7], 4), ("DONUTPAIR", [8, 7], 189), ("FOCUSSWEEP", [5, 6, 7], None)]
+    ("kind", "seq_nums", "visit"), [("CWFS", [7], VISIT), ("DONUTPAIR", [8, 7], None), ("FOCUSSWEEP", [5, 6, 7], None)]
 )
-def test_the_awaited_tables_are_those_that_mtaos_polls_for(kind, seq_nums, n_tables):
-    spec = read_pushed(kind, ",".join(str(exposure(seq_num)) for seq_num in seq_nums).encode())
-    awaited = find_awaited_tables(spec, CAMERA)
-    assert (awaited and (awaited.visit, len(awaited.detectors))) == (n_tables and (VISIT, n_tables))
+def test_only_the_requests_for_corners_get_placeholders(kind, seq_nums, visit):
+    assert find_awaited_visit(read_pushed(kind, ",".join(str(exposure(n)) for n in seq_nums).encode())) == visit
