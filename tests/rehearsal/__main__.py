@@ -1,21 +1,22 @@
 """`make rehearsal`: play `tests.rehearsal.scenarios` against the chart, first as processes and then on two real nodes.
 
-A first argument ``processes`` or ``cluster`` selects one stage. The others go to pytest.
+A first argument ``processes`` or ``cluster`` selects one stage. The others go to pytest. If ``REPOSITORIES`` names a
+folder with clones of the observatory's programs, their checkouts and environments are prepared from it.
 """
 
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 from tests.cluster.__main__ import main as run_on_cluster
 from tests.cluster.control_plane import missing_programs
 from tests.cluster.image_store import build_rehearsal_images
+from tests.rehearsal.checkouts import VARIABLES, prepare
 from tests.run_all import PROGRAMS, ROOT, install_from_conda_forge
 
 STAGES = ("processes", "cluster")
 SCENARIOS = "tests/rehearsal/scenarios.py"
-CHECKOUTS = ("OCPS", "MTAOS", "OFC", "RUBINTV", "CONSDB", "SDM_SCHEMAS")
-VARIABLES = (*(f"{name}_CHECKOUT" for name in CHECKOUTS), "RUBINTV_PYTHON", "CONSDB_PYTHON")
 
 
 def run_stage(stage: str, arguments: list[str]) -> int:
@@ -29,8 +30,10 @@ def run_stage(stage: str, arguments: list[str]) -> int:
 
 def main(arguments: list[str]) -> int:
     """Run the stages until one fails; return the exit status."""
+    if folder := os.environ.get("REPOSITORIES"):
+        os.environ |= prepare(Path(folder))
     if unset := [name for name in VARIABLES if not os.environ.get(name)]:
-        print(f"The rehearsal needs the observatory's programs. Set {', '.join(unset)}, as CONTRIBUTING.md says.")
+        print(f"The rehearsal needs the observatory's programs. Set REPOSITORIES, or {', '.join(unset)}.")
         return 1
     os.environ["PATH"] += f"{os.pathsep}{PROGRAMS / 'bin'}"
     install_from_conda_forge(["kubernetes-helm"] if missing_programs(["helm"]) else [])

@@ -46,16 +46,22 @@ class ActiveOpticsLoop:
             zernikes_um[raft] = (z7, z8, -z6)
         return self._observatory.expose(physical_filter, zernikes_um, dark_corner=dark_corner)
 
-    def ask(self, visit: int) -> None:
-        """Send the command with which MTAOS asks for a wavefront."""
-        config = json.dumps({f"{CAMERA}-FROM-OCS_CWFS": str(visit)})
+    def ask(self, *visits: int) -> None:
+        """Send the command with which MTAOS asks for the wavefront of a visit's corners, or of a pair."""
+        kind = "CWFS" if len(visits) == 1 else "DONUTPAIR"
+        config = json.dumps({f"{CAMERA}-FROM-OCS_{kind}": ",".join(map(str, visits))})
         asyncio.run(self._ocps.cmd_execute.set_start(config=config))
 
-    def read(self, visit: int) -> dict[str, np.ndarray]:
-        """Poll until all four corners have a table; return the wavefronts of those that have values [um]."""
+    def read(self, visit: int, extra: int | None = None, *, timeout_s: float = WAIT_S) -> dict[str, np.ndarray]:
+        """Poll until all four corners have a table; return the wavefronts that have values [um], or none if MTAOS refuses."""
         model = make_model(self._mtaos, self._observatory.butler)
-        model.intra_id, collection = visit, self._mtaos.WavefrontCollection(model.zernike_column_pattern, 1)
-        collection.append(*asyncio.run(model._poll_butler_outputs("lsst", timeout=WAIT_S)))
+        model.intra_id, model.extra_id = visit, extra
+        collection = self._mtaos.WavefrontCollection(model.zernike_column_pattern, 1)
+        refusal = self._mtaos.NotEnoughRAOutputsError if extra else self._mtaos.NotEnoughWaveFrontDataError
+        try:
+            collection.append(*asyncio.run(model._poll_butler_outputs("lsst", timeout=timeout_s)))
+        except refusal:
+            return {}
         collection.pop()
         by_sensor = collection.getListOfWavefrontErrorAvgInTakenData()
         wavefronts_um = {f"{raft}_SW0": np.array(by_sensor[halves[0]][1]) for raft, halves in CORNERS.items()}

@@ -11,10 +11,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import yaml
+from kubernetes.utils import parse_quantity
 
 from tests.cluster.chart import CHART
 from tests.cluster.control_plane import ADMIN, SERVICES, ControlPlane
-from tests.cluster.image_store import VALKEY, WITH_BUTLER
+from tests.cluster.image_store import PAUSE, VALKEY, WITH_BUTLER
 from tests.cluster.nodes import Node, ip, wait_until
 from tests.rehearsal.deployment import WAIT_S, Deployment
 from tests.rehearsal.observatory import Observatory
@@ -47,11 +48,18 @@ def make_volume(claim: str, spec: dict, folder: Path) -> dict:
     return make_object("PersistentVolume", claim, spec=volume | {"claimRef": {"namespace": "rapid", "name": claim}})
 
 
+def make_bystander(name: str, node: str, millicores: int) -> dict:
+    """Return a pod of default priority, as those of the telescope's control software are."""
+    container = {"name": "main", "image": PAUSE, "resources": {"requests": {"cpu": f"{millicores}m"}}}
+    spec = {"nodeName": node, "containers": [container], "terminationGracePeriodSeconds": 0}
+    return make_object("Pod", name, spec=spec)
+
+
 class Cluster(Deployment):
     """The release ``rapid``."""
 
     def __init__(self, observatory: Observatory, folder: Path, plane: ControlPlane, nodes: dict[str, Node]) -> None:
-        self._plane, self._nodes = plane, nodes
+        self._plane, self._nodes, self._has_bystander = plane, nodes, False
         self._shares = yaml.safe_load((CHART / "values-summit.yaml").read_text())["butler"]["mounts"]
         mounts = [
             {name: value for name, value in share.items() if name not in {"server", "path"}}
@@ -59,6 +67,8 @@ class Cluster(Deployment):
             for share in self._shares
         ]
         values = {"image": WITH_BUTLER, "valkey": {"image": VALKEY}, "butler": {"mounts": mounts}}
+        values["volumes"] = {"calibs": {"server": None, "path": None, "claimName": "calibs"}}
+        self._shares.append({"name": "calibs", "mountPath": "/calibs"})
         super().__init__(observatory, folder, values)
         observatory.name_repository("/repo/LSSTCam")
         ip(f"route add {SERVICES} via 10.98.0.12")  # the node that is kept
@@ -74,14 +84,10 @@ class Cluster(Deployment):
             yield make_object("PersistentVolumeClaim", share["name"], spec=spec)
             yield make_volume(share["name"], spec, self.observatory.shares[share["mountPath"]])
         (valkey_claim,) = self.find("StatefulSet", "rapid-valkey")["spec"]["volumeClaimTemplates"]
-        claims = {
-            "rapid-calibs": self.find("PersistentVolumeClaim", "rapid-calibs"),
-            "data-rapid-valkey-0": valkey_claim,
-        }
-        calibs, valkey = (make_volume(name, claim["spec"], self.folder / name) for name, claim in claims.items())
+        valkey = make_volume("data-rapid-valkey-0", valkey_claim["spec"], self.folder / "valkey")
         on_node = {"key": "kubernetes.io/hostname", "operator": "In", "values": [KEPT_NODE]}
         valkey["spec"]["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_node]}]}}
-        yield from (calibs, valkey)
+        yield valkey
 
     def _apply(self, arguments: list[str]) -> None:
         self._plane.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(self._list_prerequisites()))
@@ -89,6 +95,9 @@ class Cluster(Deployment):
         command = ["helm", "upgrade", "--install", "rapid", CHART, "--namespace=rapid", "--force-conflicts", *arguments]
         environment = os.environ | {"KUBECONFIG": str(self._plane.kubeconfig(ADMIN))}
         subprocess.run(command, env=environment, check=True, timeout=WAIT_S)
+        if not self._has_bystander:  # it is created once, so that an eviction shows
+            self._plane.kubectl("create", "-f", "-", text=json.dumps(make_bystander("mount", KEPT_NODE, 50)))
+            self._has_bystander = True
         self._wait_for_pods()
 
     def _wait_for_pods(self) -> None:
@@ -109,20 +118,37 @@ class Cluster(Deployment):
 
     @contextlib.contextmanager
     def without(self, *roles: str) -> Iterator[None]:
-        self._plane.kubectl("scale", "--replicas=0", *(f"deployment/rapid-{role}" for role in roles))
-        selector = f"-l=app.kubernetes.io/component in ({','.join(roles)})"
-        wait_until(lambda: not self._plane.kubectl("get", "pods", selector, "-o=name").stdout, f"end of {roles}")
+        kinds = {f"rapid-{role}": "Deployment" for role in roles if self.find("Deployment", f"rapid-{role}")}
+        kinds |= {f"rapid-worker-{role}": "StatefulSet" for role in roles if f"rapid-{role}" not in kinds}
+        kinds["rapid-elastic"] = "Deployment"  # it would start the workers again
+        for name, kind in reversed(kinds.items()):
+            self._plane.kubectl("scale", "--replicas=0", f"{kind}/{name}")
+            wait_until(lambda name=name: name not in self._plane.kubectl("get", "pods").stdout, f"end of {name}")
         yield
-        for name in (f"rapid-{role}" for role in roles):
-            n_replicas = self.find("Deployment", name)["spec"]["replicas"]
-            self._plane.kubectl("scale", f"--replicas={n_replicas}", f"deployment/{name}")
+        for name, kind in kinds.items():
+            self._plane.kubectl("scale", f"--replicas={self.find(kind, name)['spec']['replicas']}", f"{kind}/{name}")
         self._wait_for_pods()
+
+    def _list_pods(self) -> list[dict]:
+        return json.loads(self._plane.kubectl("get", "pods", "-o=json").stdout)["items"]
+
+    def crowd_the_nodes(self) -> dict[str, str]:
+        for node in self._nodes:
+            there = (pod["spec"] for pod in self._list_pods() if pod["spec"].get("nodeName") == node)
+            used = sum(parse_quantity(spec["containers"][0]["resources"]["requests"]["cpu"]) for spec in there)
+            filler = make_bystander(f"filler-{node}", node, int(1000 * (os.cpu_count() - used)))
+            self._plane.kubectl("apply", "-f", "-", text=json.dumps(filler))
+        self._plane.kubectl("scale", "--replicas=2", "deployment/rapid-head")
+        events = ("get", "events", "--field-selector=reason=FailedScheduling", "-o=name")
+        wait_until(lambda: "rapid-head" in self._plane.kubectl(*events).stdout, "a head that does not fit")
+        self._plane.kubectl("wait", "--for=condition=Ready", "pod", *(f"filler-{node}" for node in self._nodes))
+        assert not self._plane.kubectl("get", "events", "--field-selector=reason=Preempted", "-o=name").stdout
+        return {pod["metadata"]["name"]: pod["status"]["phase"] for pod in self._list_pods()}
 
     @contextlib.contextmanager
     def without_a_node(self) -> Iterator[None]:
         def list_pods() -> list[str]:
-            pods = json.loads(self._plane.kubectl("get", "pods", "-o=json").stdout)["items"]
-            there = (pod["metadata"] for pod in pods if pod["spec"].get("nodeName") == LOST_NODE)
+            there = (pod["metadata"] for pod in self._list_pods() if pod["spec"].get("nodeName") == LOST_NODE)
             return [pod["name"] for pod in there if "deletionTimestamp" not in pod]
 
         node, lost = self._nodes[LOST_NODE], list_pods()

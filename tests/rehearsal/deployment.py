@@ -50,7 +50,11 @@ class Deployment(ABC):
 
     @abstractmethod
     def without(self, *roles: str) -> AbstractContextManager[None]:
-        """Return a context in which no pod of these roles runs."""
+        """Return a context in which no pod of these roles or groups of workers runs."""
+
+    @abstractmethod
+    def crowd_the_nodes(self) -> dict[str, str]:
+        """Fill all nodes with pods of default priority, and ask for one more of ours; return the phase of each pod."""
 
     @abstractmethod
     def without_a_node(self) -> AbstractContextManager[None]:

@@ -155,7 +155,11 @@ class Processes(Deployment):
 
     @contextlib.contextmanager
     def without(self, *roles: str) -> Iterator[None]:
-        pods = [pod for pod in self._pods.values() if pod.role in roles]
+        pods = [
+            pod
+            for pod in self._pods.values()
+            if pod.role in roles or pod.template["metadata"]["labels"].get("rapid/group") in roles
+        ]
         for pod in pods:
             pod.send("suspend")
         try:
@@ -166,6 +170,8 @@ class Processes(Deployment):
 
     def without_a_node(self):
         pytest.skip("only the cluster has nodes")
+
+    crowd_the_nodes = without_a_node
 
     def close(self) -> None:
         """End all processes."""

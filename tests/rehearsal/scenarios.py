@@ -17,6 +17,7 @@ import numpy as np
 import pytest
 import redis
 
+from rapid.publish.consdb_comparison import ConsDBReader
 from tests.cluster.nodes import GATEWAY, two_nodes
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
 from tests.integration.rapid.publish.real_rubintv import serving
@@ -24,7 +25,7 @@ from tests.integration.rapid.publish.test_real_mtaos import import_observatory
 from tests.rehearsal.active_optics import ActiveOpticsLoop
 from tests.rehearsal.cluster import Cluster
 from tests.rehearsal.deployment import WAIT_S, Deployment
-from tests.rehearsal.observatory import CAMERA, CORNERS, RUBINTV_PROFILE, run_observatory
+from tests.rehearsal.observatory import CAMERA, CORNERS, RUBINTV_PROFILE, SCIENCE, run_observatory
 from tests.rehearsal.processes import HOST, Processes
 from tests.support import waiting
 
@@ -137,15 +138,27 @@ def test_a_corner_without_donuts_does_not_stall_the_active_optics(loop):
 
 
 def test_raws_are_announced_through_kafka(summit):
-    taken = re.compile(r'rapid_kafka_records_total\{outcome="taken",topic="lsst.s3.raw.lsstcam"\} [1-9]')
-    wait_until(lambda: taken.search(get(summit, "rapid-head", "/metrics")), "announcements")
+    taken = re.compile(r'rapid_kafka_records_total\{outcome="taken",topic="lsst.s3.(raw|wf).lsstcam"\} [1-9]')
+    wait_until(lambda: len(taken.findall(get(summit, "rapid-head", "/metrics"))) == 2, "announcements of both buckets")
 
 
 def test_mtaos_is_answered_without_a_head_and_a_publisher_and_the_filter_is_changed(summit, loop):
     with summit.without("head", "publish"):
         visit = loop.expose("i_39")
+        start_s = time.monotonic()
         loop.ask(visit)
         assert loop.read(visit) == {}
+        print(f"{visit}: refused after {time.monotonic() - start_s:.0f} s")
+    close_loop(loop, visit, "i_39")
+
+
+def test_mtaos_is_answered_while_the_wavefront_workers_are_lost(summit, loop):
+    with summit.without("wavefront"):
+        visit = loop.expose("i_39")
+        start_s = time.monotonic()
+        loop.ask(visit)
+        assert loop.read(visit) == {}
+        print(f"{visit}: refused after {time.monotonic() - start_s:.0f} s")
     close_loop(loop, visit, "i_39")
 
 
@@ -181,6 +194,21 @@ def test_every_exposure_has_its_verdict_its_answer_and_its_row_in_consdb(summit)
         return sorted(row["visit_id"] for row in observatory.consdb.rows(CAMERA, "visit1_quicklook"))
 
     wait_until(lambda: list_visits() == observatory.exposures, "all rows")
+    for row in observatory.consdb.rows(CAMERA, "ccdvisit1_quicklook"):
+        if row["detector"] in SCIENCE:
+            assert row.keys() >= {"zero_point", "stats_mag_lim", "eff_time", "astrom_offset_mean"}
+
+
+def test_the_old_nights_in_the_buckets_are_left_alone(summit):
+    assert list_summaries(summit, summit.observatory.exposures[0])
+    assert not any(list_summaries(summit, exposure) for exposure in summit.observatory.old_exposures)
+
+
+def test_the_comparison_reads_the_filled_columns_of_the_real_server(summit):
+    reader = ConsDBReader(summit.observatory.consdb.url, CAMERA.lower())
+    filled = reader.list_filled_columns(summit.observatory.day_obs, [1, 2])
+    assert "ccdvisit1_quicklook.zero_point" in filled
+    assert "ccdvisit1_quicklook.psf_area" not in filled
 
 
 def test_rubintv_shows_the_newest_exposure_and_steers(summit, rubintv):
@@ -193,3 +221,18 @@ def test_rubintv_shows_the_newest_exposure_and_steers(summit, rubintv):
     rubintv.post("redis", json={"key": key, "value": "ALTERNATING"}).raise_for_status()
     readback = {"key": f"{key}_READBACK", "value": "ALTERNATING"}
     wait_until(lambda: readback in rubintv.get("redis/controlvalues").json(), "the readback")
+
+
+def test_a_full_array_pair_needs_no_wavefront_worker_and_mtaos_refuses_too_few_ccds(summit, loop):
+    with summit.without("wavefront"):
+        intra, extra = summit.observatory.expose_pair()
+        loop.ask(intra, extra)
+        wait_until(lambda: summit.observatory.list_tables(extra) == list(SCIENCE), "the tables of the pair")
+    assert loop.read(intra, extra, timeout_s=75.0) == {}
+    assert summit.observatory.list_tables(extra) == list(SCIENCE)
+
+
+def test_the_pods_of_the_observatory_survive_the_night_and_a_full_cluster(summit):
+    phases = summit.crowd_the_nodes()
+    assert {phase for name, phase in phases.items() if not name.startswith("rapid-")} == {"Running"}
+    assert "mount" in phases

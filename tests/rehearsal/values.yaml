@@ -2,7 +2,16 @@
 
 # Our fit takes the place of ts_wep, which needs the image with the Science Pipelines and CCDs of full size.
 files:
-  pipelines: {wavefront.yaml: "pipelines: []"}
+  pipelines:
+    wavefront.yaml: |
+      pipelines:
+        - name: wavefront_fam
+          version: "1"
+          description: Our fit of a full-array pair, on the science workers as at the summit.
+          pool: science
+          urgent: true
+          time_limit_s: 300
+          steps: [{payload: isr}, {payload: wavefront, config: {n_donuts: 1}}]
 
 # These services do not take part.
 settings:
