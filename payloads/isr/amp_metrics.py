@@ -43,7 +43,7 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
         overscan = overscan_statistics[index] if inputs.serial_overscan else None
         noise = float(planes.overscan_noise[index] * gains[index] / noise_bias_factors[amp_name])
         amp_metrics: dict[str, Metric] = {
-            "gain_electron_per_adu": float(gains[index]),
+            "gain_electron_per_adu": float(gains[index]) / (frame.info.n_stacked or 1),  # of a single exposure
             "overscan_level_adu": overscan[0] if overscan else None,
             "overscan_row_scatter_adu": overscan[1] if overscan else None,
             "overscan_drift_adu": overscan[2] if overscan else None,

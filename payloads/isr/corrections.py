@@ -299,11 +299,14 @@ def _flip_rows(calib: CalibPlane) -> CalibPlane:
 
 
 def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:
-    """Rescale the corrections for the gain setting in a sky image's header.
+    """Rescale the corrections for the gain setting in a sky image's header, and for the exposures in a stack.
 
     The header's gain is compared with the camera's nominal one. The bias and the dark were converted to electrons with
     the nominal gain, so they are rescaled by the same ratio.
     """
+    if (n_stacked := frame.info.n_stacked or 1) > 1:  # the mean of a stack becomes its sum, to fit the total time
+        factor = np.float32(n_stacked)
+        inputs = replace(inputs, gain=inputs.gain * factor, noise_variance=inputs.noise_variance * factor)
     gain_keyword = frame.camera.headers.gain
     if gain_keyword is None or not frame.info.image_type.is_sky:
         return inputs

@@ -6,7 +6,6 @@ from numpy.typing import NDArray
 
 from payloads.mask import NO_DATA, NOT_FOR_STATISTICS, SAT
 from payloads.plugin import Frame
-from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.processed_files import count_processing_indications
 
 MAX_MARGIN_FRACTION, MAX_HOLE_FRACTION = 0.4, 0.02
@@ -44,7 +43,7 @@ def mask_margin(frame: Frame) -> None:
     """Mask the margin of an aligned image, fill it with the sky, and add ``margin_fraction``. A raw stays as it is."""
     if frame.image is None or frame.mask is None or frame.detector.amps[0].has_overscan:
         return
-    is_processed = count_processing_indications(HeaderValues(frame.header), "") > 0
+    is_processed = count_processing_indications(frame.header, "") > 0
     margin = find_margin(frame.image, frame.mask, is_processed=is_processed)
     if margin is None or not margin.any():
         return

@@ -20,7 +20,7 @@ from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processed_files import count_processing_indications, is_stack
+from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.times import is_time_scale
 from rapid.definitions.exposure.translate import Translator, parse_image_type
 
@@ -94,8 +94,13 @@ def format_header_lines(
     ]
     if "seq_num" not in instrument_preset.headers:
         lines.append(_numbering_line(files))
-    if 2 * sum(is_stack(HeaderValues(merged_header(raw))) for _, raw in files) < len(files):
-        lines.append("  skip_stacks: true  # images that other programs have combined are not exposures")
+    origins = [find_origin(merged_header(raw), str(path)) for path, raw in files]
+    if 2 * sum(origin.is_coadd and not origin.is_stack for origin in origins) < len(files):
+        lines.append("  skip_stacks: true  # images that other programs have combined are not single exposures")
+    else:
+        lines.append(
+            f"  skip_stacks: false  {GUESS_MARKER} true if NCOMBINE comes from a stacking program, not the camera"
+        )
     if "begin" not in instrument_preset.headers:
         lines += _time_lines(combine_headers(files[:1]))
     if values.text(*EXPOSURE_TIME_KEYS) is None:
@@ -155,7 +160,7 @@ def _time_lines(header: Mapping[str, Any]) -> list[str]:
     keys = [key for key in header if not _PROCESSING_DATE_KEY_PATTERN.search(key)]
     # Try DATE last, because it is usually the time at which the file was written.
     for key in sorted(keys, key=lambda key: (key == "DATE", "END" in key, "OBS" not in key)):
-        if key == "DATE" and not _is_written_at_exposure(values):
+        if key == "DATE" and not _is_written_at_exposure(header):
             continue
         for date_format in (None, *_DATE_FORMATS) if re.search(r"\d[-/.]\d+[-/.]\d", str(header[key])) else ():
             if find_begin(values, TimeKey(keys=(key,), format=date_format)) is not None:
@@ -171,10 +176,11 @@ def _time_lines(header: Mapping[str, Any]) -> list[str]:
     return [*lines, f"  # begin: KEY  {GUESS_MARKER} {comment}"]
 
 
-def _is_written_at_exposure(values: HeaderValues) -> bool:
+def _is_written_at_exposure(header: Mapping[str, Any]) -> bool:
     """Return whether DATE, the time at which a file was written, can be taken for the time of its exposure."""
-    if count_processing_indications(values, ""):
+    if count_processing_indications(header, ""):
         return False
+    values = HeaderValues(header)
     observed, written = values.text("DATE-OBS"), values.text("DATE") or ""
     return observed is None or written.startswith(observed)
 

@@ -25,7 +25,7 @@ from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.processed_files import count_processing_indications
+from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import NotFoundError, RawError, RefusedError, UndatedRawError, WrongCameraError
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -175,7 +175,7 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
         samples_by_instrument.pop(None, None)  # masters often lose the name of their instrument
     samples = max(samples_by_instrument.values(), key=_count_pixel_seconds, default=[])
     n_processing_indications = [
-        count_processing_indications(HeaderValues(merged_header(structure)), str(path)) for path, structure in samples
+        count_processing_indications(merged_header(structure), str(path)) for path, structure in samples
     ]
     n_indications_of_sky_exposures = [
         n_indications
@@ -323,13 +323,19 @@ def scan_headers(path: Path) -> FitsStructure:
                 structure = scan(data)
                 for image in structure.images:
                     image_shape(image)  # an impossible size must fail this file, and not the inference of its camera
-                return structure
+                return _add_implied_keys(structure, path)
         except RawError as error:
             raise type(error)(f"{path}: {error.message}", **error.facts) from error
 
 
+def _add_implied_keys(structure: FitsStructure, path: Path) -> FitsStructure:
+    """Add the keys that follow from the program that wrote a file, such as the type of a master."""
+    structure.primary.update(find_origin(merged_header(structure), str(path.absolute())).keys)
+    return structure
+
+
 def _scan_file(path: Path) -> FitsStructure:
     try:
-        return scan(path.read_bytes())
+        return _add_implied_keys(scan(path.read_bytes()), path)
     except RawError as error:
         raise type(error)(f"{path}: {error.message}", **error.facts) from error

@@ -6,7 +6,13 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from rapid.base.runtime.settings_file import CONFIG_VARIABLE, FOUND_VARIABLE, explain_distrust, find_settings_file
+from rapid.base.runtime.settings_file import (
+    CONFIG_VARIABLE,
+    FILE_NAMES,
+    FOUND_VARIABLE,
+    explain_distrust,
+    find_settings_file,
+)
 from rapid.base.text.plain_text import one_line
 
 OPTION = "--config"
@@ -73,5 +79,7 @@ def _find_trusted_file() -> str:
         notice = f"{path} is not loaded, because {reason}. If you trust it, give {OPTION} {path.name}."
     else:
         notice = f"settings from {path}"
+    if ignored := [name for name in FILE_NAMES if name != path.name and os.path.lexists(name)]:
+        notice += f"; {ignored[0]} beside it is ignored, so move its settings there"
     print(f"rapid: {one_line(notice)}", file=sys.stderr)
     return "" if reason else str(path)

@@ -8,6 +8,7 @@ from rapid.cli.camera_new import find_raws, infer_camera
 from rapid.cli.judge_setups import group_by_setup, read_setup
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError, RefusedError
+from rapid.outside.arrival.models import RawHeader
 from rapid.system.camera import load_and_register_camera
 from rapid.system.standalone.exposures import FileExposure, FileProblem, read_exposures
 
@@ -58,8 +59,13 @@ def sort_by_camera(
     cameras = (
         [CameraFiles(requested_camera, paths=raws)] if requested_camera else _infer_cameras(raws, folder, problems)
     )
-    for camera_files in cameras:
-        camera_files.exposures, unusable_files = read_exposures(camera_files.paths, camera_files.camera)
+    earlier_raws: list[RawHeader] = []
+    # Cameras with few files come last, because a cropped stack looks like a camera of its own.
+    for camera_files in sorted(cameras, key=lambda camera_files: -len(camera_files.paths)):
+        camera_files.exposures, unusable_files = read_exposures(
+            camera_files.paths, camera_files.camera, elsewhere=earlier_raws
+        )
+        earlier_raws += (raw for exposure in camera_files.exposures for raw in exposure.raws.values())
         problems += unusable_files
     return [camera_files for camera_files in cameras if camera_files.exposures], sorted(
         problems, key=lambda problem: problem.path

@@ -7,6 +7,9 @@ from rapid.cli.judge_cameras import CameraFiles
 from rapid.system.standalone.exposures import FileExposure
 from rapid.system.standalone.judge import JudgedExposure
 
+_SCALE_REMEDY = (
+    "To set the pixel scale, run `rapid camera new` on the files, edit the definition, and pass it with --camera."
+)
 _SOLUTION_METRICS = frozenset({"solved_ra_deg_median", "pointing_offset_ra_arcsec_median"})
 
 
@@ -21,15 +24,13 @@ def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
     sky_exposures = (exposure for exposure in exposures if exposure.info.image_type.is_sky)
     if untimed := [exposure for exposure in sky_exposures if not exposure.info.exposure_time_s]:
         yield f"{_name_files(untimed)}: The exposure time is missing or 0, so darks are not subtracted and cloud is not checked."
-    exposures_by_scale_note: dict[str, list[FileExposure]] = {}
+    exposures_by_guess: dict[str, list[FileExposure]] = {}
     for camera_files in cameras:
-        if camera_files.scale_note:
-            exposures_by_scale_note.setdefault(camera_files.scale_note, []).extend(camera_files.exposures)
-    for note, affected in exposures_by_scale_note.items():
-        yield (
-            f"{_name_files(affected)}: {note} To set the pixel scale, run `rapid camera new` on the files, edit the "
-            "definition, and pass it with --camera."
-        )
+        scale_note = camera_files.scale_note and f"{camera_files.scale_note} {_SCALE_REMEDY}"
+        for exposure in camera_files.exposures:
+            for guess in filter(None, (scale_note, exposure.info.assumption)):
+                exposures_by_guess.setdefault(guess, []).append(exposure)
+    yield from (f"{_name_files(affected)}: {guess}" for guess, affected in exposures_by_guess.items())
 
 
 def describe_unsolved(cameras: Sequence[CameraFiles], judged: Sequence[JudgedExposure]) -> Iterator[str]:

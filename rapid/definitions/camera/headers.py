@@ -165,7 +165,8 @@ class HeaderKeys(FrozenModel):
     )
     skip_stacks: bool = Field(
         default=False,
-        description="Whether stacks (NCOMBINE or STACKCNT above 1) are skipped. Master biases, darks and flats become calibs.",
+        description="Whether NCOMBINE above 1 alone marks a stack of another program, which is skipped beside its "
+        "sub-frames, or a master. It is false for a camera that combines its own raws.",
     )
     physical_filter: MappedKey | None = None
     filter_wheels: HeaderKey | None = Field(

@@ -8,40 +8,30 @@ from collections.abc import Mapping
 from typing import Any
 
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.processed_files import is_stack
 from rapid.definitions.exposure.readout_keys import read_readout
 
 BIAS_ALREADY_SUBTRACTED = "bias_already_subtracted"
 """The entry in the applied corrections of a master that says that the other program has subtracted the bias."""
 
-_MASTER_NAME = re.compile(r"master|stack|combine|median", re.IGNORECASE)
 _TYPE_NAMES = ((ImageType.DARK, "dark"), (ImageType.FLAT, "flat"), (ImageType.BIAS, "bias|zero|offset"))
 """The words by which file names give an image type. Darks come first, because a "flat dark" is a dark."""
 
 
-def find_master_type(values: HeaderValues, image_type: ImageType, file_name: str, camera: Camera) -> ImageType | None:
-    """Return whether a file is a master bias, dark or flat; None if it is no master.
-
-    A count of combined images proves nothing for a camera whose raws are themselves stacks. ccdproc writes no such
-    count, so a name like ``master_dark.fits`` counts too if the pixels are floating-point numbers.
+def find_master_type(image_type: ImageType, file_name: str, *, has_target: bool) -> ImageType | None:
+    """Return whether a stack is a master bias, dark or flat; None if it is one of the sky.
 
     Parameters
     ----------
     image_type
-        The type that the header gives. If it is unknown, the file's name decides.
+        The type that the header gives. If it is unknown, the file's name decides, unless that is the name of a target
+        such as the Dark Shark.
     """
-    is_combined = (
-        any("master" in (values.text(key) or "").lower() for key in IMAGE_TYPE_KEYS)
-        or (camera.headers.skip_stacks and (is_stack(values) or values.is_set("COMBINED")))
-        or (_MASTER_NAME.search(file_name) is not None and (values.number("ZBITPIX", "BITPIX") or 0) < 0)
-    )
-    if not is_combined:
-        return None
     if image_type is not ImageType.UNKNOWN:
         return image_type if image_type.is_calibration else None
+    if has_target:
+        return None
     return next((kind for kind, words in _TYPE_NAMES if re.search(words, file_name, re.IGNORECASE)), None)
 
 

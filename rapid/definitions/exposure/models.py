@@ -84,6 +84,8 @@ _OPTIONAL_FIELDS = {
     "row_order",
     "rotator_position_deg",
     "is_master",
+    "n_stacked",
+    "assumption",
     "telescope",
     "optics",
 }
@@ -169,6 +171,10 @@ class ExposureInfo(FrozenModel):
         default=None, description="Position that the rotator reports, by which flats are chosen. Its zero is arbitrary."
     )
     is_master: bool = Field(default=False, description="Whether it is a master calibration made by another program.")
+    n_stacked: int | None = Field(
+        default=None, description="For a stack of the sky: the number of exposures in it, or 1 if that is unknown."
+    )
+    assumption: str | None = Field(default=None, description="What was guessed about the file, and how to correct it.")
     telescope: str | None = Field(default=None, description="TELESCOP: the name of the telescope, or of its mount.")
     optics: Optics | None = Field(default=None, description="The focal length or the pixel scale in the header.")
 

@@ -1,8 +1,27 @@
-"""Recognise files that other programs have made from raws: calibrated copies, stacks and master calibrations."""
+"""Recognise files that other programs have made from raws: calibrated copies, stacks and master calibrations.
+
+What is known about single programs is in the table ``other_programs.yaml``.
+"""
 
 import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Any, Literal
 
+import yaml
+from pydantic import Field
+
+from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.documents import FrozenModel
+
+RULES_FILE = Path(__file__).with_name("other_programs.yaml")
+MAX_STACKED = 100_000
+"""Maximum number of exposures in a stack. A higher count is an error."""
 
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
 _CALIBRATION_KEYS = (
@@ -10,22 +29,103 @@ _CALIBRATION_KEYS = (
     "FLAT_CORRECT", "PROCTYPE",
 )  # fmt: skip
 _STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
-_STACK_COUNT_KEYS = ("NCOMBINE", "STACKCNT", "NSTACK", "NUMSTACK", "NSTACKED")
-_PROCESSED_FOLDER = re.compile(r"(pre)?process(ed)?|calibrated|registered|aligned|reduced|debayered|cosmetized", re.I)
-_PROCESSED_NAME = re.compile(r"^(r_|pp_|bkg_)|[_-](c|cc|d|r|cal|red|proc|calibrated|reduced)\.", re.IGNORECASE)
-"""File name prefixes of the program Siril, and suffixes of PixInsight and others, that mark processed images."""
 
 
-def is_stack(values: HeaderValues) -> bool:
-    """Return whether a header says that its image is a stack, which is a combination of several exposures.
+class ProductRule(FrozenModel):
+    """How one kind of file is recognised and read. A value's name is a header key or a group of `path`."""
+
+    program: str = ""
+    source: str = Field(default="", description="A public document that shows what the program writes.")
+    kind: Literal["stack", "coadd", "copy", "raw"] = Field(
+        default="raw", description="A coadd is a stack unless the camera itself combines its raws."
+    )
+    header: dict[str, str] = Field(default={}, description="Patterns that the first value of each list of keys has.")
+    path: str = Field(default="", description="A pattern in the file's name and the three folders above it.")
+    count: str = Field(default="", description="The name of the number of exposures in a stack.")
+    total_s: str = Field(default="", description="The names of their total time. By default, each has EXPTIME.")
+    keys: dict[str, str] = Field(default={}, description="For keys that the header lacks: a text, or $ and a name.")
+    is_guess: bool = Field(default=False, description="Whether a raw could match by chance. The user is then told.")
+
+    def match(self, values: HeaderValues, path: str) -> dict[str, str | None] | None:
+        """Return the groups of `path` if a file matches; otherwise None."""
+        for keys, pattern in self.header.items():
+            text = values.text(*keys.split()) or ("T" if values.is_set(keys) else "")
+            if not re.search(pattern, text, re.IGNORECASE):
+                return None
+        match = re.search(self.path, path, re.IGNORECASE)
+        return match and match.groupdict()
+
+
+@dataclass
+class Origin:
+    """What the header, the name and the shape of a file say about how it was made.
+
+    Attributes
+    ----------
+    keys
+        Values for the keys that the header lacks.
+    n_stacked, total_s
+        The number and the total time of the exposures in a stack, if they are known.
+    is_guess
+        Whether only a name says that it is a stack, or which type it has.
+    """
+
+    keys: dict[str, str]
+    is_stack: bool = False
+    is_coadd: bool = False
+    n_copy_signs: int = 0
+    n_stacked: int | None = None
+    total_s: float | None = None
+    is_guess: bool = False
+
+
+@cache
+def load_rules() -> tuple[ProductRule, ...]:
+    """Return the entries of the table."""
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # the former is ten times as fast
+    rules = yaml.load(RULES_FILE.read_text(encoding="utf-8"), loader)  # noqa: S506 - both loaders are safe
+    return tuple(map(ProductRule.model_validate, rules))
+
+
+def find_origin(header: Mapping[str, Any], path: str) -> Origin:
+    """Return how a file was made.
 
     Examples
     --------
-    >>> [is_stack(HeaderValues(keys)) for keys in ({"STACKCNT": 12}, {"IMAGETYP": "Master Flat"}, {"NCOMBINE": 1})]
-    [True, True, False]
+    >>> origin = find_origin({"EXPTIME": 2580.0}, "stacked-16_IC 434_60s60_Astro_20251018-045127226.fits")
+    >>> origin.is_stack, origin.n_stacked, origin.total_s
+    (True, 43, 2580.0)
     """
-    image_type = (values.text("IMAGETYP", "IMGTYPE", "OBSTYPE") or "").lower()
-    return values.integer(*_STACK_COUNT_KEYS, low=2) is not None or "master" in image_type
+    origin, values, path = Origin({}), HeaderValues(header), "/".join(["", *path.split("/")[-4:]])
+    for rule in load_rules():
+        if (groups := rule.match(values, path)) is None:
+            continue
+        named = HeaderValues({**header, **groups})
+        for key, name in rule.keys.items():
+            is_missing = key not in origin.keys and not values.text(*(IMAGE_TYPE_KEYS if key == "IMAGETYP" else [key]))
+            if is_missing and (text := named.text(name[1:]) if name.startswith("$") else name):
+                origin.keys[key] = text
+                origin.is_guess |= rule.is_guess
+        origin.is_coadd |= rule.kind == "coadd"
+        origin.n_copy_signs += rule.kind == "copy"
+        if rule.kind == "stack" and not origin.is_stack:
+            origin.is_stack, origin.is_guess = True, rule.is_guess
+            count = named.integer(rule.count, low=1, high=MAX_STACKED)
+            origin.total_s = named.number(*rule.total_s.split(), low=1e-6, high=1e8)
+            if origin.total_s is None and count and (frame_s := values.number(*EXPOSURE_TIME_KEYS, low=1e-6, high=1e5)):
+                origin.total_s = count * frame_s
+            if count is None and origin.total_s and (frame_s := named.number("frame_s", low=1e-3)):
+                count = min(round(origin.total_s / frame_s), MAX_STACKED)
+            origin.n_stacked = count
+    return origin
+
+
+def is_sub_frame(frame: ExposureInfo | StoredMetadata, stack: ExposureInfo | StoredMetadata) -> bool:
+    """Return whether an exposure is a single one of a stack's target and night. What a header lacks fits anything."""
+    targets = {re.sub(r"[\W_]", "", one.object_name).lower() for one in (frame, stack) if one.object_name}
+    is_same_night = stack.begin is None or frame.begin is None or frame.day_obs == stack.day_obs
+    is_single = frame.n_stacked is None and ImageType(frame.image_type or "unknown").is_sky
+    return is_single and is_same_night and len(targets) < 2
 
 
 def is_bias_subtracted(values: HeaderValues) -> bool:
@@ -43,7 +143,7 @@ def _is_step_applied(values: HeaderValues, key: str) -> bool:
     return (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key)
 
 
-def count_processing_indications(values: HeaderValues, uri: str) -> int:
+def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:
     """Return how many indications there are that a file was processed. Of two files of one exposure, the raw has fewer.
 
     No indication is proof: some cameras write floating-point pixels, and some observatories deliver only calibrated
@@ -51,17 +151,16 @@ def count_processing_indications(values: HeaderValues, uri: str) -> int:
 
     Examples
     --------
-    >>> count_processing_indications(HeaderValues({"BITPIX": -32, "CALSTAT": "BDF"}), "night/process/pp_light_1.fit")
+    >>> count_processing_indications({"BITPIX": -32, "CALSTAT": "BDF"}, "night/process/pp_light_1.fit")
     4
     """
-    *folders, name = uri.split("/")
+    values, origin = HeaderValues(header), find_origin(header, uri)
     indications = (
         any(_is_step_applied(values, key) for key in _CALIBRATION_KEYS),
         values.integer("RLEVEL", low=1) is not None,
         (values.number("ZBITPIX", "BITPIX") or 0) < 0,
         values.integer("ZNAXIS3", "NAXIS3") == 3,
-        is_stack(values),
-        any(_PROCESSED_FOLDER.fullmatch(folder) for folder in folders[-3:]),
-        _PROCESSED_NAME.search(name) is not None,
+        origin.is_stack or origin.is_coadd,
+        origin.n_copy_signs,
     )
     return sum(indications)

@@ -48,7 +48,7 @@ def read_info(
         segment=images[0].header if images else None,
         camera=camera,
         name=parse_raw_name(uri),
-        file_name=uri.rpartition("/")[2],
+        file_name=split_uri(uri)[0],
     )
     if not images:
         raise CorruptRawError(f"no image among {pluralize(len(structure.hdus), 'HDU')}", n_hdus=len(structure.hdus))

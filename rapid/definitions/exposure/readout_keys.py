@@ -1,8 +1,10 @@
 """Read the readout mode and the sensor temperature from a header."""
 
+import math
 import re
 
-from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout import GAIN_TOLERANCE, Readout
 from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.optics_keys import read_optics
@@ -28,7 +30,7 @@ def read_binning_factors(values: HeaderValues) -> tuple[int, int] | None:
     return (int(match[1]), int(match[2] or match[1])) if match else None
 
 
-def read_readout(values: HeaderValues) -> Readout:
+def read_readout(values: HeaderValues, camera: Camera | None = None) -> Readout:
     """Return the readout mode of a raw, from the merged header of the file and its first image.
 
     Examples
@@ -45,11 +47,24 @@ def read_readout(values: HeaderValues) -> Readout:
         origin=None if x0 is None or y0 is None else (x0, y0),
         section=section if section and 0 < section[0] < section[1] and 0 < section[2] < section[3] else None,
         temperature_c=_read_dark_temperature(values),
-        gain=values.number("GAIN", "GAINRAW", "ISOSPEED", "EGAIN", low=0.0, high=1e7),
+        gain=_read_gain_setting(values, camera),
         offset=values.number("OFFSET", "BLKLEVEL", low=0.0, high=1e5),
         speed=values.text("READOUTM", "READMODE", "READ-SPD", "CONFMODE"),
         optics=read_optics(values),
     )
+
+
+def _read_gain_setting(values: HeaderValues, camera: Camera | None) -> float | None:
+    """Return the gain setting. Without one, the electrons per count (EGAIN) tell the settings apart.
+
+    They are another quantity, so they are compared with the camera's electrons per count, and not with its setting.
+    """
+    if (setting := values.number("GAIN", "GAINRAW", "ISOSPEED", low=0.0, high=1e7)) is not None:
+        return setting
+    e_per_adu, usual = values.number("EGAIN", low=0.0, high=1e7), camera and camera.headers.gain
+    if camera and e_per_adu and usual and math.isclose(e_per_adu, usual.nominal, rel_tol=GAIN_TOLERANCE):
+        return camera.readout.gain
+    return e_per_adu
 
 
 def _read_dark_temperature(values: HeaderValues) -> float | None:

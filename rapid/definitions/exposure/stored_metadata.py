@@ -99,6 +99,7 @@ class StoredMetadata:
     group_id = _LazyField(_as_text)
     group_index = _LazyField(_as_integer)
     group_size = _LazyField(_as_integer)
+    n_stacked = _LazyField(_as_integer)
     begin = _LazyField(_as_datetime)
     end = _LazyField(_as_datetime)
     exposure_time_s = _LazyField(_as_float)

@@ -29,6 +29,7 @@ from rapid.definitions.exposure.masters import as_master_header, find_master_typ
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.moving_target import is_moving_target
 from rapid.definitions.exposure.naming import RawName
+from rapid.definitions.exposure.processed_files import find_origin
 from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
 from rapid.definitions.exposure.readout_keys import (
     read_readout,
@@ -107,6 +108,16 @@ _FOCUS_TARGET = re.compile(r"(auto)?[ _-]?focus(?![a-z])", re.IGNORECASE)
 
 MAX_FOCUS_MM = 10_000.0
 """Maximum focuser position. It is large because the zero point of a focuser is arbitrary."""
+
+_TYPE_REMEDY = "To correct that, write IMAGETYP, or name its key in the camera's definition (headers.image_type)."
+_UNTYPED_ASSUMPTION = (
+    "The image type (IMAGETYP) is missing or unknown, so it is judged as an exposure of the sky. Calibration frames "
+    f"without a type are recognised in folders called biases, darks and flats. {_TYPE_REMEDY}"
+)
+_STACK_ASSUMPTION = (
+    "It is taken for a stack whose sub-frames are not there, so it counts with its total time, and gets no calibs. "
+    "Add the sub-frames to have them judged instead. If it is a single exposure, rename it."
+)
 
 _FIRST_LIGHT_DAY_OBS = {"LSSTCam": 20250301, "LSSTComCam": 20240824, "LATISS": 20200101}
 """First observing day of a camera on its telescope. Before, in the laboratory, it saw no sky."""
@@ -233,7 +244,7 @@ class Translator:
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
-        readout = Readout() if has_rubin_headers(camera) else read_readout(values)
+        readout = Readout() if has_rubin_headers(camera) else read_readout(values, camera)
         non_default_readout = readout.differences_from(camera.readout)
         camera_in_readout_mode = camera_in_mode(camera, non_default_readout.name)
         detector = camera_in_readout_mode.by_id[detector.id]
@@ -426,7 +437,7 @@ def translate(
     name
         Metadata from the file's name, used where the header has none.
     file_name
-        The name itself, which may show that the file is a master calibration.
+        The name itself, with or without its folders. It may show what another program has made of the file.
 
     Raises
     ------
@@ -449,14 +460,11 @@ def translate(
         else:
             header = merge_headers(primary, segment)  # primary headers of other observatories may be almost empty
     early_date_warning = describe_early_date(header, camera)
+    path, file_name = file_name, file_name.rpartition("/")[2]
     header = with_standard_keys(with_focuser_keys(header, camera.headers.focus, file_name), camera, name)
-    master_type = None
+    changes: dict[str, Any] = {}
     if not has_rubin_headers(camera):
-        values = HeaderValues(header)
-        image_type = parse_image_type(*(values.text(key) for key in Translator.image_type_keys))
-        master_type = find_master_type(values, image_type, file_name, camera)
-    if master_type is not None:
-        header = as_master_header(header, master_type, camera)
+        header, changes = _apply_origin(header, path, camera)
     try:
         info = TRANSLATORS[camera.translator]().translate(header, camera=camera, name=name)
     except ValidationError as error:
@@ -465,8 +473,29 @@ def translate(
         raise HeaderError(
             str(first_error["loc"][0]), f"{first_error['input']!r} is impossible: {first_error['msg']}"
         ) from error
-    if master_type is not None:
-        info = info.model_copy(update={"is_master": True})
-    if early_date_warning is None:
-        return info
-    return info.model_copy(update={"header_conflicts": {"early_date": early_date_warning, **info.header_conflicts}})
+    if "n_stacked" in changes:  # a mode of their own keeps stacks out of the baselines of single exposures
+        changes["readout_mode"] = f"stack,{info.readout_mode}".removesuffix(",")
+    elif info.image_type is ImageType.UNKNOWN and not has_rubin_headers(camera):
+        changes["assumption"] = _UNTYPED_ASSUMPTION
+    if early_date_warning is not None:
+        changes["header_conflicts"] = {"early_date": early_date_warning, **info.header_conflicts}
+    return info.model_copy(update=changes) if changes else info
+
+
+def _apply_origin(header: Mapping[str, Any], path: str, camera: Camera) -> tuple[Mapping[str, Any], dict[str, Any]]:
+    """Return the header of a file that another program may have made, and the changes to its `ExposureInfo`."""
+    origin = find_origin(header, path)
+    values = HeaderValues(header := {**header, **origin.keys})
+    image_type = parse_image_type(*(values.text(key) for key in Translator.image_type_keys))
+    if not (origin.is_stack or (origin.is_coadd and camera.headers.skip_stacks)):
+        guess = f"The header has no image type (IMAGETYP), so a name makes it a {image_type.value}. {_TYPE_REMEDY}"
+        return header, {"assumption": guess} if origin.is_guess else {}
+    file_name, target = path.rpartition("/")[2], values.text("OBJECT") or ""
+    has_target = not _NO_TARGET.fullmatch(target) and len(target) > len("flat") and target.lower() in file_name.lower()
+    if master_type := find_master_type(image_type, file_name, has_target=has_target):
+        guess = "Its name makes it a master calibration. If it is a single exposure, rename it."
+        return as_master_header(header, master_type, camera), {"is_master": True} | (
+            {"assumption": guess} if origin.is_guess else {}
+        )
+    changes: dict[str, Any] = {"n_stacked": origin.n_stacked or 1, "assumption": _STACK_ASSUMPTION}
+    return header, changes | ({"exposure_time_s": origin.total_s} if origin.total_s else {})

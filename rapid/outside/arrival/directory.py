@@ -48,6 +48,7 @@ from rapid.outside.arrival.inspect_file import (
     read_stat_signature,
 )
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader
+from rapid.outside.arrival.stacks import read_neighbours, skip_repeated_stack
 
 log = structlog.get_logger()
 
@@ -350,6 +351,9 @@ class _DirectoryWatcher:
         if stat_signature is not None and self._finder.decided.is_unchanged(path, stat_signature):
             return None  # already handled: an event and a listing both reported this file
         snapshot = inspect_file(path, kind=self.classify_file(path), camera=self._source.camera)
+        if snapshot is not None:
+            neighbours = read_neighbours(Path(path), self._root, self._source.camera, self.ignores)
+            snapshot = skip_repeated_stack(snapshot, neighbours)
         if self._exposure_numbers is not None and snapshot is not None and snapshot.header is not None:
             self._exposure_numbers.prepare(snapshot.header)
         return snapshot

@@ -17,11 +17,10 @@ from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, DecompressedRanges, is_compressed
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, find_first_extension, find_last_extension
 from rapid.definitions.exposure.formats import FITS, choose_format
-from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
-from rapid.definitions.exposure.processed_files import count_processing_indications, is_stack
-from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, StackedImageError, TruncatedRawError
+from rapid.definitions.exposure.processed_files import count_processing_indications
+from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, TruncatedRawError
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.products.s3 import S3_ERRORS
@@ -160,9 +159,7 @@ def _read_header(
     elif is_compressed(data):
         data.switch_to_decompressed()
     metadata = raw_format.read(content, uri=uri, camera=camera)
-    raw_camera, values = camera or load_camera(metadata.info.camera), HeaderValues(metadata.header)
-    if raw_camera.headers.skip_stacks and is_stack(values) and not metadata.info.is_master:
-        raise StackedImageError("it is a stack, not an exposure")
+    raw_camera = camera or load_camera(metadata.info.camera)
     if checks_segments and metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)
     header = _truncate_header(metadata.header)
@@ -179,7 +176,11 @@ def _read_header(
     return replace(
         raw,
         fingerprint=Fingerprint.from_samples(
-            samples, metadata.info, count_processing_indications(values, uri), end_bytes=end_bytes, n_pixels=n_pixels
+            samples,
+            metadata.info,
+            count_processing_indications(metadata.header, uri),
+            end_bytes=end_bytes,
+            n_pixels=n_pixels,
         ),
         has_unwritten_pixels=bool(metadata.images)
         and not has_rubin_headers(raw_camera)

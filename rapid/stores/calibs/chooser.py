@@ -65,6 +65,8 @@ class CalibChooser:
         self, camera: str, detector: int, exposure: Exposure, kind: str, *, refused: Mapping[str, str] | None = None
     ) -> list[CalibChoice]:
         """Return the decision on every calib of a kind, with the chosen one first. The parameters are those of `choose`."""
+        if exposure.n_stacked is not None:
+            return []  # the program that made the stack has calibrated it
         key = camera, detector, kind
         if key not in self._records:
             self._records[key] = self._results.calibs(camera, kind=kind, detector=detector, state=None)

@@ -24,6 +24,7 @@ from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
+from rapid.outside.arrival.stacks import skip_repeated_stack
 from rapid.outside.arrival.undated_files import sort_by_name
 
 DUPLICATE = "duplicate"
@@ -90,10 +91,17 @@ class FileExposure:
         return info.day_obs, info.begin or LATEST_TIME, chronological_key(info.exposure_id)
 
 
-def read_exposures(paths: Iterable[Path], camera: Camera) -> tuple[list[FileExposure], list[FileProblem]]:
-    """Return the exposures of the files in time order, and a problem for every file that belongs to none of them."""
+def read_exposures(
+    paths: Iterable[Path], camera: Camera, *, elsewhere: Iterable[RawHeader] = ()
+) -> tuple[list[FileExposure], list[FileProblem]]:
+    """Return the exposures of the files in time order, and a problem for every file that belongs to none of them.
+
+    ``elsewhere`` has the raws of other cameras. They may be the sub-frames of a stack that has lost its camera's keys.
+    """
     path_by_uri = {str(path.absolute()): path for path in paths}
     files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in path_by_uri}
+    headers = [*(file.header for file in files.values() if file and file.header), *elsewhere]
+    files |= {uri: skip_repeated_stack(file, headers) for uri, file in files.items() if file}
     files |= _number_undated_files({uri: file for uri, file in files.items() if file}, camera)
     problems = [
         FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in path_by_uri.items() if not files[uri]

@@ -8,6 +8,7 @@ from astropy.io import fits
 from xisf import XISF
 
 from rapid.cli.camera_new import infer_camera
+from rapid.definitions.exposure.processed_files import load_rules
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import TruncatedRawError
@@ -21,6 +22,7 @@ from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.results.raw_contents import EnqueuedRaws
+from rapid.system.standalone.exposures import read_exposures
 from rapid.worker.run import PipelineRunner, RawInput
 
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
@@ -92,9 +94,49 @@ def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order
     assert (last.uri, last.replaces) == (str(raw), None)
 
 
-@pytest.mark.parametrize("keys", [{"STACKCNT": 20}, {"IMAGETYP": "Master Light"}])
-def test_a_stack_is_not_an_exposure(tmp_path, camera, keys):
-    assert inspect_raw_file(write(tmp_path / "result.fits", **keys), camera).problem.code == "raw_stack"
+APP, DWARF = {"SOFTWARE": "Astro Pixel Processor by Aries Productions", "IMAGETYP": ""}, {"ORIGIN": "DWARFLAB"}
+STACKS = {
+    "Stacked_20_M31.fit": {"CREATOR": "ZWO Seestar S50", "STACKCNT": 20, "TOTALEXP": 600.0},
+    "stacked-16_M31_30s60_Astro_20261121-030000000.fits": DWARF | {"EXPTIME": 600.0, "IMAGETYP": ""},
+    "M31.fit": {"CREATOR": "ZWO ASIAIR Plus", "STACKCNT": 20},
+    "Stack_16bits_20frames_600s.fits": {"EXPTIME": 600.0, "IMAGETYP": ""},
+    "result.fit": {"PROGRAM": "Siril 1.4.0", "STACKCNT": 20, "LIVETIME": 600.0},
+    "light.fits": {"IMAGETYP": "Master Light", "NCOMBINE": 20},
+    "Dark_Shark-L.fits": APP | {"INTEGRAT": "Integration", "NUMFRAME": 20, "EXPTIME": 600.0},
+    "Autosave.fts": {"SOFTWARE": "DeepSkyStacker 5.1.6", "NCOMBINE": 20, "EXPTIME": 600.0},
+}
+
+
+@pytest.mark.parametrize("name", STACKS)
+def test_a_stack_counts_with_its_total_time_unless_its_sub_frames_are_there(tmp_path, camera, name):
+    stack = write(tmp_path / "stacks" / name, OBJECT="M31", **STACKS[name])
+    others = [
+        write(tmp_path / "frames/1.fits", make_pixels(1), OBJECT="M33", **{"DATE-OBS": "2026-11-21T02:00:00"}),
+        write(tmp_path / "frames/2.fits", make_pixels(2), OBJECT="M31", **{"DATE-OBS": "2026-11-19T02:00:00"}),
+    ]
+    exposures, problems = read_exposures([stack, *others], camera)
+    info = exposures[-1].info
+    assert (info.n_stacked, info.exposure_time_s, info.readout_mode, problems) == (20, 600.0, "stack", [])
+    frame = write(tmp_path / "frames/3.fits", make_pixels(3), OBJECT="M 31")
+    exposures, problems = read_exposures([stack, *others, frame], camera)
+    assert (len(exposures), [(problem.path, problem.code) for problem in problems]) == (3, [(stack, "raw_stack")])
+
+
+async def test_a_watcher_skips_a_stack_that_it_finds_before_the_sub_frames(tmp_path, camera, watch):
+    frame = write(tmp_path / "raws/M31_sub/light.fit")
+    stack = write(tmp_path / "raws/M31/Stacked_20_M31.fit", make_pixels(1), **{"DATE-OBS": "2026-11-21T04:00:00"})
+    arrivals = await watch(DirectorySource(tmp_path / "raws", camera=camera)).count(2)
+    assert {type(one): one.uri for one in arrivals} == {RawArrived: str(frame), RawQuarantined: str(stack)}
+
+
+def test_every_entry_on_a_program_has_a_source():
+    assert all(rule.source.startswith("https://") for rule in load_rules() if rule.program)
+
+
+def test_a_master_with_only_electrons_per_count_has_the_mode_of_the_raws(tmp_path):
+    camera = infer_camera([write(tmp_path / "light.fits", GAIN=100, EGAIN=0.2429)], tmp_path / "cameras").camera
+    masters = (write(tmp_path / f"{gain}.fits", IMAGETYP="Master Dark", EGAIN=gain) for gain in (0.243, 0.8))
+    assert [inspect_raw_file(path, camera).header.info.readout_mode for path in masters] == ["", "gain0.8"]
 
 
 @pytest.mark.parametrize(
@@ -104,9 +146,16 @@ def test_a_stack_is_not_an_exposure(tmp_path, camera, keys):
         ("result.fits", {"IMAGETYP": "FLAT", "STACKCNT": 20}, "flat", True),
         ("flatdark_stacked.fits", {"IMAGETYP": "", "STACKCNT": 20}, "dark", True),
         ("for_master.fits", {"IMAGETYP": "FLAT"}, "flat", False),
+        ("MD-IG_100.0.fits", APP | {"CALFRAME": "MasterDark"}, "dark", True),
+        ("dark_exp_60.000000_gain_60_bin_1_20C_stack_8.fits", {"IMAGETYP": ""}, "dark", True),
+        ("DWARF_DARK/tele_exp_60/raw_60s.fits", DWARF | {"IMAGETYP": ""}, "dark", False),
+        ("Flats/0001.fits", {"IMAGETYP": "", "OBJECT": "M31"}, "flat", False),
+        ("bias_0001.fits", {"IMAGETYP": ""}, "bias", False),
+        ("Dark_Shark_0001.fits", {"IMAGETYP": "", "OBJECT": "Dark Shark"}, "unknown", False),
+        ("darks/0001.fits", {}, "science", False),
     ],
 )
-def test_a_master_of_another_program_is_recognised(tmp_path, camera, name, keys, image_type, is_master):
+def test_a_calibration_of_another_program_is_recognised(tmp_path, camera, name, keys, image_type, is_master):
     info = inspect_raw_file(write(tmp_path / name, **keys), camera).header.info
     assert (info.image_type, info.is_master) == (image_type, is_master)
 
