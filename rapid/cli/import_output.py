@@ -1,7 +1,7 @@
 """Print the outcome of `rapid import` as text."""
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from rapid.base.text.plain_text import one_line
@@ -10,6 +10,7 @@ from rapid.base.text.plurals import pluralize
 if TYPE_CHECKING:
     from payloads.verdict.requirements import Requirement
     from rapid.stores.alerts.past import TrialAlert
+    from rapid.system.importing.account import RowCount
     from rapid.system.importing.report import Agreement, ImportReport, NightOutcome
 
 GRADE_WORDS = {"good": "Good", "usable": "Usable", "bad": "Bad", "cannot_tell": "Cannot tell"}
@@ -56,6 +57,22 @@ def print_report(report: "ImportReport") -> None:
     _print_some([_describe_alert(alert) for _, alert in sorted(alerts, key=lambda pair: pair[1].at)])
     if report.agreement is not None:
         _print_agreement(report.agreement)
+
+
+def print_rows(rows: "Sequence[RowCount]") -> None:
+    """Print what has become of the rows, and why some were not used."""
+    totals = Counter[str]()
+    for count in rows:
+        totals[count.outcome.value] += count.n_rows
+    print(f"{pluralize(totals.total(), 'row')}: {', '.join(f'{n} {outcome}' for outcome, n in totals.most_common())}")
+    _print_some(
+        [
+            f"{count.table}, {count.places[0]}{f' and {count.n_rows - 1} more' * (count.n_rows > 1)}: "
+            f"{count.outcome}, because {count.reason}"
+            for count in rows
+            if count.outcome in {"skipped", "refused"}
+        ]
+    )
 
 
 def _describe_alert(alert: "TrialAlert") -> str:

@@ -11,12 +11,12 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.import_output import describe_limit, describe_night, print_report
+from rapid.cli.import_output import describe_limit, describe_night, print_report, print_rows
 from rapid.cli.night_choice import find_requirements
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, NotFoundError
 
 if TYPE_CHECKING:
     from rapid.stores.results.store import ResultsStore
@@ -62,38 +62,60 @@ def import_tables(
     from rapid.stores.results.location import is_missing_database
     from rapid.stores.results.store import open_results
     from rapid.system.alerts import read_alerts
+    from rapid.system.importing.account import RowAccount
+    from rapid.system.importing.cameras import CameraChooser, is_new_camera_name
     from rapid.system.importing.files import list_table_files
     from rapid.system.importing.rejected import read_rejected
     from rapid.system.importing.run import ALL_NIGHTS, ImportPlan, import_visits
-    from rapid.system.running_system import remember_imported_cameras
+    from rapid.system.running_system import IMPORTED_DEFINITIONS, remember_imported_cameras
+    from rapid.system.settings import make_settings
 
     night_range = None if nights is None else _read_nights(nights)
     if remove and (night_range is None or tables or consdb or learn):
         raise typer.BadParameter("--remove needs --nights, and takes no tables")
     if not (remove or tables or (consdb and night_range)) or (consdb and not night_range):
         raise typer.BadParameter("name some tables, or give --consdb and --nights")
-    with Stores(camera, data=data, alerts=rules) as stores, ExitStack() as stack:
+    new_camera = None
+    try:
+        stores = Stores(camera, data=data, alerts=rules, uses_camera=remove or bool(consdb))
+    except NotFoundError:
+        if not (camera and is_new_camera_name(camera)) or remove or consdb:
+            raise
+        stores, new_camera = Stores(None, data=data, alerts=rules, uses_camera=False), camera
+    with stores, ExitStack() as stack:
         if remove and night_range:
             _remove(stores, night_range, dry_run=dry_run, as_json=as_json)
             return
 
+        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rapid-import-")))
+
         @cache
         def open_store() -> "ResultsStore":
-            url = stores.settings.results
-            if dry_run:
-                url = f"{stack.enter_context(tempfile.TemporaryDirectory(prefix='rapid-import-'))}/results.sqlite"
+            url = str(scratch / "results.sqlite") if dry_run else stores.settings.results
             return stack.enter_context(closing(open_results(url, with_imported=True)))
 
-        lists = {path.resolve() for path in rejected or ()}
+        lists, account = {path.resolve() for path in rejected or ()}, RowAccount()
+        is_named = (
+            "camera"
+            in make_settings(
+                inherit_from_running_system=False, camera=stores.settings.camera if camera else None, data=data
+            ).model_fields_set
+        )
+        definitions = (scratch if dry_run else stores.settings.data) / IMPORTED_DEFINITIONS
         plan = ImportPlan(
-            camera=stores.camera,
+            cameras=CameraChooser(new_camera or stores.camera, is_named=is_named, folder=definitions),
+            account=account,
             requirements=load_requirements(requirements or find_requirements(stores)),
-            files=[path for path in list_table_files(tables or ()) if path.resolve() not in lists],
+            files=[
+                path for path in list_table_files(tables or (), account.warnings.append) if path.resolve() not in lists
+            ],
             only_camera=camera is not None,
             nights=night_range or ALL_NIGHTS,
             columns=columns or (),
             rules=read_alerts(stores.settings).alerts,
-            rejected={key: text for path in rejected for key, text in read_rejected(path).items()}
+            rejected={
+                key: text for path in rejected for key, text in read_rejected(path, account.warnings.append).items()
+            }
             if rejected
             else None,
             with_ccds=ccds,
@@ -114,12 +136,16 @@ def import_tables(
             remember_imported_cameras(stores.settings.data, cameras, is_new_store=is_new_store)
     if as_json:
         print_json(report)
-    elif report.nights:
-        print_report(report)
-    for text in (*(f"warning: {warning}" for warning in report.warnings), *report.problems[:MAX_PROBLEMS_SHOWN]):
-        print(f"rapid: {one_line(text)}", file=sys.stderr)
-    if (n_more := len(report.problems) - MAX_PROBLEMS_SHOWN) > 0:
-        print(f"rapid: {pluralize(n_more, 'further problem')}; --json lists all", file=sys.stderr)
+    else:
+        if report.rows:
+            print_rows(report.rows)
+        if report.nights:
+            print_report(report)
+    for kind, texts in (("warning", report.warnings), ("problem", report.problems)):
+        for text in texts[:MAX_PROBLEMS_SHOWN]:
+            print(f"rapid: {'warning: ' * (kind == 'warning')}{one_line(text)}", file=sys.stderr)
+        if (n_more := len(texts) - MAX_PROBLEMS_SHOWN) > 0:
+            print(f"rapid: {pluralize(n_more, f'further {kind}')}; --json lists all", file=sys.stderr)
     if not report.nights:
         print(
             "rapid: nothing was imported" + "; no visit is of that camera and those nights" * (not report.problems),

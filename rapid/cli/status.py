@@ -190,8 +190,9 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
         file = split_uri(str(foreign[0].data.get("uri")))[0]
         lines.append(
             f"{pluralize(len(foreign), 'file')} of another camera quarantined, the last is {file}: "
-            f"{foreign[0].data.get('reason')}. Is that your main camera? Then restart `rapid up`, if necessary with "
-            "--camera and the file that `rapid camera new FILE` writes"
+            f"{foreign[0].data.get('reason')}. If a driver has renamed your camera, add the new name to `aliases` in "
+            "its definition, and restart. For another camera, restart with --camera and the file that `rapid camera new "
+            "FILE` writes"
         )
     for event in quarantined[:MAX_ERRORS_SHOWN]:
         time_text = time.strftime("%H:%M:%S", time.gmtime(event.at_ms / 1000))

@@ -17,7 +17,7 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.names import validate_camera_name
 from rapid.definitions.camera.store import portable_definition
 from rapid.errors import ConfigurationError, StoreError
-from rapid.system.running_system import CAMERAS_FOLDER, check_data_folder
+from rapid.system.running_system import CAMERAS_FOLDER, IMPORTED_DEFINITIONS, check_data_folder
 
 REDIS_TIMEOUT_S = 3.0
 """Timeout for Redis [s]. It is short, so that a command reports an unknown camera promptly even without Redis."""
@@ -50,9 +50,9 @@ def _read_definition(camera: str) -> RedisOperation[str]:
 def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
     """Look for a camera's definition in the data folder and in Redis, and add it to ``RAPID_CAMERA_PATH``."""
     check_data_folder(data)
-    saved_folder = data / CAMERAS_FOLDER
-    if saved_folder.is_dir():
-        _add_to_camera_path(saved_folder.absolute())
+    for saved_folder in (data / CAMERAS_FOLDER, data / IMPORTED_DEFINITIONS):
+        if saved_folder.is_dir():
+            _add_to_camera_path(saved_folder.absolute())
     try:
         validate_camera_name(camera)
         return

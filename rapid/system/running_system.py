@@ -16,6 +16,9 @@ from rapid.errors import StoreError
 CAMERAS_FOLDER = "cameras"
 """Subfolder of the data folder that holds camera definitions."""
 
+IMPORTED_DEFINITIONS = f"{CAMERAS_FOLDER}/imported"
+"""The subfolder for cameras that are known only from imported tables. One that is inferred from raws replaces them."""
+
 RUNNING_FILE = "running.json"
 REQUIREMENTS_FILE = "requirements.path"
 """The file with the path of the site's requirements with which the roles were last started. It outlasts them."""
@@ -93,7 +96,7 @@ def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
     """Return the camera for which `rapid up` was last started on a data folder; None if that is unknown.
 
     In the folder of an earlier release, it is the camera whose definition was saved last, as each start saves one. In a
-    folder that an import has created, it is the imported camera, if there is only one and its definition is packaged.
+    folder that an import has created, it is the imported camera, if there is only one and its definition is at hand.
 
     Parameters
     ----------
@@ -110,7 +113,7 @@ def recall_camera(data: Path, *, redis_url: str | None) -> str | None:
             return max((data / CAMERAS_FOLDER).glob("*.yaml"), key=lambda path: path.stat().st_mtime_ns).stem
     with contextlib.suppress(OSError, ValueError):
         (camera,) = (data / IMPORTED_CAMERAS_FILE).read_text(encoding="utf-8").splitlines()
-        return camera if is_packaged(camera) else None
+        return camera if is_packaged(camera) or (data / IMPORTED_DEFINITIONS / f"{camera}.yaml").exists() else None
     return None
 
 

@@ -8,11 +8,12 @@ It returns texts, numbers, lists and mappings; callers interpret the values.
 """
 
 import csv
+import io
 import json
 import re
 import unicodedata
 import zlib
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +40,11 @@ MAX_BYTES = 16 * 1024 * 1024
 MAX_TITLE_LINES = 200
 """Number of lines in which a header with other names than the expected ones is looked for."""
 
+MAX_CELL_LINES = 50
+"""Maximum number of lines in a quoted cell. A quotation mark that is not closed by then is a stray one."""
+
 _SEPARATORS = ",;\t|"
+_NAME_AND_UNIT = re.compile(r"([^\[(]+)[\[(](.+)[\])]")
 
 
 class TableRow(dict[str, str]):
@@ -48,6 +53,8 @@ class TableRow(dict[str, str]):
     line: int = 0
     has_extra_cells: bool = False
     """Whether the row has more cells than the table has columns, e.g. from decimal commas in a comma-separated file."""
+    has_stray_quote: bool = False
+    """Whether a quotation mark would have swallowed further cells or rows, and was therefore read as text."""
 
 
 def list_yaml_files(folder: Path) -> list[Path]:
@@ -220,7 +227,8 @@ def read_table(
     ----------
     columns
         Expected column names. The header is the first row that contains two of them (or the only one, if just one is
-        expected). Case, spaces and underscores are ignored. Other columns keep their names.
+        expected). Case, spaces and underscores are ignored. Other columns keep their names, and so do those with a
+        unit in brackets.
 
     Raises
     ------
@@ -233,20 +241,62 @@ def read_table(
     if not text.strip():
         raise _make_file_error(path, field, "is empty")
     column_by_normalized_name = {_normalize_column(name): name for name in columns}
-    lines = text.splitlines(keepends=True)
+    lines = io.StringIO(text, newline="").readlines()
     min_matches = min(2, len(column_by_normalized_name))
     for index, line in enumerate(lines):
         for separator in _SEPARATORS:
-            names = [
-                column_by_normalized_name.get(_normalize_column(cell), cell.strip(' "'))
-                for cell in line.split(separator)
-            ]
-            if len(column_by_normalized_name.keys() & {_normalize_column(name) for name in names}) >= min_matches:
+            cells = [cell.strip() for cell in _split_line(line, separator)]
+            spellings = {_normalize_column(name) for cell in cells for name in (cell, split_unit(cell)[0])}
+            if len(column_by_normalized_name.keys() & spellings) >= min_matches:
+                names = [column_by_normalized_name.get(_normalize_column(cell), cell.strip(' "')) for cell in cells]
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
     reason = f"has no header row with the column names: {', '.join(columns)}"
     raise _make_file_error(path, field, reason + _describe_header(lines))
+
+
+def split_unit(name: str) -> tuple[str, str]:
+    """Return the name of a column without the brackets at its end, and what is in them.
+
+    Examples
+    --------
+    >>> split_unit("Exposure [ms]"), split_unit("airmass")
+    (('Exposure', 'ms'), ('airmass', ''))
+    """
+    match = _NAME_AND_UNIT.fullmatch(name) if name.endswith((")", "]")) and len(name) < 200 else None
+    return (match[1].strip(), match[2].strip()) if match else (name, "")
+
+
+def _split_line(line: str, separator: str) -> list[str]:
+    """Return the cells of one line. If a quotation mark is not closed, the last one ends with a line break."""
+    try:
+        return next(csv.reader([line.rstrip("\r\n") + "\n"], delimiter=separator, skipinitialspace=True))
+    except csv.Error:  # a cell is too long
+        return [line]
+
+
+def _split_rows(lines: list[str], separator: str, n_columns: int) -> Iterator[tuple[int, list[str], bool]]:
+    """Yield the index of each row's first line, its cells, and whether it has a stray quotation mark."""
+    index = 0
+    while index < len(lines):
+        plain_cells = lines[index].rstrip("\r\n").split(separator)
+        cells = _split_line(lines[index], separator) if '"' in lines[index] else plain_cells
+        # Two ditto marks in a line look like a quoted cell.
+        n_lines, is_stray = 1, len(cells) < len(plain_cells) == n_columns and '"' in plain_cells
+        if cells[-1].endswith("\n"):
+            reader = csv.reader(
+                lines[index : index + MAX_CELL_LINES], delimiter=separator, skipinitialspace=True, strict=True
+            )
+            try:
+                cells = next(reader)
+                # A remark may have several lines, but not the separators of a whole row.
+                is_stray = any(cell.count(separator) >= n_columns - 1 for cell in cells if {*cell} & {"\n", "\r"})
+            except csv.Error:
+                is_stray = True
+            n_lines = 1 if is_stray else reader.line_num
+        yield index, plain_cells if is_stray else cells, is_stray
+        index += n_lines
 
 
 def _describe_header(lines: list[str]) -> str:
@@ -267,18 +317,14 @@ def _parse_rows(
     if duplicate is not None:
         raise _make_file_error(path, field, f"line {first_line - 1}: column {duplicate} appears twice")
     rows: list[TableRow] = []
-    reader = csv.reader(lines, delimiter=separator)
-    try:
-        for cells in reader:
-            if any(cell.strip() for cell in cells) and not _is_comment(cells):
-                # A surplus cell has no column; it gets a name for the error message.
-                named_cells = zip([*names, *(["extra"] * (len(cells) - len(names)))], cells, strict=False)
-                row = TableRow({name or "extra": _clean_cell(cell) for name, cell in named_cells if cell.strip()})
-                row.line = first_line + reader.line_num - 1
-                row.has_extra_cells = any(cell.strip() for cell in cells[len(names) :])
-                rows.append(row)
-    except csv.Error as error:
-        raise _make_file_error(path, field, f"is not a table: {error}") from None
+    for index, cells, has_stray_quote in _split_rows(lines, separator, len(names)):
+        if any(cell.strip() for cell in cells) and not _is_comment(cells):
+            # A surplus cell has no column; it gets a name for the error message.
+            named_cells = zip([*names, *(["extra"] * (len(cells) - len(names)))], cells, strict=False)
+            row = TableRow({name or "extra": _clean_cell(cell) for name, cell in named_cells if cell.strip()})
+            row.line, row.has_stray_quote = first_line + index, has_stray_quote
+            row.has_extra_cells = any(cell.strip() for cell in cells[len(names) :])
+            rows.append(row)
     if not rows:
         raise _make_file_error(path, field, "has no data rows below the header row")
     uses_decimal_comma = has_decimal_comma([cell for row in rows for cell in row.values()], separator=separator)

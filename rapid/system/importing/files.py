@@ -1,32 +1,41 @@
 """Read tables from CSV, ECSV and Parquet files. The format is recognised by the contents."""
 
-import csv
+import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
+
+import yaml
 
 from rapid.base.text.site_files import read_table, read_text
 from rapid.errors import ConfigurationError
 
 MAX_TEXT_BYTES = 1 << 30
 """Maximum size of a CSV or ECSV file, which is read as a whole."""
-TABLE_SUFFIXES = (".csv", ".tsv", ".ecsv", ".parquet", ".parq", ".pq")
+PARQUET_SUFFIXES = (".parquet", ".parq", ".pq")
+TABLE_SUFFIXES = (".csv", ".tsv", ".ecsv", *PARQUET_SUFFIXES)
 """The files that are read in a folder. They may also be gzipped."""
 PARQUET_BATCH_ROWS = 8192
+TIME_SCALE = "TIMESYS"
+"""The entry in the metadata of a table that has the scale of all its times."""
 
 Rows = Iterable[tuple[str, Mapping[str, object]]]
 """The cells of each row by column, after its place in the table, such as ``line 12``."""
 
 
 class Table(NamedTuple):
-    """A table with its name for messages. ``read`` returns rows that have at least the columns that it is given."""
+    """A table with its name for messages. ``read`` returns rows that have at least the columns that it is given.
+
+    ``units`` has the units and time scales that are declared apart from the names, by column or under `TIME_SCALE`.
+    """
 
     name: str
     columns: Sequence[str]
     read: Callable[[Sequence[str]], Rows]
+    units: Mapping[str, str] = {}
 
 
-def list_table_files(paths: Iterable[Path]) -> list[Path]:
+def list_table_files(paths: Iterable[Path], warn: Callable[[str], None]) -> list[Path]:
     """Return the files, with each folder replaced by the tables in it and below it.
 
     Raises
@@ -38,8 +47,10 @@ def list_table_files(paths: Iterable[Path]) -> list[Path]:
     for path in paths:
         found = [path]
         if path.is_dir():
-            visible = (file for file in sorted(path.rglob("[!.]*")) if file.is_file())
+            visible = [file for file in sorted(path.rglob("[!.]*")) if file.is_file()]
             found = [file for file in visible if file.name.lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)]
+            if others := sorted({*visible} - {*found}):
+                warn(f"{path}: skipped for not being named like a table: {others[0].name}, of {len(others)} in all")
         if not found:
             raise ConfigurationError(str(path), "has no CSV, ECSV or Parquet file")
         files += found
@@ -78,26 +89,35 @@ def _open_csv(path: Path, known_columns: Collection[str]) -> Table:
         reason = "has no header row with two known columns; name them with --column QUANTITY=COLUMN"
         raise ConfigurationError(str(path), reason) from None
     columns = list(dict.fromkeys(column for row in rows for column in row))
-    if row := next((row for row in rows if row.has_extra_cells), None):
-        raise ConfigurationError(str(path), f"line {row.line} has more cells than the header row")
-    return Table(str(path), columns, lambda _: ((f"line {row.line}", row) for row in rows))
+    # A row of data has a number, at least in its id or its time.
+    has_units = len(rows) > 1 and not any(re.match(r"[-+.]?\d|\w+_\d{8}_", cell) for cell in rows[0].values())
+    units = {name: re.sub(r"^[\[(](.*)[\])]$", r"\1", unit) for name, unit in rows.pop(0).items()} if has_units else {}
+    return Table(str(path), columns, lambda _: ((f"line {row.line}", row) for row in rows), units)
 
 
 def _open_ecsv(path: Path, text: str) -> Table:
     from astropy.table import Table as AstropyTable
     from astropy.time import Time
 
+    lines = {number: line for number, line in enumerate(re.split(r"\r\n?|\n", text), 1) if line.strip()}
     try:
-        table = AstropyTable.read([line for line in text.splitlines() if line.strip()], format="ascii.ecsv")
-    except (ValueError, TypeError, KeyError, csv.Error) as error:
+        table = AstropyTable.read(list(lines.values()), format="ascii.ecsv")
+    except Exception as error:  # noqa: BLE001 - astropy raises many kinds of errors for a damaged header
         raise ConfigurationError(str(path), f"is not valid ECSV: {str(error).partition(chr(10))[0]}") from None
+    numbers = [number for number, line in lines.items() if not line.lstrip().startswith("#")][1:]
+    if len(numbers) != len(table):
+        number = next((number for number in numbers if lines[number].count('"') % 2), max(lines))
+        raise ConfigurationError(str(path), f"line {number} has a quotation mark that it does not close")
+    times = {name: column for name, column in table.columns.items() if isinstance(column, Time)}
+    units = {name: str(getattr(column, "unit", None) or "") for name, column in table.columns.items()}
+    units |= {name: time.scale for name, time in times.items()} | {TIME_SCALE: str(table.meta.get(TIME_SCALE, ""))}
 
     def read(columns: Sequence[str]) -> Rows:
-        cells = [(table[name].isot if isinstance(table[name], Time) else table[name]).tolist() for name in columns]
-        rows = (dict(zip(columns, row, strict=True)) for row in zip(*cells, strict=True))
-        return ((f"row {number}", row) for number, row in enumerate(rows, 1))
+        plain = (times[name].isot if name in times else getattr(table[name], "value", table[name]) for name in columns)
+        rows = (dict(zip(columns, row, strict=True)) for row in zip(*(cells.tolist() for cells in plain), strict=True))
+        return ((f"line {number}", row) for number, row in zip(numbers, rows, strict=True))
 
-    return Table(str(path), table.colnames, read)
+    return Table(str(path), table.colnames, read, units)
 
 
 def _open_parquet(path: Path) -> Table:
@@ -123,7 +143,16 @@ def _open_parquet(path: Path) -> Table:
             raise ConfigurationError(str(path), f"is damaged: {error}") from None
 
     try:
-        names = parquet.read_schema(path).names
-    except (pa.ArrowException, OSError) as error:
+        schema = parquet.read_schema(path)
+        # Astropy keeps the units in the table's metadata, and other programs in that of each field.
+        described = yaml.load((schema.metadata or {}).get(b"table_meta_yaml", "{}"), yaml.BaseLoader)  # noqa: S506 - it makes only texts
+        units = {field.name: (field.metadata or {}).get(b"unit", b"").decode() for field in schema}
+        units |= {column["name"]: column["unit"] for column in described.get("datatype", ()) if "unit" in column}
+    except (pa.ArrowException, OSError, yaml.YAMLError, ValueError) as error:
         raise ConfigurationError(str(path), f"is damaged: {error}") from None
-    return Table(str(path), names, lambda columns: ((f"row {n}", row) for n, row in enumerate(read_rows(columns), 1)))
+    return Table(
+        str(path),
+        schema.names,
+        lambda columns: ((f"row {n}", row) for n, row in enumerate(read_rows(columns), 1)),
+        units,
+    )

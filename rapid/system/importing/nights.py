@@ -5,8 +5,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from operator import attrgetter
 
-import structlog
-
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.decide import add_cause_start_time
 from payloads.verdict.features.extract import extract_features
@@ -23,8 +21,6 @@ from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from rapid.system.importing.summaries import make_summary
 from rapid.system.importing.visits import Visit
-
-log = structlog.get_logger()
 
 ASSUMED_N_STARS = 400
 """Number of stars that a PSF is taken to rest on if a table has no count. One star would make it too uncertain to judge."""
@@ -74,7 +70,6 @@ class NightImporter:
                 summary, results = make_summary(exposure, visits[exposure], self._camera, with_ccds=with_ccds)
                 verdict, features = self._judge(summary, results)
             except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
-                log.debug("an imported visit cannot be judged", exposure_id=exposure, exc_info=True)
                 night.problems.append(f"visit {exposure} cannot be judged: {' '.join(str(error).split())[:200]}")
                 continue
             if verdict is not None and night.summaries:

@@ -5,17 +5,24 @@ The name of a quantity includes its unit. Besides those in `QUANTITIES`, every l
 
 import math
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from decimal import Decimal, InvalidOperation
+from functools import partial
 from typing import Any, NamedTuple
 
 from rapid.base.text.known_names import suggest_names
+from rapid.base.text.site_files import split_unit
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
 from rapid.definitions.exposure.identifier_parsing import parse_day
-from rapid.definitions.metrics import metric_catalogue
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_for
+from rapid.definitions.exposure.times import tai_offset_s
+from rapid.definitions.metrics import metric_catalogue, metric_table
 from rapid.errors import ConfigurationError
 from rapid.publish.consdb_rows import ZERO_POINTS_PER_SECOND, load_columns
+from rapid.system.importing.account import RowAccount
+from rapid.system.importing.files import TIME_SCALE, Table
+from rapid.system.importing.units import find_factor, find_time_scale, spell_unit
 
 Values = dict[str, Any]
 """The values of one row by quantity, without those that are missing."""
@@ -26,7 +33,7 @@ NULL_TEXTS = frozenset(
 """How databases, data frames and people write a missing value, in lower case."""
 
 JULIAN_DATE_AT_MJD_ZERO = 2_400_000.5
-TIME_ZERO = datetime(1970, 1, 1)  # noqa: DTZ001 - each quantity has its own time scale
+TIME_ZERO = datetime(1970, 1, 1)  # noqa: DTZ001 - it is in TAI
 """The values of times are seconds since this moment."""
 
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
@@ -35,6 +42,10 @@ _DAY_FIRST_DATE = re.compile(
     re.IGNORECASE | re.ASCII,
 )
 """21.11.2026 or 21 Nov 2026. With slashes, the day may come first or second."""
+_SCALE_AFTER_TIME = re.compile(r"(?<=[\d ])((?:UTC?|GMT)(?: ?[-+] ?[\d:]+)?|TAI|TT|TDB|GPS)$", re.IGNORECASE)
+_ZONE_AFTER_TIME = re.compile(r":[\d.,]+ ?(Z|[-+]\d\d(:?\d\d)?)$")
+EXPOSURE_NAME = re.compile(r"[A-Z]{2}_([A-Z])_(\d{8})_(\d{5,6})(?!\d)(?:[_.][\w.]*)?", re.ASCII)
+"""The name of an exposure or of one of its raws, such as MC_O_20261120_000012."""
 _GROUPED_INTEGER = re.compile(r"\d{1,3}([,. ]\d{3}){2,}")
 
 
@@ -71,6 +82,13 @@ def read_integer(cell: object) -> int:
     return int(number)
 
 
+def read_visit(cell: object) -> int:
+    """Return the id of a visit from the id itself or from the exposure's name."""
+    if isinstance(cell, str) and (match := EXPOSURE_NAME.fullmatch(cell)) and int(match[3]) < N_SEQ_NUMS:
+        return exposure_id_for(match[1], int(match[2]), int(match[3]))
+    return read_integer(cell)
+
+
 def _read_day(cell: object) -> int:
     try:
         return parse_day(str(cell).removesuffix(".0"))
@@ -78,22 +96,27 @@ def _read_day(cell: object) -> int:
         raise ValueError("is not a day such as 20261120") from None
 
 
-def _read_time(cell: object) -> float:
-    text = re.sub(r"\s*(UTC|TAI)$", "", str(cell))
+def _read_time(cell: object, scale: tuple[str, float]) -> float | None:
+    """Return a date or a Julian date in seconds of TAI. A scale or a zone in the cell replaces that of its column."""
+    text = str(cell).strip()
+    if (match := _SCALE_AFTER_TIME.search(text)) and (own_scale := find_time_scale(match[1])):
+        text, scale = text[: match.start()].strip(), own_scale
+    elif _ZONE_AFTER_TIME.search(text):
+        scale = "UTC", 0.0
     if match := _DAY_FIRST_DATE.match(text):
         month = match["month"] or _MONTHS.index(match["name"].lower()) + 1
         text = f"{match['year']}-{int(month):02d}-{int(match['day']):02d}{text[match.end() :]}"
-    if ":" not in text or (moment := parse_iso_datetime(text)) is None:
-        raise ValueError("is not a time such as 2026-11-21T03:00:00")
-    return (moment - TIME_ZERO).total_seconds()
-
-
-def _read_mjd(cell: object) -> float | None:
-    if (days := read_number(cell)) is None:
-        return None
-    if (moment := mjd_to_datetime(days - JULIAN_DATE_AT_MJD_ZERO * (days > JULIAN_DATE_AT_MJD_ZERO))) is None:
-        raise ValueError("is not a modified Julian date")
-    return round((moment - TIME_ZERO).total_seconds(), 3)
+    if ":" in text:
+        moment = parse_iso_datetime(text)
+    elif re.fullmatch(r"[\d.]+([eE]\+?\d+)?|-?inf", text):
+        if (days := read_number(text)) is None:
+            return None
+        moment = mjd_to_datetime(days - JULIAN_DATE_AT_MJD_ZERO * (days > JULIAN_DATE_AT_MJD_ZERO))
+    else:
+        moment = None
+    if moment is None:
+        raise ValueError("is not a time such as 2026-11-21T03:00:00, or a Julian date")
+    return round((moment - TIME_ZERO).total_seconds() - scale[1] + tai_offset_s(scale[0], moment), 3)
 
 
 def _read_text(cell: object) -> str:
@@ -125,12 +148,12 @@ def _read_positive(cell: object) -> float | None:
 class Quantity(NamedTuple):
     """How a cell is read, and the other columns that hold the quantity: ConsDB's, and those of Rubin's data releases."""
 
-    read: Callable[[object], object]
+    read: Callable[..., object]
     columns: tuple[str, ...] = ()
 
 
 QUANTITIES = {
-    "visit": Quantity(read_integer, ("visit_id", "exposure_id")),
+    "visit": Quantity(read_visit, ("visit_id", "exposure_id", "obs_id", "exposure_name")),
     "ccdvisit_id": Quantity(read_integer),
     "day_obs": Quantity(_read_day),
     "seq_num": Quantity(read_integer),
@@ -138,9 +161,9 @@ QUANTITIES = {
     "camera": Quantity(_read_text, ("instrument",)),
     "begin_tai": Quantity(_read_time, ("obs_start",)),
     "begin_utc": Quantity(_read_time),
-    "begin_mjd_tai": Quantity(_read_mjd, ("obs_start_mjd",)),
-    "begin_mjd_utc": Quantity(_read_mjd),
-    "middle_mjd_tai": Quantity(_read_mjd, ("exp_midpt_mjd",)),
+    "begin_mjd_tai": Quantity(_read_time, ("obs_start_mjd",)),
+    "begin_mjd_utc": Quantity(_read_time),
+    "middle_mjd_tai": Quantity(_read_time, ("exp_midpt_mjd",)),
     "middle_tai": Quantity(_read_time, ("exp_midpt",)),
     "exposure_s": Quantity(_make_range_reader(0.0, 86_400.0), ("exp_time", "exposure_time_s", "shut_time")),
     "image_type": Quantity(_read_text, ("img_type",)),
@@ -164,7 +187,7 @@ QUANTITIES = {
     "monitor_seeing_arcsec": Quantity(_read_positive, ("dimm_seeing",)),
     "pixel_arcsec": Quantity(_read_positive, ("pixel_scale_median", "pixel_scale")),
     "fwhm_arcsec": Quantity(_read_positive, ("psf_fwhm_arcsec", "psf_fwhm_arcsec_median")),
-    "fwhm_px": Quantity(_read_positive),
+    "fwhm_px": Quantity(_read_positive, ("fwhm_pix",)),
     "psf_sigma_px": Quantity(_read_positive, ("psf_sigma_median", "psf_sigma")),
     "ellipticity": Quantity(_make_range_reader(0.0, 1.0), ("psf_e", "psf_e_median")),
     "e1": Quantity(_make_range_reader(-1.0, 1.0), ("psf_e1", "psf_e1_median")),
@@ -183,6 +206,9 @@ METRIC_NAMES = {
     "sky_e": "sky_level_e",
 }
 """The metrics that have a shorter name as a quantity."""
+
+_NOT_MEASURED = {read_visit, read_integer, _read_day, _read_text, _read_flag}
+"""The readers of the quantities that have no unit."""
 
 IDENTIFYING = ("visit", "ccdvisit_id", "seq_num", *(name for name in QUANTITIES if name.endswith(("_tai", "_utc"))))
 """A table needs one of these to tell its visits apart."""
@@ -246,18 +272,55 @@ class ColumnFinder:
         """The columns that the user has named, but no table has had so far."""
         return [column for name, column in self._named.items() if name not in self._used]
 
-    def match(self, columns: Collection[str]) -> "RowReader":
-        """Return the reader for the rows of a table."""
-        available = {_normalise(column): column for column in columns}
-        chosen = {name: key for name, column in self._named.items() if (key := _normalise(column)) in available}
+    def match(self, table: Table, account: RowAccount) -> "RowReader":
+        """Return the reader for the rows of a table. A column whose unit does not fit is reported and left out."""
+        units = {column: split_unit(column)[1] or table.units.get(column, "").strip("-") for column in table.columns}
+        available = {_normalise(split_unit(column)[0]): column for column in table.columns}
+        available |= {_normalise(split_unit(column)[0] + spell_unit(units[column])): column for column in table.columns}
+        available |= {_normalise(column): column for column in table.columns}
+        chosen = {
+            name: available[key] for name, column in self._named.items() if (key := _normalise(column)) in available
+        }
         self._used |= chosen.keys()
-        others = available.keys() - chosen.values()
         matches = []
         for name, quantity in self._quantities.items():
-            usual = (key for key in map(_normalise, (name, *quantity.columns)) if key in others)
-            keys = [chosen[name]] if name in chosen else usual
-            matches += [ColumnMatch(available[key], name, quantity.read) for key in keys]
+            keys = map(_normalise, (name, *quantity.columns))
+            usual = dict.fromkeys(available[key] for key in keys if key in available)
+            for column in [chosen[name]] if name in chosen else (one for one in usual if one not in chosen.values()):
+                try:
+                    matches.append(self._match_unit(column, name, units[column], table, account.warnings))
+                except ValueError as error:
+                    account.problems.append(f"{table.name}: {column} is left out: its unit, {units[column]}, {error}")
         return RowReader(matches)
+
+    def _match_unit(self, column: str, name: str, declared: str, table: Table, warnings: list[str]) -> "ColumnMatch":
+        """Return how a column is read with the unit or the time scale that its table declares."""
+        read = self._quantities[name].read
+        if read is _read_time:
+            declared = table.units.get(TIME_SCALE, "") if declared in {"", "d", "MJD", "JD"} else declared
+            unit, scale = name[-3:].upper(), find_time_scale(declared)
+            read, is_understood = partial(_read_time, scale=scale or (unit, 0.0)), scale is not None
+        elif read in _NOT_MEASURED or not declared:
+            return ColumnMatch(column, name, read)
+        else:
+            if name.startswith("fwhm_"):
+                name = "fwhm_px" if spell_unit(declared) == "pix" else "fwhm_arcsec"
+            unit = metric_table().describe(name).unit or ""
+            factor = find_factor(declared, unit)
+            is_understood = factor is not None and (spell_unit(declared), unit) != ("adu", "electron")
+            if factor not in {None, 1.0}:
+                read = partial(_read_scaled, factor=factor, read=read)
+        if declared and not is_understood:
+            warnings.append(
+                f"{table.name}: {column} is read as {unit or 'a plain number'}, although it declares {declared[:40]!r}; "
+                "if that is wrong, convert the column, or declare a unit such as ms or UTC+2"
+            )
+        return ColumnMatch(column, name, read)
+
+
+def _read_scaled(cell: object, *, factor: float, read: Callable[[object], object]) -> object:
+    number = read_number(cell)
+    return None if number is None else read(number * factor)
 
 
 class ColumnMatch(NamedTuple):

@@ -12,6 +12,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.alerts.past import RuleTrial, TrialAlert
 from rapid.stores.results.models import ExposureSummary
+from rapid.system.importing.account import RowCount
 from rapid.system.importing.nights import ImportedNight
 
 MAX_PLAUSIBLE_TRANSPARENCY = 3.0
@@ -65,6 +66,7 @@ class ImportReport(NoExtraFieldsModel):
 
     is_stored: bool
     nights: list[NightOutcome] = Field(default_factory=list)
+    rows: list[RowCount] = Field(default_factory=list, description="What has become of each row of data.")
     agreement: Agreement | None = None
     warnings: list[str] = Field(default_factory=list)
     problems: list[str] = Field(default_factory=list, description="The files, rows and visits that were refused.")

@@ -2,7 +2,8 @@
 
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import datetime
 from pathlib import Path
 
 from payloads.verdict.requirements import Requirements
@@ -10,15 +11,20 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.alerts.past import try_rules
 from rapid.stores.alerts.rules import AlertRule
+from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.store import ResultsStore
+from rapid.system.importing.account import Outcome, RowAccount
+from rapid.system.importing.cameras import CameraChooser
 from rapid.system.importing.files import open_table
+from rapid.system.importing.known_exposures import Interval, find_known
 from rapid.system.importing.nights import NightImporter
-from rapid.system.importing.quantities import ColumnFinder
+from rapid.system.importing.quantities import TIME_ZERO, ColumnFinder
 from rapid.system.importing.report import ImportReport, NightOutcome, ReportBuilder
 from rapid.system.importing.service import ConsDBTables
-from rapid.system.importing.visits import VisitCollector
+from rapid.system.importing.visits import Visit, VisitCollector, find_begin, is_whole_minute
 
 ALL_NIGHTS = (0, 99_999_999)
+_PROCESSED, _IMPORTED = "its exposure was processed here", "its exposure was imported before, under another id"
 
 
 @dataclass(frozen=True)
@@ -27,8 +33,10 @@ class ImportPlan:
 
     Attributes
     ----------
-    camera, only_camera, nights
+    only_camera, nights
         As for `VisitCollector`.
+    account
+        It may already have messages on the inputs.
     columns
         The user's choices of columns, as ``QUANTITY=COLUMN``.
     rejected
@@ -41,7 +49,7 @@ class ImportPlan:
         Whether the results store outlasts the command.
     """
 
-    camera: Camera
+    cameras: CameraChooser
     requirements: Requirements
     files: Sequence[Path] = ()
     service: ConsDBTables | None = None
@@ -53,6 +61,7 @@ class ImportPlan:
     with_ccds: bool = True
     teaches: str | None = None
     is_stored: bool = True
+    account: RowAccount = field(default_factory=RowAccount)
 
 
 def import_visits(
@@ -66,10 +75,10 @@ def import_visits(
         Raised, before anything is stored, if no table has a column that the user has named.
     """
     finder, builder = ColumnFinder(plan.columns), ReportBuilder(plan.rejected, is_stored=plan.is_stored)
-    rules = [rule for rule in plan.rules if rule.telemetry is None]
+    rules, account = [rule for rule in plan.rules if rule.telemetry is None], plan.account
     with tempfile.TemporaryDirectory(prefix="rapid-import-") as folder:
         collector = VisitCollector(
-            finder, plan.camera, only_camera=plan.only_camera, nights=plan.nights, folder=Path(folder)
+            finder, plan.cameras.choose, account, only_camera=plan.only_camera, nights=plan.nights, folder=Path(folder)
         )
         if plan.service is not None:
             for day_obs in plan.service.list_nights(*plan.nights):
@@ -77,25 +86,78 @@ def import_visits(
                     for table in plan.service.open_night(day_obs):
                         collector.add(table)
                 except StoreError as error:  # A part of a night must not replace an earlier import of all of it.
-                    collector.discard(plan.camera.name, day_obs)
-                    collector.problems.append(f"night {day_obs}: {error.message}")
+                    collector.discard(plan.service.camera, day_obs)
+                    account.problems.append(f"night {day_obs}: {error.message}")
         for path in plan.files:
             try:
                 collector.add(open_table(path, known_columns=finder.known_columns))
             except ConfigurationError as error:
-                collector.problems.append(error.message)
+                account.problems.append(error.message)
         if missing := finder.unused_columns:
-            raise ConfigurationError(
-                "column", "; ".join([f"no table has {', '.join(missing)}", *collector.problems[:1]])
-            )
+            raise ConfigurationError("column", "; ".join([f"no table has {', '.join(missing)}", *account.problems[:1]]))
         for camera, day_obs, visits in collector.take_nights():
             results = open_store()
+            known = _find_stored(visits, results, camera, day_obs, account)
+            new_visits = {exposure: visit for exposure, visit in visits.items() if exposure not in known}
             night = NightImporter(results, camera, day_obs, plan.requirements).run(
-                visits, with_ccds=plan.with_ccds, teaches=plan.teaches
+                new_visits, with_ccds=plan.with_ccds, teaches=plan.teaches
             )
+            night.n_processed_here += sum(reason == _PROCESSED for reason in known.values())
+            _count_rows(visits, known, {summary.exposure for summary in night.summaries}, account)
             dated = [summary for summary in night.summaries if summary.metadata.begin is not None]
             trials = try_rules(rules, results, camera, day_obs, telemetry=lambda _, __: [], summaries=dated)
             on_night(builder.add(camera.name, day_obs, night, trials))
     report = builder.finish()
-    report.problems[:0] = collector.problems
+    report.problems[:0] = account.problems
+    report.warnings[:0] = [*plan.cameras.guesses.values(), *dict.fromkeys(account.warnings)]
+    report.rows = list(account.counts.values())
     return report
+
+
+def _find_stored(
+    visits: Mapping[int, Visit], results: ResultsStore, camera: Camera, day_obs: int, account: RowAccount
+) -> dict[int, str]:
+    """Return the visits that the store has already, with the reason. An import with the same id is replaced instead."""
+    processed = ImportedStore(results.engine, camera.name).list_processed(day_obs)
+    known = dict.fromkeys(processed & visits.keys(), _PROCESSED)
+    is_cut = all(is_whole_minute(find_begin(visit.shared_values)) for visit in visits.values())
+    timed = {
+        exposure: _make_interval(begin, visit.shared_values.get("exposure_s"), slack_s=60.0 * is_cut)
+        for exposure, visit in visits.items()
+        if (camera.headers.is_numbered_by_time or not visit.has_own_id) and (begin := find_begin(visit.shared_values))
+    }
+    summaries = results.summaries(camera.name, day_obs=day_obs, limit=None) if timed else []
+    stored = {
+        one.exposure: one.metadata for one in summaries if one.exposure in processed or one.exposure not in visits
+    }
+    replaced = {one.exposure for one in summaries} - stored.keys()
+    for reason, exposures in ((_PROCESSED, processed), (_IMPORTED, stored.keys() - processed)):
+        intervals = [
+            _make_interval(one.begin, one.exposure_time_s)
+            for exposure, one in stored.items()
+            if exposure in exposures and one.begin
+        ]
+        known = dict.fromkeys(find_known(timed, intervals) - replaced, reason) | known
+    if processed and timed and not known:
+        account.warnings.append(
+            f"night {day_obs}: no row has the time of one of the {len(processed)} exposures that were processed here; if "
+            "the table has local times, remove the import with --remove, and declare their zone, as in 'Date (UTC+2)'"
+        )
+    return known
+
+
+def _make_interval(begin: datetime, exposure_s: float | None, *, slack_s: float = 0.0) -> Interval:
+    return Interval((begin - TIME_ZERO).total_seconds(), exposure_s or 0.0, slack_s)
+
+
+def _count_rows(visits: Mapping[int, Visit], known: Mapping[int, str], judged: set[int], account: RowAccount) -> None:
+    for exposure, visit in visits.items():
+        for index, row in (entry for rows in visit.rows.values() for entry in enumerate(rows)):
+            if exposure in known:
+                account.add(row, Outcome.SKIPPED, known[exposure])
+            elif exposure not in judged:
+                account.add(row, Outcome.REFUSED, "its visit cannot be judged")
+            elif index:
+                account.add(row, Outcome.MERGED, "an earlier row is of the same visit")
+            else:
+                account.add(row, Outcome.USED)

@@ -40,7 +40,7 @@ class ConsDBTables:
     """The tables of one camera in ConsDB. It raises `StoreError` if the server gives no usable answer."""
 
     def __init__(self, queries: ConsDBQueries, camera: str, *, with_ccds: bool) -> None:
-        self._queries, self._camera = queries, camera
+        self._queries, self.camera = queries, camera
         self._schemas = {VISIT_TABLE: _with_retries(partial(queries.read_schema, VISIT_TABLE))}
         for table in (table for table in OPTIONAL_TABLES if with_ccds or table != CCD_TABLE):
             try:
@@ -69,7 +69,7 @@ class ConsDBTables:
             return f"day_obs = {day_obs:d} AND seq_num BETWEEN {first:d} AND {last:d}"
         low, high = make_exposure_id(day_obs, first), make_exposure_id(day_obs, last + 1)
         if "ccdvisit_id" in schema:
-            return f"ccdvisit_id BETWEEN {ccd_id(self._camera, low, 0):d} AND {ccd_id(self._camera, high, 0) - 1:d}"
+            return f"ccdvisit_id BETWEEN {ccd_id(self.camera, low, 0):d} AND {ccd_id(self.camera, high, 0) - 1:d}"
         return f"{'visit_id' if 'visit_id' in schema else 'exposure_id'} BETWEEN {low:d} AND {high - 1:d}"
 
     def _read(self, table: str, day_obs: int, conditions: Sequence[str], columns: Sequence[str]) -> Rows:

@@ -61,14 +61,12 @@ def make_summary(
     If CCDs have measurements, the summary's metrics are computed from them. Those that a table lacks are not expected,
     because it does not say whether they were read out.
     """
-    info = _make_info(exposure, next(iter(visit.detectors.values()), {}) | visit.values)
+    info = _make_info(exposure, visit.shared_values)
     info["imported_from"] = ", ".join(visit.sources)
     metadata, pixel_arcsec = StoredMetadata(info), visit.values.get("pixel_arcsec", camera.pixel_scale_arcsec)
     convert = _MetricConverter(camera, metadata, pixel_arcsec).convert
     by_detector = {
-        detector: converted
-        for detector, values in sorted(visit.detectors.items())
-        if detector in camera.science_ids and (converted := convert(values))
+        detector: converted for detector, values in sorted(visit.detectors.items()) if (converted := convert(values))
     }
     catalogue = metric_catalogue()
     metrics: dict[str, Any] = {

@@ -1,21 +1,24 @@
 """Join the rows of tables into visits, and sort them by camera and night."""
 
 import json
-from collections import defaultdict
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import cache
+from itertools import count
 from pathlib import Path
 
+from rapid.base.text.site_files import TableRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_day_obs, make_exposure_id
-from rapid.definitions.exposure.times import leap_seconds, tai_to_utc
+from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.publish.consdb_rows import ccd_id
 from rapid.stores.alerts.store import start_of_observing_day
+from rapid.system.importing.account import Outcome, RowAccount, RowPlace
 from rapid.system.importing.files import Table
 from rapid.system.importing.quantities import IDENTIFYING, TIME_ZERO, ColumnFinder, Values
 
@@ -23,25 +26,57 @@ MAX_BUFFERED_ROWS = 100_000
 """Number of rows that are kept in memory. The rest waits on disk, because a season has millions of CCDs."""
 
 
+_Row = tuple[int, int | None, str, str, Values]
+"""The exposure id, the detector, the table, the place in it, and the values of a row."""
+
+
 @dataclass
 class Visit:
-    """All that the tables say about a visit and its detectors, and the names of these tables."""
+    """All that the tables say about a visit and its detectors.
+
+    Attributes
+    ----------
+    rows
+        The rows of the visit itself (under None) and of each detector.
+    has_own_id
+        Whether a table gives its id, which otherwise follows from its time.
+    """
 
     values: Values = field(default_factory=dict)
     detectors: dict[int, Values] = field(default_factory=dict)
-    sources: list[str] = field(default_factory=list)
+    rows: dict[int | None, list[RowPlace]] = field(default_factory=dict)
+    has_own_id: bool = False
+
+    @property
+    def sources(self) -> list[str]:
+        """The names of its tables."""
+        tables = dict.fromkeys(row.table for rows in self.rows.values() for row in rows)
+        return [Path(table).name for table in tables]
+
+    @property
+    def shared_values(self) -> Values:
+        """The values of the visit, filled in from its first detector."""
+        return next(iter(self.detectors.values()), {}) | self.values
 
 
 def find_begin(values: Values) -> datetime | None:
     """Return the start of a visit [TAI], from whichever time its row has."""
-    if (begin_s := values.get("begin_mjd_tai") or values.get("begin_tai")) is not None:
+    if begin_s := next(
+        filter(None, map(values.get, ("begin_mjd_tai", "begin_tai", "begin_mjd_utc", "begin_utc"))), None
+    ):
         return TIME_ZERO + timedelta(seconds=begin_s)
-    if (begin_s := values.get("begin_mjd_utc") or values.get("begin_utc")) is not None:
-        utc = TIME_ZERO + timedelta(seconds=begin_s)
-        return utc + timedelta(seconds=leap_seconds(utc))
     if (middle_s := values.get("middle_mjd_tai") or values.get("middle_tai")) is not None:
         return TIME_ZERO + timedelta(seconds=middle_s - values.get("exposure_s", 0.0) / 2)
     return None
+
+
+def is_whole_minute(begin: datetime | None) -> bool:
+    """Return whether a time [TAI] may have lost its seconds, which spreadsheets do not show and then do not save."""
+    return any(time and not (time.second or time.microsecond) for time in (begin, tai_to_utc(begin)))
+
+
+def _has_own_id(values: Values) -> bool:
+    return "visit" in values or "ccdvisit_id" in values or "seq_num" in values
 
 
 def identify_visit(values: Values, camera: Camera) -> int:
@@ -75,31 +110,34 @@ class VisitCollector:
 
     Parameters
     ----------
-    camera
-        The camera of the rows that name none.
+    choose_camera
+        Returns the camera of the rows that name none, for the quantities of their table.
     only_camera
-        Whether the rows of other defined cameras are left out. A name that is not defined then means ``camera``.
+        Whether the rows of other defined cameras are left out. A name that is not defined then means that one.
     nights
         The first and the last night that are kept.
     folder
         An empty folder, for temporary files.
-
-    Attributes
-    ----------
-    problems
-        A message for each row that was refused.
+    account
+        Receives the rows that are refused or left out here. The others are in the visits.
     """
 
     def __init__(
-        self, finder: ColumnFinder, camera: Camera, *, only_camera: bool, nights: tuple[int, int], folder: Path
+        self,
+        finder: ColumnFinder,
+        choose_camera: Callable[[Collection[str]], Camera],
+        account: RowAccount,
+        *,
+        only_camera: bool,
+        nights: tuple[int, int],
+        folder: Path,
     ) -> None:
-        self._finder, self._camera, self._only_camera, self._nights = finder, camera, only_camera, nights
-        self._folder, self._n_buffered = folder, 0
-        self._buffers: defaultdict[tuple[str, int], list[tuple[int, int | None, str, Values]]] = defaultdict(list)
+        self._finder, self._choose_camera, self._account = finder, choose_camera, account
+        self._only_camera, self._nights, self._folder, self._n_buffered = only_camera, nights, folder, 0
+        self._buffers: defaultdict[tuple[str, int], list[_Row]] = defaultdict(list)
         self._files: dict[tuple[str, int], Path] = {}
-        self._cameras = {camera.name: camera}
+        self._cameras: dict[str, Camera] = {}
         self._detectors: dict[tuple[str, str], int] = {}
-        self.problems: list[str] = []
 
     def add(self, table: Table) -> None:
         """Add the rows of a table.
@@ -109,39 +147,52 @@ class VisitCollector:
         ConfigurationError
             Raised if it cannot be read, or has no column that identifies a visit.
         """
-        reader, source = self._finder.match(table.columns), Path(table.name).name
+        reader = self._finder.match(table, self._account)
         if reader.quantities.isdisjoint(IDENTIFYING):
             reason = "has no visit id and no time; name one, such as --column begin_utc=DATE. Its columns are"
             raise ConfigurationError(table.name, f"{reason} {', '.join(table.columns)}")
-        for place, row in table.read(reader.columns):
+        camera = self._choose_camera(reader.quantities)
+        self._cameras.setdefault(camera.name, camera)
+        for place, cells in table.read(reader.columns):
+            row = RowPlace(table.name, place)
             try:
-                self._add_row(reader.read(row), source)
-            except ValueError as error:
-                self.problems.append(f"{table.name}, {place}: {error}")
+                if isinstance(cells, TableRow) and cells.has_stray_quote:
+                    self._account.warnings.append(f"{row}: a stray quotation mark is read as text")
+                if isinstance(cells, TableRow) and cells.has_extra_cells:
+                    raise ValueError("has more cells than the header row")
+                self._add_row(reader.read(cells), row, camera)
+            except (ValueError, OverflowError) as error:
+                self._account.add(row, Outcome.REFUSED, "it cannot be read")
+                self._account.problems.append(f"{row}: {error}")
 
     def discard(self, camera: str, day_obs: int) -> None:
         """Forget the rows of a night."""
-        self._buffers.pop((camera, day_obs), None)
-        if (path := self._files.pop((camera, day_obs), None)) is not None:
-            path.unlink()
+        for _, _, table, place, _ in self._take_rows((camera, day_obs)):
+            self._account.add(RowPlace(table, place), Outcome.REFUSED, "the rest of its night cannot be read")
 
-    def _add_row(self, values: Values, source: str) -> None:
-        camera = self._find_camera(values.pop("camera", self._camera.name))
-        if self._only_camera and camera.name != self._camera.name:
+    def _add_row(self, values: Values, row: RowPlace, default: Camera) -> None:
+        camera = self._find_camera(values.pop("camera", default.name), default)
+        if self._only_camera and camera.name != default.name:
+            self._account.add(row, Outcome.SKIPPED, f"it is of {camera.name}")
             return
         exposure, detector = identify_visit(values, camera), values.pop("detector", None)
         if detector is None and "ccdvisit_id" in values:
             detector = str(values["ccdvisit_id"] - ccd_id(camera.name, exposure, 0))
-        if self._nights[0] <= (day_obs := exposure_id_to_day_obs(exposure)) <= self._nights[1]:
-            if detector is not None and (camera.name, detector) not in self._detectors:
-                self._detectors[camera.name, detector] = find_detector(detector.removesuffix(".0"), camera).id
-            number = None if detector is None else self._detectors[camera.name, detector]
-            self._buffers[camera.name, day_obs].append((exposure, number, source, values))
-            self._n_buffered += 1
+        if not self._nights[0] <= (day_obs := exposure_id_to_day_obs(exposure)) <= self._nights[1]:
+            self._account.add(row, Outcome.SKIPPED, "it is not of the chosen nights")
+            return
+        if detector is not None and (camera.name, detector) not in self._detectors:
+            self._detectors[camera.name, detector] = find_detector(detector.removesuffix(".0"), camera).id
+        number = None if detector is None else self._detectors[camera.name, detector]
+        if number is not None and number not in camera.science_ids:
+            self._account.add(row, Outcome.SKIPPED, "it is not of a science CCD")
+            return
+        self._buffers[camera.name, day_obs].append((exposure, number, *row, values))
+        self._n_buffered += 1
         if self._n_buffered >= MAX_BUFFERED_ROWS:
             self._write_buffers()
 
-    def _find_camera(self, name: str) -> Camera:
+    def _find_camera(self, name: str, default: Camera) -> Camera:
         if name not in self._cameras:
             try:
                 # A cell may only name a camera, and not a file with a definition.
@@ -149,7 +200,7 @@ class VisitCollector:
             except NotFoundError as error:
                 if not self._only_camera:
                     raise ValueError(f"camera: {name[:40]!r} is not defined; give --camera") from error
-                self._cameras[name] = self._camera
+                self._cameras[name] = default
         camera = self._cameras[name]
         return self._cameras.setdefault(camera.name, camera)
 
@@ -164,15 +215,60 @@ class VisitCollector:
         """Yield and forget each night, oldest first, with its visits by id. A later row's values replace earlier ones."""
         for key in sorted({*self._files, *self._buffers}):
             visits: defaultdict[int, Visit] = defaultdict(Visit)
-            for exposure, detector, source, values in self._take_rows(key):
-                visit = visits[exposure]
-                (visit.values if detector is None else visit.detectors.setdefault(detector, {})).update(values)
-                if source not in visit.sources:
-                    visit.sources.append(source)
+            for exposure, detector, table, place, values in self._separate_visits(list(self._take_rows(key))):
+                self._join(visits[exposure], detector, RowPlace(table, place), values)
             yield self._cameras[key[0]], key[1], dict(sorted(visits.items()))
         self._n_buffered = 0
 
-    def _take_rows(self, key: tuple[str, int]) -> Iterator[tuple[int, int | None, str, Values]]:
+    def _separate_visits(self, rows: list[_Row]) -> Iterator[_Row]:
+        """Give the next free ids to the rows of one table that have no id, and start in the same second.
+
+        A row that only repeats another one keeps its id, unless their times may have been cut to minutes.
+        """
+        used_ids, same_time = {row[0] for row in rows}, Counter[str]()
+        earlier: defaultdict[tuple[int, int | None, str], list[Values]] = defaultdict(list)
+        ids: defaultdict[int, list[int]] = defaultdict(list)
+        first_places: dict[str, str] = {}
+        for exposure, detector, table, place, values in rows:
+            if _has_own_id(values):
+                yield exposure, detector, table, place, values
+                continue
+            others, series = earlier[exposure, detector, table], ids[exposure]
+            if not others or others[-1] != values or is_whole_minute(find_begin(values)):
+                others.append(values)
+                if len(others) > 1:
+                    same_time[table] += 1
+                    first_places.setdefault(table, place)
+            if len(others) > len(series):
+                free_id = next(id_ for id_ in count(series[-1]) if id_ not in used_ids) if series else exposure
+                series.append(free_id)
+                used_ids.add(free_id)
+            if exposure_id_to_day_obs(own_id := series[len(others) - 1]) == exposure_id_to_day_obs(exposure):
+                yield own_id, detector, table, place, values
+            else:
+                self._account.add(RowPlace(table, place), Outcome.REFUSED, "its night has no free number")
+                self._account.problems.append(f"{table}, {place}: its night has no free number")
+        self._account.warnings += [
+            f"{table}, {first_places[table]}: an earlier row has the same time, so they count as visits in the order of "
+            f"their rows ({n_rows} such rows in this night); if the times have lost their seconds, save them in full"
+            for table, n_rows in same_time.items()
+        ]
+
+    def _join(self, visit: Visit, detector: int | None, row: RowPlace, values: Values) -> None:
+        """Add a row to its visit, and report if it repeats or contradicts another one."""
+        joined = visit.values if detector is None else visit.detectors.setdefault(detector, {})
+        earlier_rows = visit.rows.setdefault(detector, [])
+        same_table = [other for other in earlier_rows[-1:] if other.table == row.table]
+        if changed := earlier_rows and [name for name, value in values.items() if joined.get(name, value) != value]:
+            messages = self._account.problems if same_table else self._account.warnings
+            messages.append(f"{row}: is the same visit as {earlier_rows[-1]}, and replaces its {', '.join(changed)}")
+        elif same_table:
+            self._account.warnings.append(f"{row}: is the same visit as {same_table[0].place}, and is merged with it")
+        joined.update(values)
+        earlier_rows.append(row)
+        visit.has_own_id |= _has_own_id(values)
+
+    def _take_rows(self, key: tuple[str, int]) -> Iterator[_Row]:
         if (path := self._files.pop(key, None)) is not None:
             with path.open() as file:
                 for line in file:

@@ -3,7 +3,9 @@
 import csv
 import json
 import math
+import random
 import sqlite3
+from collections import Counter
 from contextlib import closing
 from datetime import datetime, timedelta
 
@@ -206,14 +208,116 @@ def test_an_import_leaves_the_camera_of_an_existing_store_alone(run, tables, res
 
 @pytest.mark.parametrize(
     "text",
-    [f"{FIRST} {FIRST + 1}\n", f"# mine\n{FIRST}  # wind\n{FIRST + 1}\n", f"Band;Visit\nr;{FIRST}\nr;{FIRST + 1}.0\n"],
+    [
+        f"{FIRST} - {FIRST + 1} clouds\n",
+        f"{FIRST}..2\n",
+        f"{FIRST}, {FIRST + 1}  # wind\n",
+        f"CC_O_{NIGHT}_000001 and CC_O_{NIGHT}_000002_R22_S11.fits\n",
+        f"day_obs,seq_num\n{NIGHT},1\n{NIGHT},2\n",
+        f"band,visit\nr,{FIRST}-02\n",
+        f"{FIRST} {FIRST + 1}\n",
+        f"# mine\n{FIRST}  # wind\n{FIRST + 1}\n",
+        f"Band;Visit\nr;{FIRST}\nr;{FIRST + 1}.0\n",
+    ],
 )
 def test_lists_of_rejected_visits_have_many_forms(tmp_path, text):
     (tmp_path / "list.txt").write_text(text)
-    assert list(read_rejected(tmp_path / "list.txt")) == [FIRST, FIRST + 1]
+    assert list(read_rejected(tmp_path / "list.txt", pytest.fail)) == [FIRST, FIRST + 1]
 
 
 def test_a_rounded_id_is_refused(tmp_path):
     (tmp_path / "list.csv").write_text("exposure\n2.02411E+12\n")
     with pytest.raises(ConfigurationError, match=r"line 2: .* has lost its last digits"):
-        read_rejected(tmp_path / "list.csv")
+        read_rejected(tmp_path / "list.csv", pytest.fail)
+
+
+@pytest.mark.parametrize("line", ["the one after the slew", f"{FIRST}, 2, 3", f"{FIRST} wind, also {FIRST + 1}"])
+def test_a_line_of_a_list_that_is_not_understood_is_named(tmp_path, line):
+    (tmp_path / "list.txt").write_text(f"{FIRST}\n{line}\n")
+    warnings = []
+    assert list(read_rejected(tmp_path / "list.txt", warnings.append)) == [FIRST]
+    assert ["list.txt, line 2" in warning for warning in warnings] == [True]
+
+
+ECSV = """# %ECSV 1.0
+# ---
+# datatype:
+# - {name: obs_start, datatype: string}
+# - {name: exp_time, unit: min, datatype: float64}
+# - {name: fwhm_arcsec, unit: mas, datatype: float64}
+# meta: {TIMESYS: UTC}
+obs_start exp_time fwhm_arcsec
+2024-11-21T03:00:00 0.5 900
+"""
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'begin_utc (UTC-3),exp_time [ms],FWHM (")\n2024-11-21 00:00:00,30000,0.9\n',
+        "begin_utc,exposure_s,fwhm_arcsec\nTAI,min,px\n2024-11-21 03:00:37,0.5,4.5\n",
+        "begin_tai,exposure_s,fwhm_arcsec\n2024-11-21T05:00:00+02:00,30,0.9\n",
+        "begin_utc,exposure_s,fwhm_arcsec\n2024-11-21T03:01:09.184 TT,30,0.9\n",
+        ECSV,
+    ],
+)
+def test_declared_units_and_time_scales_are_converted(run, results, tmp_path, text):
+    (tmp_path / "log.csv").write_text(text)
+    run(tmp_path / "log.csv")
+    (visit,) = read_night(results)
+    assert (visit.metadata.begin, visit.metadata.exposure_time_s) == (BEGIN, 30.0)
+    assert visit.metrics["psf_fwhm_arcsec_median"] == pytest.approx(0.9, rel=0.01)
+
+
+def test_a_column_with_the_unit_of_another_quantity_is_left_out(run, tmp_path):
+    (tmp_path / "log.csv").write_text(f"visit,sky_e (mag/arcsec2)\n{FIRST},21.3\n")
+    assert "sky_e (mag/arcsec2) is left out" in run(tmp_path / "log.csv", exit_code=1).output
+
+
+def write_log(path, offsets_s):
+    rows = [{"begin_tai": BEGIN + timedelta(seconds=s), "exposure_s": 30, "fwhm_arcsec": 0.9} for s in offsets_s]
+    return write_table(path, rows)
+
+
+@pytest.mark.parametrize(("delay_s", "n_visits"), [(0, 7), (4, 7), (34, 7), (280, 14)])
+def test_a_log_never_doubles_stored_exposures(run, tables, results, tmp_path, delay_s, n_visits):
+    run(*tables)
+    run(write_log(tmp_path / "log.csv", range(delay_s, delay_s + 280, 40)))
+    assert len(read_night(results)) == n_visits
+
+
+@pytest.mark.parametrize(("options", "camera"), [([], "MyCamera"), (["--camera", "Backyard"], "Backyard")])
+def test_a_log_needs_no_definition_of_its_camera(tmp_path, monkeypatch, options, camera):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")
+    monkeypatch.delenv("RAPID_CAMERA", raising=False)
+    table = write_log(tmp_path / "log.csv", [0, 40, 80])
+    result = CliRunner().invoke(app, ["import", str(table), "--data", str(tmp_path / "data"), "--json", *options])
+    assert [(night["camera"], night["grades"]["good"]) for night in json.loads(result.stdout)["nights"]] == [
+        (camera, 3)
+    ]
+    assert recall_camera(tmp_path / "data", redis_url=None) == camera
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_every_row_is_accounted_for(run, tmp_path, seed):
+    rng, lines, expected = random.Random(seed), ["begin_utc,camera,fwhm_arcsec,note"], Counter()
+    for minute in range(20):
+        row = f"2024-11-21 03:{minute:02d}"
+        outcomes_by_lines = {
+            (f"{row}:10,,0.9,",): ["used"],
+            (f'{row}:10,,0.9,"wind',): ["used"],
+            (f'{row}:10,,0.9,8" aperture"',): ["used"],
+            (f'{row}:10,,0.9,"two', 'lines"'): ["used"],
+            (f"{row},,0.9,",) * 3: ["used"] * 3,
+            (f"{row}:10,,0.9,",) * 2: ["used", "merged"],
+            (f"{row}:10,LATISS,0.9,",): ["skipped"],
+            (f"{row}:10,,wide,",): ["refused"],
+            (f"{row}:10,,0,9,x,y",): ["refused"],
+        }
+        chosen = rng.choice(list(outcomes_by_lines))
+        lines += chosen
+        expected.update(outcomes_by_lines[chosen])
+    (tmp_path / "log.csv").write_text("\n".join(lines))
+    report = json.loads(run(tmp_path / "log.csv", "--dry-run", "--json", exit_code=min(expected["refused"], 1)).stdout)
+    assert sum((Counter({count["outcome"]: count["n_rows"]}) for count in report["rows"]), Counter()) == expected
+    assert (report["nights"][0]["n_visits"], len(report["problems"])) == (expected["used"], expected["refused"])
