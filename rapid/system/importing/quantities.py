@@ -41,7 +41,9 @@ _DAY_FIRST_DATE = re.compile(
     rf"(?P<day>\d\d?)(\.(?P<month>\d\d?)\.|[ -](?P<name>{'|'.join(_MONTHS)})[a-z]*[ -])(?P<year>\d{{4}})",
     re.IGNORECASE | re.ASCII,
 )
-"""21.11.2026 or 21 Nov 2026. With slashes, the day may come first or second."""
+"""21.11.2026 or 21 Nov 2026."""
+_SLASHED_DATE = re.compile(r"(\d\d?)/(\d\d?)/(\d{4})")
+"""A date whose day may come first or second."""
 _SCALE_AFTER_TIME = re.compile(r"(?<=[\d ])((?:UTC?|GMT)(?: ?[-+] ?[\d:]+)?|TAI|TT|TDB|GPS)$", re.IGNORECASE)
 _ZONE_AFTER_TIME = re.compile(r":[\d.,]+ ?(Z|[-+]\d\d(:?\d\d)?)$")
 EXPOSURE_NAME = re.compile(r"[A-Z]{2}_([A-Z])_(\d{8})_(\d{5,6})(?!\d)(?:[_.][\w.]*)?", re.ASCII)
@@ -106,6 +108,11 @@ def _read_time(cell: object, scale: tuple[str, float]) -> float | None:
     if match := _DAY_FIRST_DATE.match(text):
         month = match["month"] or _MONTHS.index(match["name"].lower()) + 1
         text = f"{match['year']}-{int(month):02d}-{int(match['day']):02d}{text[match.end() :]}"
+    elif match := _SLASHED_DATE.match(text):
+        month, day = sorted(map(int, match.group(1, 2)))
+        if month < day <= 12:
+            raise ValueError("may have the day or the month first; save the dates as 2026-11-21 03:00:00")
+        text = f"{match[3]}-{month:02d}-{day:02d}{text[match.end() :]}"
     if ":" in text:
         moment = parse_iso_datetime(text)
     elif re.fullmatch(r"[\d.]+([eE]\+?\d+)?|-?inf", text):

@@ -18,7 +18,7 @@ MAX_VISITS = 1_000_000
 """Maximum number of visits in a list. One range may stand for a whole night."""
 
 _NAME = EXPOSURE_NAME.pattern.replace("([A-Z])", "[A-Z]").replace(r"(\d", r"(?:\d")
-_ID = rf"{_NAME}|\d{{1,3}}(?:,\d{{3}}){{4}}|\d\.\d+[eE][-+]?\d+|\d{{11,15}}(?:\.0+)?"
+_ID = rf"{_NAME}|\d{{1,3}}(?:[,.]\d{{3}}){{4}}|\d\.\d+[eE][-+]?\d+|\d{{11,15}}(?:\.0+)?"
 _TO = r"(?:[-\u2013\u2014]|\.{2,3}|\u2026|to|through)"
 _ENTRY = re.compile(
     rf"""["']?(?P<first>{_ID})(?:\s*{_TO}\s*(?P<last>{_ID})|{_TO}(?P<digits>\d{{1,5}})|\s*{_TO}\s*(?P<end>\d{{1,5}})(?=\s*(?:[,;#]|$)))?"""
@@ -26,6 +26,8 @@ _ENTRY = re.compile(
     re.ASCII,
 )
 """An id, a name or a range, and what separates it from the next. The end of a range may have only its last digits."""
+_COMMENT = re.compile(r"#(?!N/A|[A-Z/0]+[!?])")
+"""The start of a comment, and not of a spreadsheet's error such as #REF!."""
 _HEADER = re.compile(r"\W*(exposure|visit|obs_id)\D*", re.IGNORECASE)
 
 
@@ -42,7 +44,7 @@ def read_rejected(path: Path, warn: Callable[[str], None]) -> dict[int, str]:
     """
     text = "" if path.suffix.lower() in PARQUET_SUFFIXES else normalize_text(read_text(path))
     lines = {f"line {number}": line.strip() for number, line in enumerate(re.split(r"\r\n?|\n", text), 1)}
-    lines = {place: line for place, line in lines.items() if line.strip(",;\t") and not line.startswith("#")}
+    lines = {place: line for place, line in lines.items() if line.strip(",;\t") and not _COMMENT.match(line)}
     if not text.strip() or not (any(map(_ENTRY.match, lines.values())) or all(map(_HEADER.fullmatch, lines.values()))):
         lines = _read_columns(path)
     rejected: dict[int, str] = {}
