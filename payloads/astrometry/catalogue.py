@@ -25,6 +25,7 @@ from numpy.typing import ArrayLike, NDArray
 from pydantic import Field, ValidationError
 
 from payloads.astrometry.table_size import check_table_size
+from rapid.base.runtime.atomic_files import replacing, write_atomically
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.text.site_files import read_yaml
@@ -318,17 +319,11 @@ def write_tile(
     table = tables.Table({"ra_deg": np.mod(ra_deg, 360.0), "dec_deg": dec_deg})
     for band, values in magnitudes.items():
         table[_column_name(band)] = values.astype(np.float32)
-    path = _tile_path(directory, zone, tile)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".{path.stem}.part")
-    table.write(temporary, format="fits", overwrite=True)
-    temporary.replace(path)
+    with replacing(_tile_path(directory, zone, tile)) as temporary:
+        table.write(temporary, format="fits")
 
 
 def write_metadata(directory: Path, metadata: CatalogueMetadata) -> None:
     """Write ``catalogue.yaml``."""
-    # Earlier releases do not accept the field ``parity``, so it is written only if it differs from the default.
     document = metadata.model_dump(mode="json", exclude=None if metadata.parity == -1 else {"parity"})
-    temporary = directory / f".{METADATA_FILE}.part"
-    temporary.write_text(yaml.safe_dump(document, sort_keys=False), encoding="utf-8")
-    temporary.replace(directory / METADATA_FILE)
+    write_atomically(directory / METADATA_FILE, yaml.safe_dump(document, sort_keys=False).encode())

@@ -6,7 +6,6 @@ Triangles have the same shape at any rotation and scale, so neither the header's
 import contextlib
 import json
 import math
-import os
 from dataclasses import dataclass
 from itertools import combinations
 from pathlib import Path
@@ -23,6 +22,7 @@ from payloads.astrometry.matching import (
     project,
     unproject,
 )
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -206,10 +206,7 @@ class OrientationCache:
         self._orientations[camera] = orientation
         if self._folder is not None:
             with contextlib.suppress(OSError):  # the orientation is still kept in memory
-                self._folder.mkdir(parents=True, exist_ok=True)
-                temporary = self._folder / f".{camera}.{os.getpid()}.part"
-                temporary.write_text(json.dumps(vars(orientation)), encoding="utf-8")
-                temporary.replace(self._path(self._folder, camera))
+                write_atomically(self._path(self._folder, camera), json.dumps(vars(orientation)).encode())
 
     @staticmethod
     def _path(folder: Path, camera: str) -> Path:

@@ -5,8 +5,6 @@ used, and the one before it is kept. Files are written under another name and th
 files.
 """
 
-import contextlib
-import os
 import re
 from collections import OrderedDict
 from collections.abc import Iterable
@@ -24,6 +22,7 @@ from payloads.difference.template_file import (
     read_template,
 )
 from payloads.difference.tiles import Tile
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.documents import FrozenModel
@@ -175,7 +174,7 @@ class TemplateStore:
             if versions and versions[-1][1].read_bytes() == data:
                 return versions[-1][0], False
             number = versions[-1][0] + 1 if versions else 1
-            _write_atomically(folder / f"v{number:04d}.fits", data)
+            write_atomically(folder / f"v{number:04d}.fits", data, durable=True)
         except OSError as error:
             raise StoreError(f"template {folder} cannot be written: {error.strerror}") from error
         return number, True
@@ -198,20 +197,6 @@ class TemplateStore:
         return sorted(versions)
 
 
-def _write_atomically(path: Path, data: bytes) -> None:
-    temporary = path.with_name(f".{path.name}.{os.getpid()}.part")
-    try:
-        with temporary.open("wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-    except OSError:
-        with contextlib.suppress(OSError):
-            temporary.unlink(missing_ok=True)
-        raise
-
-
 def make_store(directory: Path, *, scale_arcsec: float) -> TemplateStore:
     """Open a folder of templates; create it if it does not exist.
 
@@ -227,8 +212,9 @@ def make_store(directory: Path, *, scale_arcsec: float) -> TemplateStore:
             if directory.exists() and any(directory.iterdir()):
                 raise ConfigurationError("templates", f"{directory} has other files, but no {METADATA_FILE}")
             metadata = StoreMetadata(scale_arcsec=scale_arcsec)
-            directory.mkdir(parents=True, exist_ok=True)
-            _write_atomically(path, yaml.safe_dump(metadata.model_dump(mode="json"), sort_keys=False).encode())
+            write_atomically(
+                path, yaml.safe_dump(metadata.model_dump(mode="json"), sort_keys=False).encode(), durable=True
+            )
         except ValidationError as error:
             raise ConfigurationError("scale_arcsec", locate_first_error(error)[1]) from error
         except OSError as error:

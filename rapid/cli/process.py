@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.runtime.atomic_files import replacing, write_atomically
 from rapid.cli.compilations import show_compilation_progress
 from rapid.cli.output import print_json
 from rapid.cli.stores import register_site_camera
@@ -224,12 +225,11 @@ def _write_images(run: Any, folder: Path) -> dict[str, str]:
     from astropy.io import fits
 
     frame, result = run.frame, run.result
-    folder.mkdir(parents=True, exist_ok=True)
     stem = f"{result.exposure}_{result.detector_name}_{result.pipeline}"
     paths_by_name: dict[str, str] = {}
     for name, file in frame.files.items():
         path = folder / f"{stem}_{name}.{file.extension}"
-        _write_atomically(path, lambda temporary, data=file.data: temporary.write_bytes(data))  # type: ignore[misc]  # mypy cannot infer a default
+        write_atomically(path, file.data)
         paths_by_name[name] = str(path)
     if frame.image is None:
         return paths_by_name
@@ -248,11 +248,6 @@ def _write_images(run: Any, folder: Path) -> dict[str, str]:
         hdus.append(fits.ImageHDU(frame.mask, name="MASK"))
     if frame.variance is not None:
         hdus.append(fits.ImageHDU(frame.variance, name="VARIANCE"))
-    _write_atomically(path, lambda temporary: hdus.writeto(temporary, overwrite=True))
+    with replacing(path) as temporary:
+        hdus.writeto(temporary)
     return {**paths_by_name, "image": str(path)}
-
-
-def _write_atomically(path: Path, write: Callable[[Path], object]) -> None:
-    temporary = path.with_name(f".{path.name}.part")
-    write(temporary)
-    temporary.replace(path)

@@ -11,6 +11,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.board.dispatch import keys
 from rapid.board.dispatch.connection import BlockingConnection
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
@@ -31,10 +32,7 @@ def save_definition(data: Path, camera: str) -> None:
         with contextlib.suppress(FileNotFoundError):  # It may be a definition that the user has edited.
             path.rename(path.with_suffix(f".unused-{path.stat().st_mtime_ns}"))
         return
-    path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_suffix(".part")
-    temporary.write_text(definition_yaml, encoding="utf-8")
-    temporary.replace(path)
+    write_atomically(path, definition_yaml.encode())
 
 
 def store_definition(camera: str) -> RedisOperation[None]:

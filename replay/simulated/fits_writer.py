@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from rapid.base.runtime.atomic_files import replacing
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import Cards as Cards
@@ -143,8 +144,6 @@ def raw_bytes(
 
 
 def write_atomically(path: Path, data: bytes) -> None:
-    """Write a file atomically."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".{path.name}.part")
-    temporary.write_bytes(data)
-    temporary.replace(path)
+    """Write a file under a temporary name and rename it, as a camera does. The head notices the rename at once."""
+    with replacing(path) as temporary:
+        temporary.write_bytes(data)

@@ -18,7 +18,6 @@ number to a string, its document is rejected with a message that names the metri
 """
 
 import json
-import os
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -29,6 +28,7 @@ from typing import Any
 from pydantic import Field, SecretStr
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -121,13 +121,7 @@ class TopicFields:
         if not new_fields:
             return
         types.update(new_fields)
-        self._path.parent.mkdir(parents=True, exist_ok=True)
-        temporary = self._path.with_suffix(".new")
-        with temporary.open("w", encoding="utf-8") as file:
-            json.dump(self._types, file)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(self._path)
+        write_atomically(self._path, json.dumps(self._types).encode(), durable=True)
 
 
 def _avro_type(value: Scalar) -> str | None:

@@ -3,106 +3,15 @@
 import errno
 import hashlib
 import os
-import secrets
 import stat
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.errors import NotFoundError, StoreError
-from rapid.stores.products.naming import TEMPORARY_PREFIX, StoredFile, check_key, is_safe_key
-
-
-def write_atomically(path: Path, data: bytes | memoryview, *, durable: bool) -> None:
-    """Write a file so that a reader sees the old content or the new, never a partial file.
-
-    Parameters
-    ----------
-    durable
-        Wait until the file is on disk, so that it survives a power cut; this takes a few milliseconds.
-
-    Raises
-    ------
-    OSError
-        Raised if the disk is full or the folder cannot be written; no partial file remains.
-    """
-    path.parent.mkdir(parents=True, exist_ok=True)
-    if not _write_via_unnamed_file(path, data, durable=durable):
-        _write_via_temporary_name(path, data, durable=durable)
-    if durable:
-        folder = os.open(path.parent, os.O_RDONLY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
-
-
-def _write_via_unnamed_file(path: Path, data: bytes | memoryview, *, durable: bool) -> bool:
-    """Write a file that gets its name when it is complete, so that a killed writer leaves no partial file.
-
-    Returns
-    -------
-    bool
-        False if the system cannot write files without a name (not Linux, some network file systems).
-    """
-    if not hasattr(os, "O_TMPFILE"):
-        return False
-    try:
-        descriptor = os.open(path.parent, os.O_WRONLY | os.O_TMPFILE, 0o666)  # the umask applies, as to any file
-    except OSError as error:
-        if error.errno in {errno.EOPNOTSUPP, errno.EISDIR, errno.ENOENT, errno.EINVAL} and path.parent.is_dir():
-            return False
-        raise
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(data)
-        file.flush()
-        if durable:
-            os.fsync(descriptor)
-        try:
-            _link_descriptor(descriptor, path)
-        except FileExistsError:
-            # A link cannot replace a file, but a rename can. The temporary name exists only for microseconds.
-            temporary = path.parent / f"{TEMPORARY_PREFIX}{secrets.token_hex(8)}"
-            _link_descriptor(descriptor, temporary)
-            temporary.replace(path)
-        except FileNotFoundError:
-            return False  # without /proc the file cannot get a name
-    return True
-
-
-def _link_descriptor(descriptor: int, path: Path) -> None:
-    # Only if `src_dir_fd` is given does Python follow the link in /proc to the file itself. See open(2), "O_TMPFILE".
-    os.link(f"/proc/self/fd/{descriptor}", path, src_dir_fd=0, follow_symlinks=True)
-
-
-def _write_via_temporary_name(path: Path, data: bytes | memoryview, *, durable: bool) -> None:
-    """Write a file under a temporary name first."""
-    # In the same folder: a rename is atomic only within one file system.
-    descriptor, name = tempfile.mkstemp(prefix=TEMPORARY_PREFIX, dir=path.parent)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            # mkstemp lets only the owner read; products get the permissions of the umask.
-            os.fchmod(file.fileno(), 0o666 & ~_umask())
-            file.write(data)
-            if durable:
-                file.flush()
-                os.fsync(file.fileno())
-        Path(name).replace(path)
-    except BaseException:
-        with suppress(OSError):
-            Path(name).unlink()
-        raise
-
-
-def _umask() -> int:
-    """Return the process's umask without changing it: setting it, even for a moment, races other threads."""
-    with suppress(OSError, ValueError):
-        for line in Path("/proc/self/status").read_text().splitlines():
-            if line.startswith("Umask:"):
-                return int(line.split()[1], 8)
-    return 0o022
+from rapid.stores.products.naming import StoredFile, check_key, is_safe_key
 
 
 def _describe_file(key: str, status: os.stat_result) -> StoredFile:

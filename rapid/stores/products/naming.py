@@ -8,6 +8,7 @@ import re
 from datetime import datetime
 from typing import NamedTuple, Protocol
 
+from rapid.base.runtime.atomic_files import TEMPORARY_PREFIX
 from rapid.definitions.exposure.ids import make_exposure_id
 
 MAX_KEY_BYTES = 1000
@@ -16,14 +17,11 @@ MAX_KEY_BYTES = 1000
 MAX_KEY_PART_BYTES = 200
 """File systems allow 255 bytes in a name; the temporary file's suffix takes some of them."""
 
-TEMPORARY_PREFIX = ".put-"
-"""Prefix of the name of a file that is being written. No key starts with a dot, so it is never taken for a product."""
-
 PRODUCT_HASH = "md5"
 """The checksum by which a product is recognised again. Buckets list it as the ETag, so they need no download for it."""
 
 _TEMPORARY_NAME = re.compile(re.escape(TEMPORARY_PREFIX) + r"([0-9a-f]{16}|[a-z0-9_]{8})")
-"""The two forms of temporary names that `rapid.stores.products.directory.write_atomically` makes."""
+"""The temporary names that `rapid.base.runtime.atomic_files` makes, and those of earlier releases."""
 _VALID_KEY_PART = re.compile(r"[A-Za-z0-9_~+=@-][A-Za-z0-9_.~+=@-]*")
 _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9_~+=@-]+")
 

@@ -7,24 +7,25 @@ import sys
 
 import pytest
 
-from rapid.stores.products import directory
+from rapid.base.runtime import atomic_files
 from rapid.stores.products.directory import DirectoryStore
 from tests.support.waiting import TIMEOUT_S
 
 KILLED_BEFORE_NAMING = """
 import os, signal, sys
 from pathlib import Path
-from rapid.stores.products import directory
+from rapid.base.runtime import atomic_files
+from rapid.stores.products.directory import DirectoryStore
 
-directory._link_descriptor = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
-directory.DirectoryStore(Path(sys.argv[1])).put("a/b.fits", b"x" * 3_000_000)
+atomic_files._link_descriptor = lambda *_: os.kill(os.getpid(), signal.SIGKILL)
+DirectoryStore(Path(sys.argv[1])).put("a/b.fits", b"x" * 3_000_000)
 """
 
 
 @pytest.fixture(params=["without a name first", "under a temporary name first"])
 def store(request, tmp_path, monkeypatch):
     if request.param.startswith("under"):
-        monkeypatch.setattr(directory, "_write_via_unnamed_file", lambda *_, **__: False)
+        monkeypatch.setattr(atomic_files, "_write_via_unnamed_file", lambda *_, **__: False)
     return DirectoryStore(tmp_path / "products")
 
 
