@@ -17,7 +17,7 @@ import structlog
 from prometheus_client import CollectorRegistry, Counter
 from pydantic import ValidationError
 
-from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.served_metrics import get_served_metrics
@@ -203,9 +203,7 @@ class PlotQueue:
             return
         self._waiting_tasks[batch_id] = task
         self._waiting_tasks.move_to_end(batch_id, last=False)
-        self._not_before_s[batch_id] = time.monotonic() + min(
-            INITIAL_BACKOFF_S * 2 ** min(n_failed - 1, 10), MAX_BACKOFF_S
-        )
+        self._not_before_s[batch_id] = time.monotonic() + backoff_delay(n_failed, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
 
     async def _summarize_night(self, night_key: tuple[str, int, str]) -> None:
         # Remove the night before the work starts, so that an exposure that arrives meanwhile schedules the next movie.

@@ -12,6 +12,7 @@ from typing import Any
 
 import structlog
 
+from rapid.base.runtime.backoff import backoff_delay
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
@@ -87,7 +88,7 @@ class ButlerSource:
         last_message_id = "0-0"
         full_query_at = loop.time()
         uris_to_retry: list[str] = []
-        retry_at, backoff_s = math.inf, INITIAL_BACKOFF_S
+        retry_at, n_failed_reads = math.inf, 0
         outage = Outage("the repository cannot be read at present", errors=RapidError, first_s=INITIAL_BACKOFF_S)
         try:
             while True:
@@ -126,8 +127,8 @@ class ButlerSource:
                         # Retry unreadable files separately, so that they do not delay the others.
                         log.warning("raws cannot be read at present", n=len(unreadable_uris), uri=unreadable_uris[0])
                         uris_to_retry = list(dict.fromkeys([*uris_to_retry, *unreadable_uris]))
-                        backoff_s = min(2.0 * backoff_s, MAX_BACKOFF_S) if is_retry else INITIAL_BACKOFF_S
-                        retry_at = loop.time() + backoff_s
+                        n_failed_reads = n_failed_reads + 1 if is_retry else 1
+                        retry_at = loop.time() + backoff_delay(n_failed_reads, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
                 except (StoreError, ConfigurationError) as error:
                     # Before the first raw is ingested there is no repository.
                     full_query_at = loop.time()

@@ -6,6 +6,8 @@ This module is pure. `rapid.ingest.role` reads the clock and calls the repositor
 from dataclasses import dataclass
 from enum import StrEnum
 
+from rapid.base.runtime.backoff import backoff_delay
+
 
 class IngestFailureKind(StrEnum):
     """Why a file was not ingested."""
@@ -76,4 +78,4 @@ def decide_retry(
 
 def compute_backoff(n_failures: int, policy: RetryPolicy) -> float:
     """Return the delay after a number of consecutive failures [s]. It doubles up to the maximum."""
-    return min(policy.backoff_s * 2.0 ** min(max(n_failures - 1, 0), 16), policy.max_backoff_s)
+    return backoff_delay(n_failures, policy.backoff_s, policy.max_backoff_s)

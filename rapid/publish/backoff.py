@@ -1,5 +1,7 @@
 """The backoff of an outbox while its destination is unavailable."""
 
+from rapid.base.runtime.backoff import backoff_delay
+
 
 class OutageBackoff:
     """Counts consecutive failures, and computes when the destination may be probed again.
@@ -22,14 +24,8 @@ class OutageBackoff:
         self.resume_at = self.resume_untried_at = 0.0
 
     def delay_s(self, n_failures: int) -> float:
-        """Return the exponential backoff after a number of failures.
-
-        Examples
-        --------
-        >>> [OutageBackoff(initial_s=0.5, max_s=3.0).delay_s(n_failures) for n_failures in range(1, 6)]
-        [0.5, 1.0, 2.0, 3.0, 3.0]
-        """
-        return min(self._initial_s * 2.0 ** min(max(n_failures - 1, 0), 16), self._max_s)
+        """Return the exponential backoff after a number of failures."""
+        return backoff_delay(n_failures, self._initial_s, self._max_s)
 
     def record_failure(self, now: float, *, retry_after_s: float, is_first_failure: bool) -> None:
         """Extend the backoff, to at least the time that the destination has requested."""

@@ -20,6 +20,7 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
+from rapid.base.runtime.backoff import backoff_delay
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
 from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
@@ -401,7 +402,7 @@ class Supervisor:
                 self._spawn(role)
 
     def _get_restart_delay(self, name: str, restarts: int) -> float:
-        delay_s = min(self._backoff_s * 2.0 ** min(max(restarts - 1, 0), 16), self._max_backoff_s)
+        delay_s = backoff_delay(restarts, self._backoff_s, self._max_backoff_s)
         return max(delay_s, self._restart_delays_s.pop(name, 0.0))
 
     def _start_valkey(self, valkey: EmbeddedValkey) -> None:

@@ -28,7 +28,7 @@ from watchdog.events import (
 from watchdog.observers import Observer
 from watchdog.observers.api import BaseObserver
 
-from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, split_uri
@@ -378,7 +378,7 @@ class _DirectoryWatcher:
         if snapshot.problem is not None and snapshot.problem.retry is Retry.LATER:
             # A transient read error, not a fault of the content: report it once, and deliver the file when it is readable.
             n_failures = previous.n_failures if previous and previous.stat_signature == snapshot.stat_signature else 0
-            backoff_s = min(INITIAL_BACKOFF_S * 2**n_failures, MAX_BACKOFF_S)
+            backoff_s = backoff_delay(n_failures + 1, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
             self._check_later(
                 path, _PendingFile(snapshot.stat_signature, unchanged_since_s, now_s + backoff_s, n_failures + 1)
             )

@@ -4,7 +4,7 @@ import contextlib
 import json
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -13,6 +13,7 @@ from kubernetes import client, config, watch
 from kubernetes.client.exceptions import ApiException
 from urllib3.exceptions import HTTPError
 
+from rapid.base.runtime.backoff import backoff_delay
 from rapid.errors import ConfigurationError, NotFoundError, RefusedError, Retry, StoreError
 from rapid.system.cluster.converters import read_pod, read_workload
 from rapid.system.cluster.models import Pod, Workload, WorkloadKind
@@ -250,7 +251,8 @@ class Cluster:
         return {"_request_timeout": (self._request_timeout_s, self._request_timeout_s)}
 
     def _call(self, send: Callable[[], T], *, is_eviction: bool = False) -> T:
-        for attempt, delay_s in enumerate(self._backoff_delays(), start=1):
+        for attempt in range(1, self._max_attempts + 1):
+            delay_s = backoff_delay(attempt, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
             is_last = attempt == self._max_attempts
             try:
                 return send()
@@ -284,10 +286,6 @@ class Cluster:
             log.info("retrying a request to the Kubernetes API", attempt=attempt, delay_s=round(delay_s, 2))
             self._sleeper.wait(delay_s)
         raise StoreError("no request to the Kubernetes API was made")  # attempts < 1
-
-    def _backoff_delays(self) -> Iterator[float]:
-        for number in range(self._max_attempts):
-            yield min(INITIAL_BACKOFF_S * 2.0**number, MAX_BACKOFF_S)
 
 
 def connect(context: str = "") -> client.ApiClient:
