@@ -22,14 +22,13 @@ from urllib.parse import quote
 import numpy as np
 import yaml
 from numpy.typing import ArrayLike, NDArray
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from payloads.astrometry.table_size import check_table_size
 from rapid.base.runtime.atomic_files import replacing, write_atomically
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.validation_errors import read_model
 from rapid.definitions.camera.models import Camera, Parity
 from rapid.definitions.exposure.site_fields import Day
 from rapid.documents import FrozenModel
@@ -182,12 +181,7 @@ class ReferenceCatalogue:
 
     def __init__(self, directory: Path) -> None:
         self.directory = Path(directory)
-        path = self.directory / METADATA_FILE
-        try:
-            self.metadata = CatalogueMetadata.model_validate(read_yaml(path, field="reference_catalogue"))
-        except ValidationError as error:
-            field, reason = describe_file_error(error, path, CatalogueMetadata)
-            raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
+        self.metadata = read_model(self.directory / METADATA_FILE, CatalogueMetadata, field="reference_catalogue")
         self._tiles: LruCache[tuple[int, int], tables.Table | None] = LruCache(MAX_CACHED_TILES)
 
     def stars_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> CatalogueStars:

@@ -23,8 +23,7 @@ from payloads.difference.template_file import (
 )
 from payloads.difference.tiles import Tile
 from rapid.base.runtime.atomic_files import write_atomically
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error, locate_first_error
+from rapid.base.text.validation_errors import locate_first_error, read_model
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, StoreError
 
@@ -57,12 +56,7 @@ class TemplateStore:
     def __init__(self, directory: Path, *, cache_mb: float = 1024.0) -> None:
         self.directory = Path(directory)
         self._max_cache_bytes = int(cache_mb * 2**20)
-        path = self.directory / METADATA_FILE
-        try:
-            self.metadata = StoreMetadata.model_validate(read_yaml(path, field="templates"))
-        except ValidationError as error:
-            field, reason = describe_file_error(error, path, StoreMetadata)
-            raise ConfigurationError(f"{path}: {field or METADATA_FILE}", reason) from error
+        self.metadata = read_model(self.directory / METADATA_FILE, StoreMetadata, field="templates")
         self._cache: OrderedDict[tuple[str, Tile], tuple[int, Template]] = OrderedDict()
 
     def get(self, tile: Tile, band: str) -> Template | None:

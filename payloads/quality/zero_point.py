@@ -14,14 +14,12 @@ from typing import Annotated
 
 import numpy as np
 from numpy.typing import NDArray
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from payloads.gaussian import MAD_TO_SIGMA
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.validation_errors import read_model
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day
 from rapid.documents import FrozenModel
-from rapid.errors import ConfigurationError
 
 PACKAGED_VALUES_PATH = Path(__file__).parent / "data" / "zero_points.yaml"
 MIN_STARS = 3
@@ -72,13 +70,7 @@ def load_reference_values(path: Path = PACKAGED_VALUES_PATH) -> ReferenceValues:
     ConfigurationError
         Raised, naming the field, for a file that cannot be read or has another format.
     """
-    try:
-        return ReferenceValues.model_validate(
-            read_yaml(path.expanduser(), model=ReferenceValues, field="reference_values")
-        )
-    except ValidationError as error:
-        field, reason = describe_file_error(error, path, ReferenceValues)
-        raise ConfigurationError(f"{path.name}: {field or 'reference_values'}", reason) from error
+    return read_model(path.expanduser(), ReferenceValues, field="reference_values")
 
 
 @dataclass(frozen=True)

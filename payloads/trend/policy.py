@@ -9,16 +9,14 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from pathlib import Path
 
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from payloads.trend.decompose import Scale
 from payloads.trend.search import SearchConfig
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.validation_errors import read_model
 from rapid.definitions.exposure.site_fields import ImageTypeName, MetricPattern
 from rapid.definitions.metrics import find_unit as find_unit  # re-exported for code that imports it from this module
 from rapid.documents import FrozenModel
-from rapid.errors import ConfigurationError
 
 DEFAULT_POLICY_PATH = Path(__file__).parent / "policy.yaml"
 POLICY_ENV_VAR = "RAPID_TREND_POLICY"
@@ -82,11 +80,7 @@ def load_policy(*paths: Path) -> TrendPolicy:
     """
     entries: list[MetricPolicy] = []
     for path in (*paths, DEFAULT_POLICY_PATH):
-        try:
-            entries += TrendPolicy.model_validate(read_yaml(path, model=TrendPolicy, field=POLICY_ENV_VAR)).metrics
-        except ValidationError as error:
-            field, reason = describe_file_error(error, path, TrendPolicy)
-            raise ConfigurationError(POLICY_ENV_VAR, f"{path}: {field or 'document'}: {reason}") from error
+        entries += read_model(path, TrendPolicy, field=POLICY_ENV_VAR).metrics
     return TrendPolicy(metrics=tuple(entries))
 
 

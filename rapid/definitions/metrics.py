@@ -15,12 +15,12 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal
 
-from pydantic import AliasChoices, Field, ValidationError
+from pydantic import AliasChoices, Field
 
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_misspelled
-from rapid.base.text.site_files import list_yaml_files, read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.site_files import list_yaml_files
+from rapid.base.text.validation_errors import read_model
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
@@ -243,12 +243,12 @@ def load_metrics(*folders: Path) -> MetricTable:
     ConfigurationError
         Raised if a file cannot be read or is not valid; the error names file and field.
     """
-    table = _read(PACKAGED)
+    table = read_model(PACKAGED, MetricTable, field=PATH_VARIABLE)
     for folder in folders:
         if not folder.is_dir():
             raise ConfigurationError(PATH_VARIABLE, f"{folder} is not a folder")
         for file in list_yaml_files(folder):
-            site_table = _read(file)
+            site_table = read_model(file, MetricTable, field=PATH_VARIABLE)
             _check_units(file, site_table)
             for name in site_table.metrics:
                 if suggestion := find_misspelled(name, table.metrics):
@@ -270,14 +270,6 @@ def _check_units(file: Path, table: MetricTable) -> None:
             raise ConfigurationError(
                 PATH_VARIABLE, f"{file}: {field}: astropy does not recognise the unit {unit!r}"
             ) from error
-
-
-def _read(file: Path) -> MetricTable:
-    try:
-        return MetricTable.model_validate(read_yaml(file, model=MetricTable, field=PATH_VARIABLE) or {})
-    except ValidationError as error:
-        field, reason = describe_file_error(error, file, MetricTable)
-        raise ConfigurationError(PATH_VARIABLE, f"{file}: {field or 'document'}: {reason}") from error
 
 
 @lru_cache(maxsize=4)

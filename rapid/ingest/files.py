@@ -28,15 +28,14 @@ from string import Formatter
 from typing import Any
 from urllib.parse import urlsplit
 
-from pydantic import Field, ValidationError, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.runtime.plugins import list_entry_points, load_entry
 from rapid.base.text.known_names import suggest_names
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.validation_errors import read_model
 from rapid.documents import FrozenModel, NoExtraFieldsModel
-from rapid.errors import ConfigurationError, PayloadError, StoreError
+from rapid.errors import PayloadError, StoreError
 from rapid.redaction import describe_server
 
 HANDLERS = "rapid.ingest_handlers"
@@ -134,12 +133,7 @@ def load_rules(path: Path | None) -> tuple[FileRule, ...]:
     """
     if path is None:
         return ()
-    try:
-        document = read_yaml(path, model=_RulesFile, field="ingest_rules")
-        return _RulesFile.model_validate({} if document is None else document).rules
-    except ValidationError as error:
-        location, reason = describe_file_error(error, path, _RulesFile)
-        raise ConfigurationError("ingest_rules", f"{path}: {location or 'document'}: {reason}") from None
+    return read_model(path, _RulesFile, field="ingest_rules").rules
 
 
 def find_rule(uri: str, rules: tuple[FileRule, ...], camera: str) -> tuple[FileRule, dict[str, str]] | None:

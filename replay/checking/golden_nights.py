@@ -15,11 +15,10 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from pydantic import Field, ValidationError
+from pydantic import Field
 
-from rapid.base.text.validation_errors import locate_first_error
+from rapid.base.text.validation_errors import read_model
 from rapid.documents import NoExtraFieldsModel
-from rapid.errors import ConfigurationError
 from rapid.system.camera import load_and_register_camera
 from replay.checking.compare import Tolerances
 from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
@@ -71,15 +70,7 @@ def read_story(path: Path) -> Story:
     ConfigurationError
         Raised, naming the field, for a story that is not valid.
     """
-    try:
-        return Story.model_validate(yaml.safe_load(path.read_text(encoding="utf-8")))
-    except OSError as error:
-        raise ConfigurationError("story", f"{path}: {error.strerror}") from error
-    except yaml.YAMLError as error:
-        raise ConfigurationError("story", f"{path} is not YAML: {error}") from error
-    except ValidationError as error:
-        field, reason = locate_first_error(error)
-        raise ConfigurationError(field or "story", reason) from error
+    return read_model(path, Story, field="story")
 
 
 def record_story(story: Story, folder: Path) -> Recording:

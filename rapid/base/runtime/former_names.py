@@ -67,6 +67,7 @@ FORMER_NAMES = {
     "rapid.definitions.camera.models": {"Purpose": "DetectorPurpose", "FixedDocument": "rapid.documents:FrozenModel"},
     "rapid.definitions.camera.store": {
         "folder_files": "rapid.base.text.site_files:list_yaml_files",
+        "describe_error": "rapid.base.text.validation_errors:describe_error",
         "reason_of": "rapid.base.text.validation_errors:describe_error",
         "refusal_of": "rapid.base.text.validation_errors:describe_file_error",
         "closest": "rapid.base.text.known_names:find_closest",
@@ -120,6 +121,8 @@ FORMER_NAMES = {
         "load_book": "load_pipeline_registry",
         "packaged_book": "packaged_pipeline_registry",
         "refusal_of": "rapid.base.text.validation_errors:describe_file_error",
+        "describe_file_error": "rapid.base.text.validation_errors:describe_file_error",
+        "read_yaml": "rapid.base.text.site_files:read_yaml",
         "misspelt": "rapid.base.text.known_names:find_misspelled",
         "entries_of": "rapid.base.runtime.plugins:list_entry_points",
     },

@@ -6,7 +6,7 @@ The messages of pydantic are written for programmers, and do not name the file.
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, TypeVar, get_args
 
 import yaml
 from pydantic import BaseModel, ValidationError
@@ -14,9 +14,11 @@ from pydantic import BaseModel, ValidationError
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.pattern_words import describe_pattern
 from rapid.base.text.plain_text import strip_credentials
-from rapid.base.text.site_files import read_text
+from rapid.base.text.site_files import read_text, read_yaml
 from rapid.base.text.yaml_text import find_node_line
 from rapid.errors import ConfigurationError
+
+ModelT = TypeVar("ModelT", bound=BaseModel)
 
 _TYPE_DESCRIPTIONS = {
     "int": "a whole number",
@@ -44,6 +46,30 @@ _TYPE_ERROR_SUFFIXES = frozenset(
     }
 )
 """Suffixes of the pydantic error types that mean a value of the wrong type."""
+
+
+def read_model(path: Path, model: type[ModelT], *, field: str | None = None) -> ModelT:
+    """Read a YAML file as a model. A file with only comments gives the defaults.
+
+    Parameters
+    ----------
+    field
+        The setting or option that names the file, if there is one.
+
+    Raises
+    ------
+    ConfigurationError
+        Raised, naming the file, the field and its line, for a file that is not valid.
+    """
+    document = read_yaml(path, model=model, field=field)
+    try:
+        return model.model_validate({} if document is None else document)
+    except ValidationError as error:  # It is not chained, because it shows the values, which may be secret.
+        location, reason = describe_file_error(error, path, model)
+        location = location or "document"
+        if field is None:
+            raise ConfigurationError(f"{path.name}: {location}", reason, file=str(path)) from None
+        raise ConfigurationError(field, f"{path}: {location}: {reason}", file=str(path)) from None
 
 
 def locate_first_error(

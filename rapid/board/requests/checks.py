@@ -12,6 +12,7 @@ from pydantic import ValidationError
 from payloads.analyses import analysis_names
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.typed_values import find_misreading
+from rapid.base.text.validation_errors import locate_first_error
 from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestRecord, RequestSpec
 from rapid.config import read_table
 from rapid.definitions.camera.models import Camera, DetectorPurpose
@@ -95,9 +96,8 @@ def check_config(pipeline: Pipeline, config: Mapping[str, Mapping[str, Any]]) ->
                 raise ConfigurationError(misreading.field, misreading.reason)
             model.model_validate(step.config)
         except ValidationError as error:
-            first_error = error.errors(include_url=False)[0]
-            path = ".".join(str(part) for part in ("config", step.payload, *first_error["loc"]))
-            raise BadRequestError(path[:200], first_error["msg"].removeprefix("Value error, ")) from error
+            field, reason = locate_first_error(error, model)
+            raise BadRequestError(f"config.{step.payload}.{field}".rstrip("."), reason) from error
         except (NotFoundError, ConfigurationError) as error:
             raise BadRequestError(f"config.{step.payload}", error.message) from error
 

@@ -20,7 +20,7 @@ from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
 from rapid.base.text.typed_values import find_misreading
-from rapid.base.text.validation_errors import describe_error, describe_file_error
+from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.definitions.camera.guesses import GuessedValue, find_guesses
 from rapid.definitions.camera.packaged import PACKAGED
 from rapid.errors import ConfigurationError, NotFoundError
@@ -75,10 +75,8 @@ def _read_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:
         try:
             entries.append(model.model_validate({name: value for name, value in row.items() if name in columns}))
         except ValidationError as error:
-            first_error = error.errors(include_url=False)[0]
-            raise ConfigurationError(
-                field, f"{table} line {row.line}: {first_error['loc'][0]}: {describe_error(first_error, model)}"
-            ) from None
+            column, reason = locate_first_error(error, model, with_value=True)
+            raise ConfigurationError(field, f"{table} line {row.line}: {column}: {reason}") from None
     return entries
 
 

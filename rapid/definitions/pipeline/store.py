@@ -11,12 +11,12 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from pydantic import Field, ValidationError
+from pydantic import Field
 
 from rapid.base.runtime.plugins import PAYLOADS, definition_folders, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
-from rapid.base.text.site_files import list_yaml_files, read_yaml
-from rapid.base.text.validation_errors import describe_file_error
+from rapid.base.text.site_files import list_yaml_files
+from rapid.base.text.validation_errors import read_model
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
@@ -48,11 +48,7 @@ class _PipelineFile(NoExtraFieldsModel):
 
 
 def _read(path: Path) -> _PipelineFile:
-    try:
-        content = _PipelineFile.model_validate(read_yaml(path, model=_PipelineFile) or {})
-    except ValidationError as error:
-        field, reason = describe_file_error(error, path, _PipelineFile)
-        raise ConfigurationError(f"{path.name}: {field or 'document'}", reason, file=str(path)) from error
+    content = read_model(path, _PipelineFile)
     content.pipelines = [
         pipeline.model_copy(update={"source": f"{path.name}: pipelines.{index}"})
         for index, pipeline in enumerate(content.pipelines)
