@@ -22,18 +22,6 @@ class InputExposure:
     load: Callable[[], Frame]
 
 
-class CalibsWithoutKinds:
-    """A view of the certified calibs that hides some kinds."""
-
-    def __init__(self, calibs: Calibs, *kinds: str) -> None:
-        self._calibs = calibs
-        self._kinds = kinds
-
-    def get(self, kind: str) -> CalibPlane | None:
-        """Return the calib of a kind; None for the hidden kinds."""
-        return None if kind in self._kinds else self._calibs.get(kind)
-
-
 class CalibsWithReplacement:
     """A view of the certified calibs in which one is replaced."""
 

@@ -6,7 +6,7 @@ At the native scale of the binned images, none is resampled. For speed this uses
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,8 +28,6 @@ MAX_UNTILED_SIDE_PX = 4096
 """Maximum side length of a mosaic shown without tiles [px]."""
 BINNING = 8
 
-_Pixel = TypeVar("_Pixel", np.float32, np.uint8)
-
 
 def native_scale(camera: Camera, *, binning: int = BINNING) -> float:
     """Return mosaic pixels per millimetre if one mosaic pixel is one binned pixel."""
@@ -50,37 +48,6 @@ def locate_detector(
 def orient_for_display(image: NDArray[Any], detector: Detector) -> NDArray[Any]:
     """Rotate a detector's image to the focal-plane frame, with row 0 at the top."""
     return rotate_to_focal_plane(image, detector)[::-1]
-
-
-def make_mosaic(
-    camera: Camera,
-    images: Mapping[int, NDArray[_Pixel]],
-    *,
-    pixels_per_mm: float,
-    fill_value: float = float("nan"),
-) -> NDArray[_Pixel]:
-    """Put binned images at their positions in the focal plane.
-
-    Parameters
-    ----------
-    camera
-        Gives positions and rotations.
-    images : mapping of detector number to ndarray of shape (ny, nx), float32 or uint8
-        Binned images in the detector frame, all in one unit.
-    pixels_per_mm
-        Scale of the mosaic.
-    fill_value
-        Value of pixels without an image.
-
-    Returns
-    -------
-    mosaic : ndarray of shape (ny, nx), type of the images
-        Row 0 is the top of the focal plane (largest y).
-    """
-    dtype = next((image.dtype for image in images.values()), np.dtype(np.float32))
-    mosaic: NDArray[Any] = np.full(_shape_at_scale(camera, pixels_per_mm), fill_value, dtype=dtype)
-    _paste(mosaic, camera, images.items(), pixels_per_mm=pixels_per_mm)
-    return mosaic
 
 
 def choose_overview_binning(camera: Camera, *, is_preview: bool = False) -> int:

@@ -23,11 +23,6 @@ class NightFocus:
         """The sweep of each exposure that belongs to one."""
         return {point.exposure_id: sweep for sweep in self.sweeps for point in sweep.points}
 
-    @cached_property
-    def ordinary_points(self) -> list[FocusPoint]:
-        """The exposures outside the sweeps."""
-        return [point for point in self.points if point.exposure_id not in self.sweep_by_exposure]
-
     def ends_with(self, exposure_id: int) -> bool:
         """Return whether an exposure is the newest one, and an ordinary one."""
         is_newest = bool(self.points) and self.points[-1].exposure_id == exposure_id

@@ -16,9 +16,6 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import PatternError, VisitMode, parse_pattern
 from rapid.documents import FrozenModel
 
-SAVED_NAME_REGEX = r"^[a-z][a-z0-9_]{0,63}$"
-"""The regular expression for the name of a saved pattern."""
-
 MAX_SAVED_PATTERNS = 200
 """Maximum number of saved patterns."""
 

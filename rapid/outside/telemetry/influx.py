@@ -14,6 +14,7 @@ from pydantic import BaseModel, Field, ValidationError
 from payloads.mount.metrics import AxisSamples, HexapodSamples, hexapod_travel_metrics, mount_metrics
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.validation_errors import format_first_error
 from rapid.config import read_table
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.telemetry import SampleFilter, SeriesName, SeriesStatistic
@@ -210,11 +211,8 @@ class TelemetryReader:
         try:
             parsed = _QueryResponse.model_validate(document)
         except ValidationError as error:
-            first_error = error.errors(include_url=False, include_input=False)[0]
-            error_location = ".".join(map(str, first_error["loc"])) or "the response"
-            raise TelemetryError(
-                f"{server} did not return a valid InfluxDB response: {error_location}: {first_error['msg']}"
-            ) from None
+            reason = format_first_error(error)
+            raise TelemetryError(f"{server} did not return a valid InfluxDB response: {reason}") from None
         problem = parsed.error or next((result.error for result in parsed.results if result.error), "")
         if response.status >= 400 or problem:
             raise TelemetryError(f"{server}: {response.status}: {response.quote(problem or 'refused')}")
@@ -236,13 +234,6 @@ class MountTelemetry(NamedTuple):
     axes: dict[str, AxisSamples]
     hexapods: dict[str, HexapodSamples]
     metrics: dict[str, Scalar]
-
-
-def measure_mount(
-    reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime
-) -> dict[str, Scalar]:
-    """Return the metrics of the mount during an exposure; raises like `read_mount`."""
-    return read_mount(reader, config, begin, end).metrics
 
 
 def read_mount(reader: TelemetryReader, config: TelemetryConfig, begin: datetime, end: datetime) -> MountTelemetry:

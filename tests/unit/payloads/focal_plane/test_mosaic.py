@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from payloads.focal_plane.mosaic import downsample_by_two, draw_mosaic, make_mosaic, native_scale, to_jpeg
+from payloads.focal_plane.mosaic import _paste, _shape_at_scale, downsample_by_two, draw_mosaic, native_scale, to_jpeg
 from payloads.focal_plane.stretch import BACKGROUND_GREY, Curve, Stretch, choose_stretch
 from rapid.definitions.camera.geometry import detector_to_focal_plane, extent_mm
 from rapid.definitions.camera.store import load_camera
@@ -12,6 +12,13 @@ from rapid.definitions.camera.store import load_camera
 LSSTCAM = load_camera("LSSTCam")
 QUADRANTS = {(0.25, 0.25): 0.0, (0.75, 0.25): 1.0, (0.25, 0.75): 2.0, (0.75, 0.75): 3.0}
 """One value for each quadrant of a detector, so that any rotation or reflection is detected."""
+
+
+def make_mosaic(camera, images, *, pixels_per_mm):
+    """Paste images without a stretch, so that their values can be recognised."""
+    mosaic = np.full(_shape_at_scale(camera, pixels_per_mm), np.nan, dtype=np.float32)
+    _paste(mosaic, camera, images.items(), pixels_per_mm=pixels_per_mm)
+    return mosaic
 
 
 def make_asymmetric_image(detector):

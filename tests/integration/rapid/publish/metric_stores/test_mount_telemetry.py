@@ -13,7 +13,7 @@ from astropy.time import Time
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC
 from rapid.errors import ConfigurationError
-from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, measure_mount, to_database_timestamp_ns
+from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount, to_database_timestamp_ns
 from rapid.outside.telemetry.models import TelemetryConfig, TimeScale
 from rapid.publish.delivery import Delivery
 from rapid.publish.mount_motion import MountMotionDestination
@@ -112,7 +112,7 @@ async def serving(influx, tmp_path):
 def test_the_motion_of_the_mount_is_measured(influx):
     write(influx)
     config = TelemetryConfig(url=influx.url)
-    metrics = measure_mount(TelemetryReader(config), config, BEGIN, END)
+    metrics = read_mount(TelemetryReader(config), config, BEGIN, END).metrics
     across = AZIMUTH_ARCSEC / np.sqrt(2) * np.cos(np.deg2rad(60))
     expected = np.hypot(across, ELEVATION_ARCSEC / np.sqrt(2))
     assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(expected, rel=0.02)
@@ -142,7 +142,7 @@ def test_a_perfect_mount_does_not_shake_when_its_demand_has_other_time_stamps(in
     begin = BEGIN + timedelta(hours=7)
     write_tracking(influx, begin)
     config = TelemetryConfig(url=influx.url)
-    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    metrics = read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30)).metrics
     assert metrics[IMAGE_MOTION_METRIC] < 1e-3
     assert metrics["mount_azimuth_peak_arcsec"] < 1e-3
     assert metrics["mount_m2_hexapod_rms_arcsec"] is None
@@ -156,7 +156,7 @@ def test_each_hexapod_adds_its_image_motion(influx):
     tilt = {"error4": 0.1 / 3600 * wave, "error2": 50.0 * wave}
     write_series(influx, "lsst.sal.MTHexapod.application", start, time_s + 0.01, salIndex=2, **still | tilt)
     config = TelemetryConfig(url=influx.url)
-    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    metrics = read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30)).metrics
     # A decentre of 3 um is 0.3 pixels. A tilt of M2 by 0.1 arcsec moves the image by 3.7 um.
     assert metrics["mount_camera_hexapod_rms_arcsec"] == pytest.approx(0.06, rel=0.01)
     assert metrics["mount_m2_hexapod_rms_arcsec"] == pytest.approx(0.0745, rel=0.01)
@@ -172,7 +172,7 @@ def test_the_simulators_telemetry_shows_a_hexapod_jump_the_rotator_and_the_loop(
     lines = format_line_protocol(exposure.model_copy(update={"begin": begin}))
     assert urllib3.request("POST", f"{influx.url}/write?db=efd", body=lines, timeout=30).status == 204
     config = TelemetryConfig(url=influx.url)
-    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    metrics = read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30)).metrics
     assert metrics["active_optics_loop"] == ("open" if is_open else "closed")
     travels = [metrics[f"mount_{name}"] for name in ("camera_hexapod_travel_arcsec", "m2_hexapod_travel_arcsec")]
     assert (*travels, metrics["mount_camera_hexapod_focus_travel_um"]) == pytest.approx((5.0, 0.0, 80.0))
@@ -199,7 +199,7 @@ def test_latiss_gets_the_motion_of_the_auxiliary_telescope(influx):
     nasmyth = packed("nasmyth2CalculatedAngle", lambda time_s: 0.001 * time_s)
     write_series(influx, "lsst.sal.ATMCS.mount_Nasmyth_Encoders", start, first_s + 1.0, **stamp, **nasmyth)
     config = TelemetryConfig(url=influx.url).for_camera("LATISS")
-    metrics = measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+    metrics = read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30)).metrics
     assert metrics[IMAGE_MOTION_METRIC] == pytest.approx(0.3, rel=0.01)
     assert "mount_m2_hexapod_rms_arcsec" not in metrics
 
@@ -289,7 +289,7 @@ def test_an_invalid_response_is_treated_as_no_response(recorder, body):
     recorder.answer = lambda _call: (200, body, {})
     config = TelemetryConfig(url=recorder.url)
     with pytest.raises(TelemetryError):
-        measure_mount(TelemetryReader(config), config, BEGIN, END)
+        read_mount(TelemetryReader(config), config, BEGIN, END)
 
 
 def test_a_gap_in_the_series_is_reported(influx):
@@ -297,7 +297,7 @@ def test_a_gap_in_the_series_is_reported(influx):
     write(influx, begin=begin, axes=("elevation", "rotation"))
     config = TelemetryConfig(url=influx.url)
     with pytest.raises(TelemetryError, match=r"MTMount.azimuth has no sample"):
-        measure_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
+        read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=30))
 
 
 @pytest.mark.parametrize(
