@@ -11,7 +11,8 @@ from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores, open_job_queue, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import DataStores, LiveStores, Stores, open_job_queue, whoami
 from rapid.errors import BadRequestError, ConfigurationError, RapidError
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ MAX_FIRINGS_SHOWN = 10
 FAILED_TEST_NOTICE_S = 12 * 3600
 """Time for which the display and `rapid status` show a failed test, unless a later one succeeds: about one night."""
 
-alerts_app = typer.Typer(help="Show, acknowledge and silence alerts; try rules and receivers.", no_args_is_help=True)
+alerts_app = CommandGroup("Show, acknowledge and silence alerts; try rules and receivers.")
 
 RulesFile = Annotated[
     Path | None, typer.Option("--rules", parser=parse_path, help="File with rules and receivers [RAPID_ALERTS].")
@@ -35,14 +36,13 @@ AlertNumber = Annotated[int, typer.Argument(min=1, max=2**53, help="Number of th
 
 @alerts_app.command("list")
 def list_alerts(
+    stores: DataStores,
     day_obs: Annotated[
         int | None,
         typer.Argument(
             parser=read_day, metavar="[DAY_OBS]", help="Observing day; by default the alerts that are firing now."
         ),
     ] = None,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the firing alerts, or those of a night.
@@ -51,13 +51,12 @@ def list_alerts(
     """
     from rapid.stores.alerts.store import AlertStore
 
-    with Stores(camera, data=data) as stores:
-        store = AlertStore(stores.results.engine)
-        alerts = (
-            store.of_night(stores.camera, day_obs)
-            if day_obs
-            else store.list_firing(stores.camera.name, now=datetime.now(UTC))
-        )
+    store = AlertStore(stores.results.engine)
+    alerts = (
+        store.of_night(stores.camera, day_obs)
+        if day_obs
+        else store.list_firing(stores.camera.name, now=datetime.now(UTC))
+    )
     if as_json:
         print_json(alerts)
         return
@@ -74,23 +73,17 @@ def list_alerts(
 
 
 @alerts_app.command("acknowledge")
-def acknowledge(
-    number: AlertNumber,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
-    redis: RedisUrlOption = None,
-) -> None:
+def acknowledge(stores: LiveStores, number: AlertNumber) -> None:
     """Record that you are dealing with an alert.
 
     Example: rapid alerts acknowledge 12
     """
     from rapid.stores.alerts.store import AlertStore
 
-    with Stores(camera, data=data, redis_url=redis) as stores:
-        alert = AlertStore(stores.results.engine).acknowledge(
-            stores.camera.name, number, by=whoami(), now=datetime.now(UTC)
-        )
-        stores.notify("log_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
+    alert = AlertStore(stores.results.engine).acknowledge(
+        stores.camera.name, number, by=whoami(), now=datetime.now(UTC)
+    )
+    stores.notify("log_changed", **alert.to_event("seen"))  # "seen" is the event's spelling of "acknowledged"
     print(f"alert {alert.id}: acknowledged by {one_line(alert.acknowledged_by)}")
 
 
@@ -147,15 +140,14 @@ def _describe_silence(silence: "Silence") -> str:
 
 
 @alerts_app.command("silences")
-def list_silences(camera: CameraName = None, data: DataFolderOption = None, as_json: AsJson = False) -> None:
+def list_silences(stores: DataStores, as_json: AsJson = False) -> None:
     """List the active silences.
 
     Example: rapid alerts silences
     """
     from rapid.stores.alerts.silences import SilenceStore
 
-    with Stores(camera, data=data) as stores:
-        active_silences = SilenceStore(stores.results.engine).list_since(stores.camera.name, stores.now)
+    active_silences = SilenceStore(stores.results.engine).list_since(stores.camera.name, stores.now)
     if as_json:
         print_json(active_silences)
     else:
@@ -164,10 +156,7 @@ def list_silences(camera: CameraName = None, data: DataFolderOption = None, as_j
 
 @alerts_app.command("unsilence")
 def unsilence(
-    number: Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the silence.")],
-    camera: CameraName = None,
-    data: DataFolderOption = None,
-    redis: RedisUrlOption = None,
+    stores: LiveStores, number: Annotated[int, typer.Argument(min=1, max=2**53, help="Number of the silence.")]
 ) -> None:
     """End a silence early.
 
@@ -175,9 +164,8 @@ def unsilence(
     """
     from rapid.stores.alerts.silences import SilenceStore
 
-    with Stores(camera, data=data, redis_url=redis) as stores:
-        ended_silence = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
-        stores.notify("log_changed", **ended_silence.to_event())
+    ended_silence = SilenceStore(stores.results.engine).expire(stores.camera.name, number, now=stores.now)
+    stores.notify("log_changed", **ended_silence.to_event())
     print(f"silence {ended_silence.id} has ended")
 
 

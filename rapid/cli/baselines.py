@@ -9,23 +9,23 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import resolve_exposures
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
+from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import DataStores, whoami
 from rapid.errors import NotFoundError
 
 if TYPE_CHECKING:
     from rapid.stores.results.learned_models import Learned, LearnedConfiguration
 
-baselines_app = typer.Typer(help="Show what the verdict has learned; forget a field or a night.", no_args_is_help=True)
+baselines_app = CommandGroup("Show what the verdict has learned; forget a field or a night.")
 
 
 @baselines_app.command("show")
 def show(
+    stores: DataStores,
     target: Annotated[str, typer.Option(help="List only the fields whose target contains this text.")] = "",
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print the usual values of each filter, the clear level of each field, and what has been forgotten.
 
@@ -33,8 +33,7 @@ def show(
     """
     from rapid.stores.results.learned import LearnedStore
 
-    with Stores(camera, data=data) as stores:
-        learned = LearnedStore(stores.results.engine, stores.camera.name).read(target=target)
+    learned = LearnedStore(stores.results.engine, stores.camera.name).read(target=target)
     if as_json:
         print_json(learned)
     else:
@@ -43,6 +42,7 @@ def show(
 
 @baselines_app.command("forget")
 def forget(
+    stores: DataStores,
     field: Annotated[
         str | None, typer.Option(help="A target's name, for all filters; or any exposure of one field.")
     ] = None,
@@ -51,8 +51,6 @@ def forget(
     ] = None,
     reason: Annotated[str, typer.Option(help="Reason; it is recorded with your name.")] = "",
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Stop learning from the exposures that a field or a night has so far. Nothing is deleted.
 
@@ -62,16 +60,15 @@ def forget(
 
     if (field is None) == (night is None):
         raise typer.BadParameter("give either --field or --night")
-    with Stores(camera, data=data) as stores:
-        store = LearnedStore(stores.results.engine, stores.camera.name)
-        if night is not None:
-            entry = store.forget_night(night, author=whoami(), now=stores.now, reason=reason)
-        else:
-            forget_field = partial(store.forget_field, author=whoami(), now=stores.now, reason=reason)
-            try:
-                entry = forget_field(field or "")
-            except NotFoundError:  # A target's name comes first, because a file may be named after it.
-                entry = forget_field(resolve_exposures([field or ""], camera, data)[0])
+    store = LearnedStore(stores.results.engine, stores.camera.name)
+    if night is not None:
+        entry = store.forget_night(night, author=whoami(), now=stores.now, reason=reason)
+    else:
+        forget_field = partial(store.forget_field, author=whoami(), now=stores.now, reason=reason)
+        try:
+            entry = forget_field(field or "")
+        except NotFoundError:  # A target's name comes first, because a file may be named after it.
+            entry = forget_field(resolve_exposures([field or ""], stores.settings.camera, stores.settings.data)[0])
     if as_json:
         print_json(entry)
         return
@@ -81,10 +78,9 @@ def forget(
 
 @baselines_app.command("undo")
 def undo(
+    stores: DataStores,
     number: Annotated[int, typer.Argument(min=1, max=2**53, help="The id that `rapid baselines show` lists.")],
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Learn from a forgotten field or night again.
 
@@ -92,8 +88,7 @@ def undo(
     """
     from rapid.stores.results.observer_input import ForgettingStore
 
-    with Stores(camera, data=data) as stores:
-        entry = ForgettingStore(stores.results.engine).undo(stores.camera.name, number, by=whoami(), now=stores.now)
+    entry = ForgettingStore(stores.results.engine).undo(stores.camera.name, number, by=whoami(), now=stores.now)
     if as_json:
         print_json(entry)
     else:

@@ -19,10 +19,11 @@ from rapid.cli.calib_import import import_calibs
 from rapid.cli.calib_redo import affected, exclude, redo
 from rapid.cli.calib_trend import parse_detector, trend
 from rapid.cli.exposure_names import resolve_exposures
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
 from rapid.cli.request import EXIT_NOT_DONE
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import DataStores, LiveStores, Stores, whoami
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.errors import ConfigurationError
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from rapid.stores.results.models import CalibRecord, CalibState
 
 
-calib_app = typer.Typer(help="Build, verify, certify and replace master calibs.", no_args_is_help=True)
+calib_app = CommandGroup("Build, verify, certify and replace master calibs.")
 
 AuthorOption = Annotated[str, typer.Option(help="Author of the change; your user name by default.")]
 
@@ -60,6 +61,7 @@ def _resolve_unless_calib(name: str, stores: Stores) -> list[str]:
 
 
 def verify(
+    stores: DataStores,
     what: Annotated[
         list[str], typer.Argument(metavar="CALIB_OR_EXPOSURE...", help="Calib ids (* is a wildcard), or exposures.")
     ],
@@ -73,8 +75,6 @@ def verify(
         bool, typer.Option("--yaml", help="Print as YAML, in the format of the LSST package cp_verify.")
     ] = False,
     show_passed: Annotated[bool, typer.Option("--all", help="Also print the tests that passed.")] = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: Annotated[
         bool, typer.Option("--json", help="Print as JSON, in the format of the LSST package cp_verify.")
     ] = False,
@@ -88,7 +88,6 @@ def verify(
     """
     from rapid.board.requests.calibs import verify_calibs
 
-    stores = Stores(camera, data=data)
     what = [item for name in what for item in _resolve_unless_calib(name, stores)]
     exposure_ids = [int(name) for name in what if name.isdecimal()]
     ids = _expand_ids(stores, [name for name in what if not name.isdecimal()])
@@ -165,15 +164,13 @@ def _verify_exposure(
 
 
 def certify(
+    stores: LiveStores,
     ids: Annotated[list[str], typer.Argument(help="Calib ids; * is a wildcard.")],
     override: Annotated[
         bool, typer.Option("--override", help="Also certify calibs that failed verification; needs --reason.")
     ] = False,
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     by: AuthorOption = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Certify calibs, so that they are applied to exposures. If one of them cannot be certified, none is.
@@ -182,17 +179,14 @@ def certify(
     """
     from rapid.stores.results.models import CalibState
 
-    stores = Stores(camera, data=data, redis_url=redis)
     _change_state(stores, ids, CalibState.CERTIFIED, by=by, reason=reason, override=override, as_json=as_json)
 
 
 def reject(
+    stores: LiveStores,
     ids: Annotated[list[str], typer.Argument(help="Calib ids; * is a wildcard.")],
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")],
     by: AuthorOption = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Reject calibs, so that no exposure uses them.
@@ -201,9 +195,7 @@ def reject(
     """
     from rapid.stores.results.models import CalibState
 
-    _change_state(
-        Stores(camera, data=data, redis_url=redis), ids, CalibState.REJECTED, by=by, reason=reason, as_json=as_json
-    )
+    _change_state(stores, ids, CalibState.REJECTED, by=by, reason=reason, as_json=as_json)
 
 
 def _change_state(
@@ -224,6 +216,7 @@ def _change_state(
 
 
 def list_(
+    stores: DataStores,
     kind: Annotated[str | None, typer.Option(help=f"Only this kind: {', '.join(CALIB_KINDS)}.")] = None,
     detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
     physical_filter: Annotated[str | None, typer.Option("--filter", help="Only this filter.")] = None,
@@ -235,8 +228,6 @@ def list_(
     limit: Annotated[
         int, typer.Option(min=1, max=100_000, help="Maximum number of rows; the preferred calib comes first.")
     ] = 200,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List calibs.
@@ -245,7 +236,6 @@ def list_(
     """
     from rapid.stores.results.models import CalibState
 
-    stores = Stores(camera, data=data)
     detector_id = None if detector is None else parse_detector(stores.camera, detector)
     if state is not None and state not in {member.value for member in CalibState}:
         raise ConfigurationError("state", f"{state!r} is not one of {', '.join(member.value for member in CalibState)}")
@@ -301,6 +291,7 @@ def _print_calibs(records: "list[CalibRecord]", *, as_json: bool) -> None:
 
 
 def show(
+    stores: DataStores,
     calib_id: Annotated[str, typer.Argument(help="Calib id, as printed by `rapid calib list`, or an exposure.")],
     show_passed: Annotated[
         bool,
@@ -309,8 +300,6 @@ def show(
     detector: Annotated[
         str | None, typer.Option(help="With an exposure id: its detector, such as R22_S11 or 94; the first by default.")
     ] = None,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show a calib: validity, inputs, verification and history. Or show which calibs an exposure got, and why.
@@ -319,7 +308,6 @@ def show(
     """
     from payloads.verification.models import Verification
 
-    stores = Stores(camera, data=data)
     calib_id = _resolve_unless_calib(calib_id, stores)[0]
     if calib_id.isdecimal():
         detector_id = None if detector is None else parse_detector(stores.camera, detector)

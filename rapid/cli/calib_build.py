@@ -8,9 +8,10 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
-from rapid.cli.options import AsJson, CameraName, RedisUrlOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
-from rapid.cli.request import EXIT_NOT_DONE, open_client, wait_for_request
+from rapid.cli.request import EXIT_NOT_DONE, wait_for_request
+from rapid.cli.stores import LiveStores
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.errors import ConfigurationError
 
@@ -29,6 +30,7 @@ RECERTIFY_COMMANDS = {"withdrawn": "rapid calib exclude {} --undo", "rejected": 
 
 
 def build(
+    stores: LiveStores,
     kind: Annotated[str, typer.Argument(help=f"Kind of calib: {', '.join(CALIB_KINDS)}.")],
     exposures: Annotated[list[str] | None, typer.Option("--exposure", "-e", help=EXPOSURES_HELP)] = None,
     next_n: Annotated[
@@ -49,8 +51,6 @@ def build(
     ] = None,
     wait: Annotated[bool, typer.Option("--wait/--no-wait", help="Wait for the result.")] = True,
     timeout: Annotated[float, typer.Option(min=0.001, help="Timeout [s].")] = DEADLINE_S,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Build and verify a calib.
@@ -72,7 +72,7 @@ def build(
         "label": f"build {kind}",
     }
     if exposures:
-        request_fields["exposures"] = resolve_exposures(exposures, camera)
+        request_fields["exposures"] = resolve_exposures(exposures, stores.settings.camera, stores.settings.data)
     input_image_types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
     type_filter = {"image_type": input_image_types[0]} if len(input_image_types) == 1 else {}
     if next_n is not None:
@@ -83,9 +83,8 @@ def build(
         request_fields["detectors"] = detectors
     if config:
         request_fields["config"] = parse_payload_config([f"build_{kind}.{item}" for item in config])
-    with open_client(camera, redis) as client:
-        request = client.submit(make_spec(**request_fields))
-        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
+    request = stores.client.submit(make_spec(**request_fields))
+    record = wait_for_request(stores.client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     if as_json:
         print_json(record.model_dump(mode="json", exclude_none=True))
     elif record.error is not None:

@@ -9,12 +9,12 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.calib_trend import parse_detector
-from rapid.cli.options import CameraName, DataFolderOption, RedisUrlOption
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.stores import LiveStores, whoami
 from rapid.errors import ConfigurationError, RapidError
 
 
 def import_calibs(
+    stores: LiveStores,
     repository: Annotated[str, typer.Argument(help="Root of the Butler repository.")],
     collection: Annotated[str, typer.Option(help="Calibration collection or chain; CAMERA/calib by default.")] = "",
     kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark or flat.")] = None,
@@ -22,9 +22,6 @@ def import_calibs(
     at: Annotated[
         datetime | None, typer.Option(help="Import the calibs valid at this time [TAI]; now by default.")
     ] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Import the certified biases, darks and flats of a Butler repository.
 
@@ -41,7 +38,7 @@ def import_calibs(
         raise ConfigurationError("repository", f"{repository} is not a Butler repository; {advice}")
     if kind is not None and kind not in KINDS:
         raise ConfigurationError("--kind", f"{kind!r} cannot be imported: use one of {', '.join(KINDS)}")
-    stores, daf_butler_module = Stores(camera, data=data, redis_url=redis), daf_butler()
+    stores, daf_butler_module = stores, daf_butler()
     store = CalibStore(stores.settings.calibs, stores.results)
     collection = collection or f"{stores.camera.name}/calib"
     detector_id = None if detector is None else parse_detector(stores.camera, detector)

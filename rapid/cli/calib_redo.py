@@ -7,9 +7,9 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import resolve_exposure
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
+from rapid.cli.options import AsJson, Timeout, WaitOption
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.stores import LiveStores, whoami
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -55,11 +55,9 @@ def _format_affected(affected: "AffectedCalibsAndResults") -> str:
 
 
 def affected(
+    stores: LiveStores,
     calib_id: Annotated[str, typer.Argument(help="Id of the calib; * is a wildcard.")] = "",
     exposure: BadExposureOption = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the calibs and results that a calib or an exposure affected.
@@ -69,12 +67,13 @@ def affected(
     from rapid.stores.calibs.affected.store import ProvenanceStore
 
     _check_calib_or_exposure(calib_id, exposure)
-    stores = Stores(camera, redis_url=redis, data=data)
     store = ProvenanceStore(stores.results.engine)
     if exposure is None:
         affected_items = store.affected(stores.camera.name, calib=calib_id)
     else:
-        affected_items = store.affected(stores.camera.name, exposure=resolve_exposure(exposure, camera, data))
+        affected_items = store.affected(
+            stores.camera.name, exposure=resolve_exposure(exposure, stores.settings.camera, stores.settings.data)
+        )
     if as_json:
         print_json(
             {
@@ -88,12 +87,10 @@ def affected(
 
 
 def exclude(
+    stores: LiveStores,
     calib_id: CalibId,
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Undo the withdrawal, and certify the calib again.")] = False,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Withdraw a bad calib, so that no exposure uses it.
@@ -106,7 +103,6 @@ def exclude(
     from rapid.stores.results.store import ResultsStore
 
     reason_text = check_reason(reason) if reason.strip() or not undo else "it was a mistake"
-    stores = Stores(camera, redis_url=redis, data=data)
     ids = ProvenanceStore(stores.results.engine).matching_calibs(stores.camera.name, calib_id)
     restore_or_withdraw = restore if undo else withdraw
     changed_calibs: list[CalibRecord] = restore_or_withdraw(
@@ -132,6 +128,7 @@ def exclude(
 
 
 def redo(
+    stores: LiveStores,
     calib_id: Annotated[str, typer.Argument(help="Id of the bad calib; * is a wildcard.")] = "",
     exposure: BadExposureOption = None,
     replacement: Annotated[
@@ -140,8 +137,6 @@ def redo(
     ] = "",
     wait: WaitOption = False,
     timeout: Timeout = 3600.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Rebuild the affected calibs and reprocess the affected results, at low priority.
@@ -150,12 +145,14 @@ def redo(
     """
     from rapid.board.requests.models import RequestState
     from rapid.board.requests.store import record_to_json
-    from rapid.cli.request import open_client, wait_for_request
+    from rapid.cli.request import wait_for_request
     from rapid.client import make_spec
 
     _check_calib_or_exposure(calib_id, exposure)
     bad_input: dict[str, str | int] = (
-        {"calib": calib_id} if exposure is None else {"exposure": resolve_exposure(exposure, camera)}
+        {"calib": calib_id}
+        if exposure is None
+        else {"exposure": resolve_exposure(exposure, stores.settings.camera, stores.settings.data)}
     )
     if replacement:
         bad_input["replacement"] = replacement
@@ -163,9 +160,8 @@ def redo(
     spec = make_spec(
         select={"affected": bad_input}, priority="backlog", deadline_s=REDO_TIMEOUT_S, label=f"redo: {name}"[:200]
     )
-    with open_client(camera, redis) as client:
-        request = client.submit(spec)
-        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
+    request = stores.client.submit(spec)
+    record = wait_for_request(stores.client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     if as_json:
         print_json(record_to_json(record))
     elif record.error is not None:

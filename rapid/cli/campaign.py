@@ -16,17 +16,17 @@ from rapid.board.requests.models import RequestSpec
 from rapid.cli.campaign_reports import NightsOption, add_report_commands
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, Timeout, WaitOption
+from rapid.cli.options import AsJson, Timeout, WaitOption
 from rapid.cli.output import print_json
 from rapid.cli.request import (
     EXIT_NOT_DONE,
     EXIT_TIMEOUT,
     PayloadConfigOption,
-    open_client,
     parse_payload_config,
     wait_for_request,
 )
-from rapid.cli.stores import Stores
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores
 from rapid.definitions.exposure.identifier_parsing import parse_exposures
 from rapid.errors import ConfigurationError
 
@@ -38,7 +38,7 @@ MAX_LINES_SHOWN = 40
 CAMPAIGN_TIMEOUT_S = 7 * 86_400.0
 """Timeout of a campaign [s]. It is long because the jobs of the current night go first."""
 
-campaign_app = typer.Typer(help="Reprocess nights at low priority; existing results are kept.", no_args_is_help=True)
+campaign_app = CommandGroup("Reprocess nights at low priority; existing results are kept.")
 
 RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the run with its results.")]
 
@@ -55,6 +55,7 @@ RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the r
     image_types="--image-type",
 )
 def start(
+    stores: LiveStores,
     run: RunName,
     night: NightsOption,
     exclude_file: Annotated[
@@ -63,8 +64,6 @@ def start(
     config: PayloadConfigOption = None,
     wait: WaitOption = False,
     timeout: Timeout = CAMPAIGN_TIMEOUT_S,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
     **options: Any,
 ) -> None:
@@ -74,8 +73,13 @@ def start(
     """
     from rapid.client import make_spec
 
-    options["exposures"] = options["exposures"] and resolve_exposures(options["exposures"], camera)
-    options["exclude"] = [*resolve_exposures(options["exclude"] or [], camera), *_read_ids(exclude_file)]
+    options["exposures"] = options["exposures"] and resolve_exposures(
+        options["exposures"], stores.settings.camera, stores.settings.data
+    )
+    options["exclude"] = [
+        *resolve_exposures(options["exclude"] or [], stores.settings.camera, stores.settings.data),
+        *_read_ids(exclude_file),
+    ]
     options["label"] = options["label"] or f"campaign {run}"
     spec = make_spec(
         select={"campaign": {"nights": night, **select_fields(CampaignSelection, options)}},
@@ -85,18 +89,15 @@ def start(
         config=parse_payload_config(config or []),
         **select_fields(RequestSpec, options),
     )
-    with open_client(camera, redis) as client:
-        _wait_and_print(client, client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
+    _wait_and_print(stores.client, stores.client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
 
 
 @campaign_app.command("resume")
 def resume(
+    stores: LiveStores,
     run: RunName,
     wait: WaitOption = False,
     timeout: Timeout = CAMPAIGN_TIMEOUT_S,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Resume a campaign that has ended, and retry its failed jobs.
@@ -106,18 +107,14 @@ def resume(
     from rapid.board.campaign.records import find_campaign, make_resume_request
     from rapid.board.requests.archive import RequestArchive
 
-    with Stores(camera, data=data) as stores:
-        spec = make_resume_request(find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run))
-    with open_client(camera, redis) as client:
-        _wait_and_print(client, client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
+    spec = make_resume_request(find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run))
+    _wait_and_print(stores.client, stores.client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
 
 
 @campaign_app.command("status")
 def status(
+    stores: LiveStores,
     run: Annotated[str, typer.Argument(help="Name of the campaign; all by default.")] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the state of campaigns.
@@ -128,15 +125,13 @@ def status(
     from rapid.board.requests.archive import RequestArchive
     from rapid.board.requests.store import record_to_json
 
-    with Stores(camera, data=data) as stores:
-        camera_name, archive = stores.camera.name, RequestArchive(stores.results.engine)
-        records = [find_campaign(archive, camera_name, run)] if run else list_campaigns(archive, camera_name)
+    camera_name, archive = stores.camera.name, RequestArchive(stores.results.engine)
+    records = [find_campaign(archive, camera_name, run)] if run else list_campaigns(archive, camera_name)
     if any(not record.state.is_final for record in records):
         # The results store has only the final state. The progress of a running campaign is in Redis.
-        with open_client(camera, redis) as client:
-            records = [
-                record if record.state.is_final else client.find(record.request_id).record() for record in records
-            ]
+        records = [
+            record if record.state.is_final else stores.client.find(record.request_id).record() for record in records
+        ]
     if as_json:
         documents = [record_to_json(record) for record in records]
         print_json(documents[0] if run else documents)
@@ -148,13 +143,7 @@ def status(
 
 
 @campaign_app.command("cancel")
-def cancel(
-    run: RunName,
-    timeout: Timeout = 30.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
-) -> None:
+def cancel(stores: LiveStores, run: RunName, timeout: Timeout = 30.0) -> None:
     """Cancel a campaign. Running jobs finish, and `rapid campaign resume` continues it.
 
     Example: rapid campaign cancel newpsf
@@ -163,14 +152,12 @@ def cancel(
     from rapid.board.requests.archive import RequestArchive
     from rapid.client import wait_for_record
 
-    with Stores(camera, data=data) as stores:
-        record = find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run)
+    record = find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run)
     if record.state.is_final:
         print(f"campaign {run} has ended: {record.state.value}")
         return
-    with open_client(camera, redis) as client:
-        client.find(record.request_id).cancel()
-        final_record = wait_for_record(client, record.request_id, timeout_s=timeout)
+    stores.client.find(record.request_id).cancel()
+    final_record = wait_for_record(stores.client, record.request_id, timeout_s=timeout)
     if final_record is None:
         print(f"campaign {run} has not ended yet: no head process has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)

@@ -9,9 +9,10 @@ import typer
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
+from rapid.cli.shared_options import CommandGroup
 from rapid.errors import ConfigurationError
 
-app = typer.Typer(help="Make and show reference catalogues, which give zero points.", no_args_is_help=True)
+app = CommandGroup("Make and show reference catalogues, which give zero points.")
 
 
 def _parse_magnitude_columns(magnitudes: list[str]) -> dict[str, str]:

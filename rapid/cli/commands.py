@@ -15,6 +15,7 @@ from typer.core import TyperGroup
 from rapid.cli.config_option import OPTION, move_option_first
 from rapid.cli.former_spellings import add_former_spellings
 from rapid.cli.placeholders import use_plain_placeholders
+from rapid.cli.shared_options import add_shared_options
 
 COMMAND_WORDS = "rapid.command_words"
 """The key in a context's ``meta`` of the arguments from the command's name onwards."""
@@ -113,7 +114,7 @@ def add_command(app: typer.Typer, name: str) -> None:
     if isinstance(command, typer.Typer):
         app.add_typer(command, name=name, cls=FullSummaryGroup)
     else:
-        app.command(name)(command)
+        app.command(name)(add_shared_options(command))
 
 
 def add_replay_commands(app: typer.Typer) -> None:

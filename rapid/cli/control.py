@@ -3,21 +3,24 @@
 Its field ``pattern`` is the CCD selection: an expression that says which CCDs are processed first.
 """
 
-import contextlib
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.exposure_names import resolve_exposures
-from rapid.cli.options import AsJson, CameraName, RedisUrlOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json, print_list
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores, Stores, whoami
 from rapid.errors import ConfigurationError, RefusedError
+
+if TYPE_CHECKING:
+    from rapid.board.control.store import ControlStore
 
 MAX_FILE_BYTES = 1024 * 1024
 EXIT_REFUSED = 3
@@ -35,19 +38,16 @@ TEXT_FIELDS = (
 """Prefixes of the fields whose values are text and not YAML: `pattern=94` is a CCD selection, not a number."""
 
 
-control_app = typer.Typer(
-    help="Show and change how the next exposures are processed: pattern, modes, pipelines, timeouts, load shedding.",
-    no_args_is_help=True,
+control_app = CommandGroup(
+    "Show and change how the next exposures are processed: pattern, modes, pipelines, timeouts, load shedding."
 )
 
 
-@contextlib.contextmanager
-def _open_control_store(camera: str | None, redis: str | None) -> Iterator[Any]:
+def _open_control_store(stores: Stores) -> "ControlStore":
     from rapid.board.control.store import ControlStore
     from rapid.definitions.pipeline.store import default_pipeline_registry
 
-    with Stores(camera, redis_url=redis) as stores:
-        yield ControlStore(stores.job_queue.connection, stores.camera, default_pipeline_registry())
+    return ControlStore(stores.job_queue.connection, stores.camera, default_pipeline_registry())
 
 
 def flatten(document: Mapping[str, Any], path: str = "") -> dict[str, Any]:
@@ -164,17 +164,15 @@ def _read_file(path: Path) -> dict[str, Any]:
 
 @control_app.command("get")
 def get(
+    stores: LiveStores,
     field: Annotated[str | None, typer.Argument(help="Show only this field, such as timeouts.gather_s.")] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the current control state.
 
     Example: rapid control get pattern
     """
-    with _open_control_store(camera, redis) as store:
-        document = store.read()
+    document = _open_control_store(stores).read()
     if field is None:
         _print_state(document, as_json=as_json)
         return
@@ -188,6 +186,7 @@ def get(
 
 @control_app.command("set")
 def set_(
+    stores: LiveStores,
     assignments: Annotated[
         list[str] | None,
         typer.Argument(
@@ -202,8 +201,6 @@ def set_(
     if_version: Annotated[
         int | None, typer.Option(min=0, help="Apply the change only if the control state still has this version.")
     ] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Change the control state from the next exposure on, and print the new state.
@@ -216,7 +213,7 @@ def set_(
     from rapid.board.control.models import ControlState
     from rapid.board.control.rules import as_patch, merge
 
-    values, added_ids, removed_ids = parse_assignments(assignments or [], camera)
+    values, added_ids, removed_ids = parse_assignments(assignments or [], stores.settings.camera)
     if file is None and not (values or added_ids or removed_ids):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
     if misreading := find_misreading(ControlState, as_patch(values)):
@@ -226,12 +223,12 @@ def set_(
     for name, value in as_patch(values).items():
         is_mapping = isinstance(value, dict) and isinstance(patch.get(name), dict)
         patch[name] = merge(patch[name], value) | value if is_mapping else value
-    with _open_control_store(camera, redis) as store:
-        try:
-            document = _apply_change(store, patch, added_ids, removed_ids, reason=reason, if_version=if_version)
-        except RefusedError as error:
-            print(f"rapid: {error.message}", file=sys.stderr)
-            raise typer.Exit(EXIT_REFUSED) from error
+    store = _open_control_store(stores)
+    try:
+        document = _apply_change(store, patch, added_ids, removed_ids, reason=reason, if_version=if_version)
+    except RefusedError as error:
+        print(f"rapid: {error.message}", file=sys.stderr)
+        raise typer.Exit(EXIT_REFUSED) from error
     _print_state(document, as_json=as_json)
 
 
@@ -270,17 +267,15 @@ def _apply_change(
 
 @control_app.command("history")
 def history(
+    stores: LiveStores,
     limit: Annotated[int, typer.Option(min=1, max=500, help="Maximum number of changes, newest first.")] = 20,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show who changed what, newest first.
 
     Example: rapid control history --limit 5
     """
-    with _open_control_store(camera, redis) as store:
-        changes = store.history(limit)
+    changes = _open_control_store(stores).history(limit)
     print_list(changes, _format_change, as_json=as_json, if_empty="never changed")
 
 

@@ -7,17 +7,16 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.exclude_exposures import add_exposure_commands
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores, Stores, whoami
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 if TYPE_CHECKING:
     from rapid.stores.exclusions.models import Exclusion
 
-exclude_app = typer.Typer(
-    help="Exclude bad detectors, amplifiers and exposures. They never count as missing.", no_args_is_help=True
-)
+exclude_app = CommandGroup("Exclude bad detectors, amplifiers and exposures. They never count as missing.")
 
 
 def _format_time(timestamp: datetime | None) -> str:
@@ -63,6 +62,7 @@ def estimate_next_exposure_time(stores: Stores) -> datetime:
 
 @exclude_app.command("add")
 def add(
+    stores: LiveStores,
     targets: Annotated[
         list[str], typer.Argument(help="Detectors (R22_S11 or 94), amplifiers (R22_S11/C00), or whole rafts (R22).")
     ],
@@ -73,9 +73,6 @@ def add(
     valid_to: Annotated[
         str, typer.Option("--to", help="End: a time, or the last observing day; no end by default.")
     ] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Exclude detectors or amplifiers.
@@ -85,7 +82,6 @@ def add(
     from rapid.stores.exclusions.decide import parse_targets, parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     new_exclusions = ExclusionStore(stores.results.engine).exclude(
         stores.camera.name,
         parse_targets(targets, stores.camera),
@@ -103,6 +99,7 @@ def add(
 
 @exclude_app.command("end")
 def end(
+    stores: LiveStores,
     which: Annotated[
         list[str],
         typer.Argument(metavar="EXCLUSION...", help="Ids from `rapid exclude list`, or names such as R22_S11."),
@@ -110,9 +107,6 @@ def end(
     at: Annotated[str, typer.Option(help="End: a time, or the last observing day; the next exposure by default.")] = "",
     undo: Annotated[bool, typer.Option("--undo", help="Remove the exclusion retroactively, as a mistake.")] = False,
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """End an exclusion.
@@ -122,7 +116,6 @@ def end(
     from rapid.stores.exclusions.decide import find_exclusions, parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     exclusion_store = ExclusionStore(stores.results.engine)
     end_time = parse_validity_time(at, "--at", is_end=True) if at else estimate_next_exposure_time(stores)
     unexpired_exclusions = exclusion_store.list_unexpired(stores.camera.name, min(end_time, stores.now))
@@ -144,11 +137,9 @@ def end(
 
 @exclude_app.command("list")
 def list_(
+    stores: LiveStores,
     with_history: Annotated[bool, typer.Option("--all", help="Also past and undone exclusions.")] = False,
     at: Annotated[str, typer.Option(help="List the exclusions at this time or on this observing day.")] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List current and future exclusions.
@@ -158,7 +149,6 @@ def list_(
     from rapid.stores.exclusions.decide import parse_validity_time
     from rapid.stores.exclusions.store import ExclusionStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     exclusion_store = ExclusionStore(stores.results.engine)
     if at:
         selected = exclusion_store.active(stores.camera.name, parse_validity_time(at, "--at"))

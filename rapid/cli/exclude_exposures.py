@@ -10,9 +10,10 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import resolve_exposures
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, read_day
+from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_list
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores, Stores, whoami
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import ConfigurationError
 
@@ -31,9 +32,7 @@ LastDay = Annotated[
     int | None, typer.Option("--to", parser=read_day, metavar="DAY", help="Last observing day; no end by default.")
 ]
 
-rule_app = typer.Typer(
-    help="Exclude exposures from calib builds automatically, using rules on their metrics.", no_args_is_help=True
-)
+rule_app = CommandGroup("Exclude exposures from calib builds automatically, using rules on their metrics.")
 
 
 def _format_table(exclusions: "list[ExcludedExposure]") -> str:
@@ -61,14 +60,12 @@ def _print_exclusions(exclusions: "list[ExcludedExposure]", *, as_json: bool) ->
 
 
 def exposure(
+    stores: LiveStores,
     exposures: Annotated[
         list[str], typer.Argument(help="Exposures (ids, file names, times or numbers), or ranges FIRST..LAST.")
     ],
     reason: Reason,
     detector: Annotated[list[str] | None, typer.Option(help="Only this detector or raft; may be repeated.")] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
     force: Annotated[bool, typer.Option("--force", help="Also exclude an exposure that does not exist.")] = False,
 ) -> None:
@@ -81,9 +78,8 @@ def exposure(
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
     from rapid.stores.exclusions.decide import parse_targets
 
-    requested_exposures = read_exposures(resolve_exposures(exposures, camera, data))
+    requested_exposures = read_exposures(resolve_exposures(exposures, stores.settings.camera, stores.settings.data))
     all_exposure_ids = [exposure_id for _, exposure_ids in requested_exposures for exposure_id in exposure_ids]
-    stores = Stores(camera, redis_url=redis, data=data)
     settings = stores.settings
     if not force:
         known_exposures = ExposureLookup(
@@ -130,13 +126,11 @@ def _warn_if_unknown(stores: Stores, exposures: Sequence[int]) -> None:
 
 
 def list_exposures(
+    stores: LiveStores,
     with_history: Annotated[bool, typer.Option("--all", help="Also list undone exclusions.")] = False,
     day_obs: Annotated[
         int | None, typer.Option(parser=read_day, metavar="DAY", help="Only exposures of this observing day.")
     ] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List exposures that are excluded from builds.
@@ -145,7 +139,6 @@ def list_exposures(
     """
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     store = BadExposureStore(stores.results.engine)
     _print_exclusions(
         store.list_exclusions(stores.camera.name, day_obs=day_obs, with_history=with_history, limit=100_000),
@@ -154,11 +147,9 @@ def list_exposures(
 
 
 def include(
+    stores: LiveStores,
     numbers: Annotated[list[int], typer.Argument(help="Exclusion ids from `rapid exclude exposures`.")],
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Allow builds to use exposures again.
@@ -167,7 +158,6 @@ def include(
     """
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     store, undone = BadExposureStore(stores.results.engine), list["ExcludedExposure"]()
     try:
         for exclusion_id in numbers:
@@ -182,6 +172,7 @@ def include(
 
 @rule_app.command("add")
 def add_rule(
+    stores: LiveStores,
     expression: Annotated[str, typer.Argument(help="Condition, such as 'bias_mean_e > 5 and detector in R22'.")],
     reason: Reason,
     first_day: FirstDay = None,
@@ -189,9 +180,6 @@ def add_rule(
     preview: Annotated[
         bool, typer.Option("--preview", help="Only show the exposures that the rule would exclude.")
     ] = False,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Add a rule that excludes the exposures that meet a condition.
@@ -200,7 +188,6 @@ def add_rule(
     """
     from rapid.stores.exclusions.rule_store import RuleStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     store, start_day = RuleStore(stores.results.engine), first_day or stores.camera.day_obs_at(datetime.now(UTC))
     if preview:
         matches = list(store.preview(stores.camera.name, expression, first_day=start_day, last_day=last_day))
@@ -235,10 +222,8 @@ def add_rule(
 
 @rule_app.command("list")
 def list_rules(
+    stores: LiveStores,
     with_history: Annotated[bool, typer.Option("--all", help="Also list ended rules.")] = False,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List the exclusion rules.
@@ -247,7 +232,6 @@ def list_rules(
     """
     from rapid.stores.exclusions.rule_store import RuleStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     rules = RuleStore(stores.results.engine).list_rules(stores.camera.name, with_history=with_history)
     print_list(rules, _format_rule, as_json=as_json, if_empty="there are no rules")
 
@@ -260,12 +244,10 @@ def _format_rule(rule: "ExclusionRule") -> str:
 
 @rule_app.command("end")
 def end_rule(
+    stores: LiveStores,
     number: Annotated[int, typer.Argument(help="Rule id from `rapid exclude rule list`.")],
     undo: Annotated[bool, typer.Option("--undo", help="Also end the exclusions that the rule has made.")] = False,
     reason: Annotated[str, typer.Option(help="Reason, which is recorded with the change.")] = "",
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """End an exclusion rule.
@@ -274,7 +256,6 @@ def end_rule(
     """
     from rapid.stores.exclusions.rule_store import RuleStore
 
-    stores = Stores(camera, redis_url=redis, data=data)
     ended = RuleStore(stores.results.engine).end(
         stores.camera.name, number, by=whoami(), now=stores.now, reason=reason, undo=undo
     )

@@ -6,15 +6,16 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.options import AsJson, CameraName, DataFolderOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores
+from rapid.cli.stores import DataStores
 
 if TYPE_CHECKING:
     from rapid.stores.results.focus import FocusAdvice, LearnedTerm
 
 
 def focus(
+    stores: DataStores,
     physical_filter: Annotated[
         str | None, typer.Option("--filter", help="Filter of the next exposure; by default that of the newest one.")
     ] = None,
@@ -23,8 +24,6 @@ def focus(
         typer.Option(metavar="CELSIUS", help="Present temperature; by default that of the newest exposure."),
     ] = None,
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Advise where to set the focuser, in its own unit. This command moves nothing.
 
@@ -34,9 +33,8 @@ def focus(
 
     if temperature is not None and not -100.0 <= temperature <= 100.0:
         raise typer.BadParameter("give degrees Celsius, from -100 to 100", param_hint="--temperature")
-    with Stores(camera, data=data) as stores:
-        store = FocusStore(stores.results, stores.camera)
-        advice = store.advise(physical_filter=physical_filter, temperature_c=temperature)
+    store = FocusStore(stores.results, stores.camera)
+    advice = store.advise(physical_filter=physical_filter, temperature_c=temperature)
     if as_json:
         print_json(advice)
     else:

@@ -19,9 +19,10 @@ from rapid.cli.options import (
 )
 from rapid.cli.output import print_json, print_list
 from rapid.cli.roles import run_role
-from rapid.cli.stores import Stores
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores
 
-ingest = typer.Typer(no_args_is_help=False, add_completion=False, rich_markup_mode=None)
+ingest = CommandGroup(no_args_is_help=False)
 
 
 @ingest.callback(invoke_without_command=True)
@@ -85,30 +86,28 @@ def run(
 
 
 @ingest.command()
-def status(camera: CameraName = None, redis: RedisUrlOption = None) -> None:
+def status(stores: LiveStores) -> None:
     """Print the state of the running ingest processes as JSON. The exit status is 1 if there is none or one has a problem.
 
     Example: rapid ingest status --camera LSSTCam
     """
     from rapid.ingest.store import get_statuses
 
-    with Stores(camera, redis_url=redis) as stores:
-        statuses = stores.job_queue.execute(get_statuses)
+    statuses = stores.job_queue.execute(get_statuses)
     print_json(statuses)
     if not statuses or not all(process.is_up for process in statuses):
         raise typer.Exit(1)
 
 
 @ingest.command("failed")
-def list_failed(camera: CameraName = None, redis: RedisUrlOption = None, as_json: AsJson = False) -> None:
+def list_failed(stores: LiveStores, as_json: AsJson = False) -> None:
     """List files that could not be ingested, and why.
 
     Example: rapid ingest failed --camera LSSTCam
     """
     from rapid.ingest.store import get_failed_files
 
-    with Stores(camera, redis_url=redis) as stores:
-        failed_files = stores.job_queue.execute(get_failed_files)
+    failed_files = stores.job_queue.execute(get_failed_files)
     print_list(
         failed_files,
         lambda record: f"{record.at:%Y-%m-%d %H:%M:%S}  {record.code:<18} {record.uri}\n    {one_line(record.reason)}",
@@ -119,10 +118,9 @@ def list_failed(camera: CameraName = None, redis: RedisUrlOption = None, as_json
 
 @ingest.command()
 def retry(
+    stores: LiveStores,
     uris: Annotated[list[str] | None, typer.Argument(help="Files to retry.")] = None,
     all_: Annotated[bool, typer.Option("--all", help="Retry all files listed by `rapid ingest failed`.")] = False,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
 ) -> None:
     """Retry files that could not be ingested.
 
@@ -132,9 +130,8 @@ def retry(
 
     if not uris and not all_:
         raise typer.BadParameter("name files, or give --all")
-    with Stores(camera, redis_url=redis) as stores:
-        selected = [record.uri for record in stores.job_queue.execute(get_failed_files)] if all_ else list(uris or ())
-        retried = stores.job_queue.execute(retry_failed_files, selected)
+    selected = [record.uri for record in stores.job_queue.execute(get_failed_files)] if all_ else list(uris or ())
+    retried = stores.job_queue.execute(retry_failed_files, selected)
     for uri in retried:
         print(uri)
     not_failed_uris = set(uris or ()) - set(retried)

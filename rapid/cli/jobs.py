@@ -5,25 +5,24 @@ from typing import Annotated, Any
 
 import typer
 
-from rapid.cli.options import AsJson, CameraName, RedisUrlOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json, print_list
-from rapid.cli.stores import open_job_queue
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import OpenJobQueue
 
-jobs_app = typer.Typer(help="List and retry failed jobs.", no_args_is_help=True)
+jobs_app = CommandGroup("List and retry failed jobs.")
 
 JobId = Annotated[str, typer.Argument(help="Id of the job, as printed by `rapid jobs failed`.")]
 
 
 @jobs_app.command("failed")
 def failed(
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
+    job_queue: OpenJobQueue,
     as_json: AsJson = False,
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
     """List failed jobs, newest first."""
-    with open_job_queue(camera, redis) as job_queue:
-        jobs = job_queue.dead_letters(limit)
+    jobs = job_queue.dead_letters(limit)
 
     def format_job(job: Any) -> str:
         failed_at = time.strftime("%H:%M:%S", time.gmtime(job.at_ms / 1000))
@@ -33,10 +32,9 @@ def failed(
 
 
 @jobs_app.command("show")
-def show(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
+def show(job_queue: OpenJobQueue, job_id: JobId) -> None:
     """Show one failed job with its traceback."""
-    with open_job_queue(camera, redis) as job_queue:
-        job = next((failed_job for failed_job in job_queue.dead_letters(5000) if failed_job.job_id == job_id), None)
+    job = next((failed_job for failed_job in job_queue.dead_letters(5000) if failed_job.job_id == job_id), None)
     if job is None:
         from rapid.errors import NotFoundError
 
@@ -46,18 +44,16 @@ def show(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None)
 
 
 @jobs_app.command("retry")
-def retry(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
+def retry(job_queue: OpenJobQueue, job_id: JobId) -> None:
     """Retry a failed job."""
-    with open_job_queue(camera, redis) as job_queue:
-        job_queue.retry_dead_letter(job_id)
+    job_queue.retry_dead_letter(job_id)
     print(f"{job_id} is queued again")
 
 
 @jobs_app.command("discard")
-def discard(job_id: JobId, camera: CameraName = None, redis: RedisUrlOption = None) -> None:
+def discard(job_queue: OpenJobQueue, job_id: JobId) -> None:
     """Remove a failed job from the list."""
-    with open_job_queue(camera, redis) as job_queue:
-        discarded = job_queue.discard_dead_letter(job_id)
+    discarded = job_queue.discard_dead_letter(job_id)
     print(f"{job_id} is discarded" if discarded else f"{job_id} is not a failed job")
     if not discarded:
         raise typer.Exit(1)

@@ -2,8 +2,6 @@
 
 import json
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -17,9 +15,10 @@ from rapid.board.requests.selection import Selection
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.cli.exposure_names import resolve_exposure, resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
-from rapid.cli.options import AsJson, CameraName, RedisUrlOption, Timeout, WaitOption
+from rapid.cli.options import AsJson, Timeout, WaitOption
 from rapid.cli.output import print_json
-from rapid.cli.stores import CONNECT_TIMEOUT_S, Stores
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores
 
 if TYPE_CHECKING:
     from rapid.client import RapidClient
@@ -33,17 +32,7 @@ PayloadConfigOption = Annotated[
     list[str] | None, typer.Option("--config", "-c", help="PAYLOAD.SETTING=VALUE; may be repeated.")
 ]
 
-request_app = typer.Typer(help="Request extra processing of chosen exposures.", no_args_is_help=True)
-
-
-@contextmanager
-def open_client(camera: str | None, redis: str | None) -> "Iterator[RapidClient]":
-    """Open a client for the duration of a command."""
-    from rapid.client import RapidClient
-
-    stores = Stores(camera, redis_url=redis)
-    with RapidClient(stores.settings.redis_url, stores.camera.name, outage_s=CONNECT_TIMEOUT_S) as client:
-        yield client
+request_app = CommandGroup("Request extra processing of chosen exposures.")
 
 
 @request_app.command("submit")
@@ -61,6 +50,7 @@ def open_client(camera: str | None, redis: str | None) -> "Iterator[RapidClient]
 )
 @add_model_options(Selection, exposures="--exposure -e")
 def submit(
+    stores: LiveStores,
     file: Annotated[
         str, typer.Argument(help="File with the request as JSON; - reads standard input. Options replace its fields.")
     ] = "",
@@ -86,8 +76,6 @@ def submit(
     reprocess: Annotated[bool, typer.Option("--reprocess", help="Do not reuse existing results.")] = False,
     wait: WaitOption = False,
     timeout: Timeout = 3600.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
     require: Annotated[
         list[str] | None,
@@ -113,9 +101,9 @@ def submit(
         | ({"reuse": False} if reprocess else {})
     )
     if sequence is not None:
-        fields["sequence"] = resolve_exposure(sequence, camera)
+        fields["sequence"] = resolve_exposure(sequence, stores.settings.camera, stores.settings.data)
     if "exposures" in fields:
-        fields["exposures"] = resolve_exposures(fields["exposures"], camera)
+        fields["exposures"] = resolve_exposures(fields["exposures"], stores.settings.camera, stores.settings.data)
     if begin or end:
         fields["time"] = (begin or LAST_HALF_HOUR[0], end or LAST_HALF_HOUR[1])
     type_filter = {"image_type": image_type} if image_type else {}
@@ -135,18 +123,16 @@ def submit(
         if not isinstance(document, dict):
             raise BadRequestError("request", "must be a JSON object")
         fields = {**document, **fields}
-    with open_client(camera, redis) as client:
-        request = client.submit(make_spec(**{str(name): value for name, value in fields.items()}))
-        record = wait_for_request(client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
+    request = stores.client.submit(make_spec(**{str(name): value for name, value in fields.items()}))
+    record = wait_for_request(stores.client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
     _print_outcome(record, as_json=as_json)
 
 
 @request_app.command("wait")
 def wait(
+    stores: LiveStores,
     request_id: Annotated[str, typer.Argument(help="Id of the request.")],
     timeout: Timeout = 3600.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Wait for a request, and print its result.
@@ -155,26 +141,23 @@ def wait(
 
     The exit status is 0 if the request is done, 1 if it ended in another way, and 3 after a timeout.
     """
-    with open_client(camera, redis) as client:
-        record = wait_for_request(client, request_id, timeout_s=timeout)
+    record = wait_for_request(stores.client, request_id, timeout_s=timeout)
     _print_outcome(record, as_json=as_json)
 
 
 @request_app.command("list")
 def list_requests(
+    stores: LiveStores,
     refused: Annotated[bool, typer.Option("--refused", help="Only refused requests, with the reason.")] = False,
     state: Annotated[str | None, typer.Option(help="Only requests in this state, such as running or done.")] = None,
     limit: Annotated[int, typer.Option(min=1, max=5000, help="Maximum number of rows.")] = 30,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List requests, newest first.
 
     Example: rapid request list --state running
     """
-    with open_client(camera, redis) as client:
-        records = client.recent(limit, refused=refused)
+    records = stores.client.recent(limit, refused=refused)
     records = [record for record in records if state in {None, record.state.value}]
     if as_json:
         print_json([record.model_dump(mode="json", exclude={"answer"}) for record in records])
@@ -187,26 +170,19 @@ def list_requests(
 
 @request_app.command("show")
 def show(
-    request_id: Annotated[str, typer.Argument(help="Id of the request.")],
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    as_json: AsJson = False,
+    stores: LiveStores, request_id: Annotated[str, typer.Argument(help="Id of the request.")], as_json: AsJson = False
 ) -> None:
     """Show a request and its result.
 
     Example: rapid request show 1763719222123-0
     """
-    with open_client(camera, redis) as client:
-        record = client.find(request_id).record()
+    record = stores.client.find(request_id).record()
     print_json(record.model_dump(mode="json", exclude_none=True)) if as_json else print(_format_details(record))
 
 
 @request_app.command("cancel")
 def cancel(
-    request_id: Annotated[str, typer.Argument(help="Id of the request.")],
-    timeout: Timeout = 30.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
+    stores: LiveStores, request_id: Annotated[str, typer.Argument(help="Id of the request.")], timeout: Timeout = 30.0
 ) -> None:
     """Cancel a request; running jobs finish.
 
@@ -214,10 +190,9 @@ def cancel(
     """
     from rapid.client import wait_for_record
 
-    with open_client(camera, redis) as client:
-        client.find(request_id).record()  # raises an error if the request does not exist
-        client.find(request_id).cancel()
-        record = wait_for_record(client, request_id, timeout_s=timeout)
+    stores.client.find(request_id).record()  # raises an error if the request does not exist
+    stores.client.find(request_id).cancel()
+    record = wait_for_record(stores.client, request_id, timeout_s=timeout)
     if record is None:
         print(f"{request_id} has not ended yet: no head process has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)

@@ -10,18 +10,19 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.exposure_names import resolve_exposure
-from rapid.cli.options import AsJson, CameraName, DataFolderOption
+from rapid.cli.options import AsJson, DataFolderOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.publish_status import list_publish_notes
+from rapid.cli.shared_options import CommandGroup
 from rapid.cli.sinks_compare import compare
-from rapid.cli.stores import Stores
+from rapid.cli.stores import DataStores, Stores
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
 if TYPE_CHECKING:
     from rapid.board.publishing.status import PublishStatus
     from rapid.stores.results.changes import DeliveryLedger, DueSummary
 
-sinks_app = typer.Typer(help="Show the outbox: results that wait for delivery to other systems.", no_args_is_help=True)
+sinks_app = CommandGroup("Show the outbox: results that wait for delivery to other systems.")
 
 RUBINTV = "rubintv"
 """The only sink that the results store does not track, because other programs may change its bucket."""
@@ -215,10 +216,9 @@ sinks_app.command("compare")(compare)
 
 @sinks_app.command("export")
 def export(
+    stores: DataStores,
     exposure: Annotated[str, typer.Argument(help="Exposure: its id, file name, time or number.")],
     pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print the metrics of an exposure as lsst.verify jobs in JSON.
 
@@ -227,17 +227,14 @@ def export(
     from rapid.publish.metric_stores.documents import make_documents
     from rapid.publish.metric_stores.verify_job import to_verify_text
 
-    exposure_id, documents = resolve_exposure(exposure, camera, data), []
-    with Stores(camera, data=data) as stores:
-        camera_name, results = stores.camera.name, stores.results
-        for summary in results.summary_versions(camera_name, exposure_id):
-            newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)
-            if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
-                continue
-            detector_results = results.results(
-                exposure_id, camera=camera_name, run=summary.run, pipeline=summary.pipeline
-            )
-            documents += make_documents(summary, detector_results)
+    exposure_id, documents = resolve_exposure(exposure, stores.settings.camera, stores.settings.data), []
+    camera_name, results = stores.camera.name, stores.results
+    for summary in results.summary_versions(camera_name, exposure_id):
+        newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)
+        if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
+            continue
+        detector_results = results.results(exposure_id, camera=camera_name, run=summary.run, pipeline=summary.pipeline)
+        documents += make_documents(summary, detector_results)
     if not documents:
         raise NotFoundError("summary of exposure", exposure_id, camera_name)
     print(to_verify_text(documents))

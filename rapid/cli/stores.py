@@ -10,12 +10,15 @@ from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Annotated, Any, Self
 
+from rapid.cli.options import CameraName, DataFolderOption, RedisUrlOption
+from rapid.cli.shared_options import OpenedBy
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
     from rapid.board.dispatch.board import JobQueue
+    from rapid.client import RapidClient
     from rapid.definitions.camera.models import Camera
     from rapid.stores.results.store import ResultsStore
     from rapid.system.settings import RoleSettings
@@ -62,6 +65,13 @@ class Stores:
 
         return JobQueue(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
+    @cached_property
+    def client(self) -> "RapidClient":
+        """The client for requests."""
+        from rapid.client import RapidClient
+
+        return RapidClient(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
+
     def notify(self, kind: str, *, what: str, **details: object) -> None:
         """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
 
@@ -84,12 +94,22 @@ class Stores:
     def __exit__(
         self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        for name in ("results", "job_queue"):
+        for name in ("results", "job_queue", "client"):
             if name in vars(self):
                 vars(self)[name].close()
 
 
-def open_job_queue(camera: str | None, redis: str | None, data: Path | None = None) -> "JobQueue":
+def _open_data_stores(camera: CameraName = None, data: DataFolderOption = None) -> Stores:
+    return Stores(camera, data=data)
+
+
+def _open_live_stores(camera: CameraName = None, redis: RedisUrlOption = None, data: DataFolderOption = None) -> Stores:
+    return Stores(camera, redis_url=redis, data=data)
+
+
+def open_job_queue(
+    camera: CameraName = None, redis: RedisUrlOption = None, data: DataFolderOption = None
+) -> "JobQueue":
     """Return a camera's job queue. The camera's definition is not needed if roles are already using that queue."""
     from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.camera.store import camera_name
@@ -107,6 +127,16 @@ def open_job_queue(camera: str | None, redis: str | None, data: Path | None = No
             return job_queue
         job_queue.close()
         raise
+
+
+DataStores = Annotated[Stores, OpenedBy(_open_data_stores)]
+"""The first parameter of a command that needs no running system."""
+
+LiveStores = Annotated[Stores, OpenedBy(_open_live_stores)]
+"""The first parameter of a command that also talks to Redis."""
+
+OpenJobQueue = Annotated["JobQueue", OpenedBy(open_job_queue)]
+"""The first parameter of a command that needs only the job queue."""
 
 
 def whoami() -> str:

@@ -10,6 +10,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
+from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError
 
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
     from rapid.system.settings import RoleSettings
 
-app = typer.Typer(help="Make sky templates, for difference images.", no_args_is_help=True)
+app = CommandGroup("Make sky templates, for difference images.")
 
 DEFAULT_PIXEL_SCALE_ARCSEC = 0.4
 """Default pixel scale of new templates [arcsec]. Subtracting one from a 4000 x 4000 detector then takes a second."""
