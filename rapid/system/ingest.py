@@ -10,9 +10,8 @@ from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.kafka.models import parse_kafka
 from rapid.system.camera import load_and_register_camera
 from rapid.system.kafka import make_notification_relay, run_with_readers
-from rapid.system.run import open_async_job_queue, run_with_health, stop_on_signals
 from rapid.system.settings import RoleSettings
-from rapid.system.starting import open_with_retries
+from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
 from rapid.system.store_watch import make_location_probe
 
 if TYPE_CHECKING:

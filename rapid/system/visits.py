@@ -2,8 +2,8 @@
 
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, VisitState
-from rapid.system.run import open_async_job_queue
 from rapid.system.settings import RoleSettings
+from rapid.system.starting import open_async_job_queue
 
 
 async def announce_visits(settings: RoleSettings, visits: list[NextVisit]) -> list[bool]:

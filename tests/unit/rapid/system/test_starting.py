@@ -12,8 +12,8 @@ from rapid.cli import app
 from rapid.errors import ConfigurationError, StoreError
 from rapid.system import preparation
 from rapid.system.preparation import WorkerStartup
-from rapid.system.run import open_async_job_queue
 from rapid.system.settings import make_settings
+from rapid.system.starting import open_async_job_queue
 from rapid.system.supervisor import MAX_DISPLAY_STARTS, RoleProcess, Supervisor
 from tests.support.waiting import TIMEOUT_S
 
