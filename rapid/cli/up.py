@@ -82,10 +82,11 @@ def up(
     from rapid.system.local_token import get_local_token
     from rapid.system.pools import find_dedicated_pools
     from rapid.system.preparation import report_worker_startup
+    from rapid.system.role_settings import needs_ingest
     from rapid.system.run import make_access
     from rapid.system.running_system import remember_fwhm_limit, write_running_settings
     from rapid.system.scaling import WorkerScaler, get_max_workers
-    from rapid.system.settings import make_settings, needs_ingest
+    from rapid.system.settings import make_settings
     from rapid.system.supervisor import LOOPBACK, Supervisor
     from rapid.worker.registry import check_pipelines
 

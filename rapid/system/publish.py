@@ -11,7 +11,8 @@ from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
-from rapid.system.settings import RoleSettings, has_destinations
+from rapid.system.role_settings import has_destinations
+from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
 from rapid.system.store_watch import make_results_probe
 

@@ -12,7 +12,8 @@ from rapid.base.runtime.settings_file import FOUND_VARIABLE
 from rapid.base.text.plain_text import strip_credentials
 from rapid.config import CONFIG_VARIABLE, PREFIX, find_origins
 from rapid.redaction import hide_known_secrets
-from rapid.system.settings import RoleSettings, make_settings, settings_table
+from rapid.system.role_settings import settings_table
+from rapid.system.settings import RoleSettings, make_settings
 
 DEFAULT_ORIGIN = "default"
 HIDDEN = "(hidden)"

@@ -1,12 +1,9 @@
 """Shadow mode: run beside another system on the same raws, and leave the duties towards the observatory to it."""
 
 import os
-from typing import TYPE_CHECKING
 
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
-
-if TYPE_CHECKING:
-    from rapid.system.settings import RoleSettings
+from rapid.system.role_settings import RoleSettings
 
 SETTINGS_WITHOUT_DUTY: dict[Duty, dict[str, object]] = {
     Duty.METRICS: {"publish_influx": {}, "publish_sasquatch": {}},
@@ -18,7 +15,7 @@ SETTINGS_WITHOUT_DUTY: dict[Duty, dict[str, object]] = {
 """The values that switch a duty off. What has no such setting asks `RoleSettings.has_duty`."""
 
 
-def withhold_duties(settings: "RoleSettings") -> "RoleSettings":
+def withhold_duties(settings: RoleSettings) -> RoleSettings:
     """Return settings in which the duties that were not taken over are switched off, and tell payloads of that."""
     if settings.has_duty(Duty.ACTIVE_OPTICS):
         os.environ.pop(READ_ONLY_BUTLER_VARIABLE, None)

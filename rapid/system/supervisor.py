@@ -28,8 +28,9 @@ from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.system.pools import find_dedicated_pools, list_general_pools
+from rapid.system.role_settings import has_destinations, needs_ingest
 from rapid.system.running_system import remember_requirements
-from rapid.system.settings import RoleSettings, has_destinations, needs_ingest
+from rapid.system.settings import RoleSettings
 from rapid.system.shared_modules import PAYLOAD_MODULES, ROLE_MODULES, load_shared_modules
 from rapid.system.supervisor_pipe import SupervisorPipe
 

@@ -141,7 +141,7 @@ def _fields(schema: dict[str, Any], document: dict[str, Any], path: str, above: 
 def list_settings() -> Iterator[str]:
     """Yield the environment variables of all settings."""
     from rapid.config import CONFIG_VARIABLE, PREFIX
-    from rapid.system.settings import settings_table
+    from rapid.system.role_settings import settings_table
 
     yield from (variable for variable, _, _ in settings_table())
     yield from (f"{PREFIX}{name.upper()}" for name in getattr(import_module("rapid.config"), "FORMER_NAMES", ()))

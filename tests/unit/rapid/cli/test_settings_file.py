@@ -15,8 +15,9 @@ from rapid.errors import ConfigurationError
 from rapid.system.alerts import read_alerts
 from rapid.system.limit_files import check_fwhm_limit
 from rapid.system.local_token import TOKEN_FILE, get_local_token
+from rapid.system.role_settings import has_destinations
 from rapid.system.running_system import recall_requirements, remember_fwhm_limit
-from rapid.system.settings import has_destinations, make_settings
+from rapid.system.settings import make_settings
 
 SCIENCE = RequirementContext(camera="Small", image_type="science", target="M 31", pixel_arcsec=1.0)
 

@@ -12,7 +12,8 @@ from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.errors import ConfigurationError
 from rapid.system.ingest import check_ingest
 from rapid.system.publish import publish_nights, run_publish
-from rapid.system.settings import make_settings, needs_ingest
+from rapid.system.role_settings import needs_ingest
+from rapid.system.settings import make_settings
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record
 from tests.integration.rapid.publish.consdb_server import serve_consdb
