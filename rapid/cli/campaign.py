@@ -18,13 +18,7 @@ from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
 from rapid.cli.options import AsJson, Timeout, WaitOption
 from rapid.cli.output import print_json
-from rapid.cli.request import (
-    EXIT_NOT_DONE,
-    EXIT_TIMEOUT,
-    PayloadConfigOption,
-    parse_payload_config,
-    wait_for_request,
-)
+from rapid.cli.request import EXIT_NOT_DONE, EXIT_TIMEOUT, PayloadConfigOption, parse_payload_config, wait_for_request
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import LiveStores
 from rapid.definitions.exposure.identifier_parsing import parse_exposures

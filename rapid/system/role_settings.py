@@ -18,13 +18,7 @@ from pydantic_core import PydanticCustomError
 
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.text.locations import split_locations
-from rapid.config import (
-    CONFIG_VARIABLE,
-    PREFIX,
-    PROCESS_WIDE_SETTINGS,
-    Settings,
-    describe_settings,
-)
+from rapid.config import CONFIG_VARIABLE, PREFIX, PROCESS_WIDE_SETTINGS, Settings, describe_settings
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER

@@ -6,10 +6,7 @@ from typing import Any
 
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name
-from rapid.config import (
-    load_settings,
-    unknown_variables,
-)
+from rapid.config import load_settings, unknown_variables
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.fwhm_limit import share_fwhm_limit
 from rapid.system.default_camera import note_default_camera

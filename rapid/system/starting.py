@@ -13,9 +13,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings
-from rapid.system.store_watch import (
-    StoreMonitor,
-)
+from rapid.system.store_watch import StoreMonitor
 from rapid.system.supervisor_pipe import stop_with_supervisor
 
 if TYPE_CHECKING:

@@ -14,8 +14,9 @@ import sqlalchemy as sa
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.stores.results.damaged_rows import read_results, read_summary
+from rapid.stores.results.detector_results import BATCH_COLUMNS
 from rapid.stores.results.models import DetectorResult
-from rapid.stores.results.store import BATCH_COLUMNS, ResultsStore
+from rapid.stores.results.store import ResultsStore
 
 N_RESULTS_PER_DETECTOR = 4
 """Number of results that are kept for each detector, at about 50 kB each."""

@@ -6,7 +6,6 @@ make them wait for each other. NaN and infinities are stored as None, because JS
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -15,52 +14,23 @@ import sqlalchemy as sa
 
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.store_probe import ping_folder
-from rapid.base.text.json_text import replace_non_finite
 from rapid.definitions.exposure.ids import first_id_of_series
-from rapid.errors import NOT_A_RAW_CODES, LeaseLostError
+from rapid.errors import LeaseLostError
 from rapid.redaction import remember_url
 from rapid.stores.results import schema
-from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
-from rapid.stores.results.calib_uses import record_result_uses
 from rapid.stores.results.changes_schema import count_change
-from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_results, read_summary
+from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
+from rapid.stores.results.detector_results import BATCH_COLUMNS, DetectorResultStore, identify_batch
 from rapid.stores.results.engine import open_engine
-from rapid.stores.results.models import (
-    IMPORTED_PIPELINE,
-    MAX_REASON_LENGTH,
-    DetectorResult,
-    ExposureSummary,
-    QuarantineRecord,
-    Scalar,
-)
+from rapid.stores.results.failures import FailureStore
+from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, Scalar
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.registry import CalibRegistry
-from rapid.stores.results.sql import (
-    JsonText,
-    cast_to_text,
-    match_night,
-    match_record,
-    match_values,
-    record_to_document,
-    record_to_row,
-    row_to_record,
-    to_naive_utc,
-    upsert,
-)
-from rapid.stores.results.trend_schema import queue_for_trends
+from rapid.stores.results.sql import cast_to_text, match_record, match_values, record_to_document, record_to_row, upsert
 
 __all__ = ["ResultsStore", "open_results"]
 
-BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
-"""The columns that identify a batch: all jobs of one pipeline on one exposure."""
-
-# These statements are built once, because they run for every CCD and building takes longer than executing them.
-_RESULT_KEYS = (*BATCH_COLUMNS, "detector")
-_RESULT = schema.detector_result.c
-_RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) for name in _RESULT_KEYS))
-_LOCK_RESULT = _RESULT_ID.with_only_columns(
-    cast_to_text(_RESULT.document), cast_to_text(_RESULT.areas, "areas"), _RESULT.exposure, _RESULT.detector
-).with_for_update()
+# These statements are built once, because building takes longer than executing them.
 _SUPERSEDE_IMPORT = (
     schema.exposure_summary.update()
     .where(
@@ -96,27 +66,15 @@ _PREVIOUS = (
     .order_by(_SUMMARY.exposure.desc())
     .limit(1)
 )
-_RESULTS_OF_BATCH = (
-    sa.select(*_LOCK_RESULT.selected_columns)
-    .where(*(_RESULT[name] == sa.bindparam(name) for name in BATCH_COLUMNS))
-    .order_by(_RESULT.detector)
-)
 
 
-def _identify_batch(summary: ExposureSummary) -> dict[str, Any]:
-    return {name: getattr(summary, name) for name in BATCH_COLUMNS}
-
-
-class ResultsStore(CalibRegistry):
+class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
     """The results store; see `open_results`."""
 
     def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
-        super().__init__(engine)
+        super().__init__(engine, with_imported=with_imported)
         self._decode_summary: Callable[[Any], ExposureSummary] = read_summary
-        self._visible_summaries, self._visible_results = (
-            () if with_imported else (table.c.pipeline != IMPORTED_PIPELINE,)
-            for table in (schema.exposure_summary, schema.detector_result)
-        )
+        self._visible_summaries = () if with_imported else (_SUMMARY.pipeline != IMPORTED_PIPELINE,)
 
     def ping(self, *, writes: bool = False) -> None:
         """Return once the database responds and, for a caller that writes, is not locked; raises `StoreError`."""
@@ -125,135 +83,6 @@ class ResultsStore(CalibRegistry):
             ping_folder(Path(file).parent, writes=writes)
         with self._begin() as connection:
             connection.exec_driver_sql("BEGIN IMMEDIATE" if file and writes else "SELECT 1")
-
-    # Detector results
-
-    def put_result(self, result: DetectorResult) -> None:
-        """Write a detector's result; it replaces an older one of the same run, exposure, pipeline and detector.
-
-        Metrics that an afterburner (a slower pipeline that runs later) has added stay if both come from the same image.
-        """
-        with self._begin("cannot write detector_result") as connection:
-            stored = self._stored_result(connection, result, pipeline=result.pipeline)
-            self._write_result(connection, result if stored is None else keep_joined(result, stored))
-
-    def join_result(self, after: DetectorResult, *, pipeline: str) -> DetectorResult:
-        """Add an afterburner's numbers to the result of their detector, in one transaction; return that result.
-
-        Parameters
-        ----------
-        after
-            The afterburner's own numbers, as for `rapid.stores.results.afterburner.join_results`.
-
-        Raises
-        ------
-        AfterburnerMergeError
-            Raised if there is no such result, or if the afterburner measured another one.
-        """
-        with self._begin("cannot write detector_result") as connection:
-            stored = self._stored_result(connection, after, pipeline=pipeline)
-            if stored is None:
-                raise OutdatedError(f"exposure {after.exposure} has no {pipeline} of detector {after.detector}")
-            joined = join_results(stored, after)
-            self._write_result(connection, joined)
-        return joined
-
-    def _stored_result(
-        self, connection: sa.Connection, reference: DetectorResult, *, pipeline: str
-    ) -> DetectorResult | None:
-        """Return the stored result of a run, exposure, pipeline and detector, locked until the transaction ends."""
-        if self.engine.dialect.name != "postgresql":
-            connection.exec_driver_sql("BEGIN IMMEDIATE")  # takes SQLite's single write lock
-        key = {name: getattr(reference, name) for name in _RESULT_KEYS} | {"pipeline": pipeline}
-        results = read_results(connection.execute(_LOCK_RESULT, key).fetchall())
-        return results[0] if results else None
-
-    @staticmethod
-    def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
-        table = schema.detector_result
-        # The areas have a separate column, because earlier releases refuse a document with an unknown field.
-        row = record_to_row(
-            table, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"})
-        )
-        upsert(connection, table, [row], _RESULT_KEYS)
-        # A separate query, because SQLite below 3.35 has no RETURNING.
-        result_key = connection.execute(_RESULT_ID, {name: row[name] for name in _RESULT_KEYS}).scalar_one()
-        record_result_uses(connection, result_key, result)
-        queue_for_trends(connection, result)
-
-    def results(
-        self,
-        exposure: int,
-        *,
-        camera: str | None = None,
-        run: str | None = None,
-        pipeline: str | None = None,
-        detector: int | None = None,
-    ) -> list[DetectorResult]:
-        """Return the detector results of an exposure, by detector."""
-        columns = schema.detector_result.c
-        conditions = match_values(
-            (columns.exposure, exposure),
-            (columns.camera, camera),
-            (columns.run, run),
-            (columns.pipeline, pipeline),
-            (columns.detector, detector),
-        )
-        selected = (
-            cast_to_text(columns.document),
-            cast_to_text(columns.areas, "areas"),
-            columns.exposure,
-            columns.detector,
-        )
-        statement = sa.select(*selected).where(*conditions, *self._visible_results)
-        return read_results(self._fetch(statement.order_by(columns.detector, columns.id)))
-
-    def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
-        """Return the detector results of a summary's batch."""
-        return self._read_batch(_identify_batch(summary))
-
-    def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
-        statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))
-        return self._decode_batch(batch, self._fetch(statement, batch))
-
-    def _decode_batch(self, _batch: dict[str, Any], rows: Iterable[Any], /) -> list[DetectorResult]:
-        return read_results(rows)
-
-    def night_results(
-        self, camera: str, day_obs: int, *, detector: int, pipeline: str | None = None, run: str = "prompt"
-    ) -> list[DetectorResult]:
-        """Return a detector's results of a night, in the order of the exposures: the history of its metrics."""
-        columns = schema.detector_result.c
-        conditions = match_values(
-            (columns.camera, camera),
-            (columns.day_obs, day_obs),
-            (columns.detector, detector),
-            (columns.run, run),
-            (columns.pipeline, pipeline),
-        )
-        selected = (cast_to_text(columns.document), columns.exposure, columns.detector)
-        return read_results(
-            self._fetch(
-                sa.select(*selected)
-                .where(*conditions, *self._visible_results)
-                .order_by(without_index(columns.exposure), columns.pipeline)
-            )
-        )
-
-    def finished_detectors(self, camera: str, exposure: int, *, run: str = "prompt") -> dict[str, frozenset[int]]:
-        """Return the detectors of an exposure that have a result, by pipeline, so that they are not enqueued again."""
-        columns = schema.detector_result.c
-        rows = self._fetch(
-            sa.select(columns.pipeline, columns.detector).where(
-                columns.camera == camera, columns.exposure == exposure, columns.run == run, *self._visible_results
-            )
-        )
-        by_pipeline: dict[str, set[int]] = {}
-        for row in rows:
-            by_pipeline.setdefault(row.pipeline, set()).add(row.detector)
-        return {pipeline: frozenset(detectors) for pipeline, detectors in by_pipeline.items()}
-
-    # Exposure summaries
 
     def put_summary(self, summary: ExposureSummary) -> None:
         """Write one version of a summary and make it the newest if no later version exists.
@@ -383,11 +212,11 @@ class ResultsStore(CalibRegistry):
 
     def summaries_of_other_pipelines(self, summary: ExposureSummary) -> list[ExposureSummary]:
         """Return the newest summaries that other pipelines of the same run have made of a summary's exposure."""
-        return [read_summary(row) for row in self._fetch(_OF_OTHER_PIPELINES, _identify_batch(summary))]
+        return [read_summary(row) for row in self._fetch(_OF_OTHER_PIPELINES, identify_batch(summary))]
 
     def previous_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
         """Return the newest summary of the same night, run and pipeline with the next lower exposure id, if any."""
-        parameters = _identify_batch(summary) | {"first_of_night": first_id_of_series(summary.exposure)}
+        parameters = identify_batch(summary) | {"first_of_night": first_id_of_series(summary.exposure)}
         return next(map(self._decode_summary, self._fetch(_PREVIOUS, parameters)), None)
 
     def same_summary(self, summary: ExposureSummary) -> ExposureSummary | None:
@@ -462,82 +291,6 @@ class ResultsStore(CalibRegistry):
     @cached_property
     def _night_counts(self) -> NightCounts:
         return NightCounts(self._fetch, *self._visible_summaries)
-
-    # Quarantine and failures
-
-    def put_quarantine(self, record: QuarantineRecord) -> None:
-        """Record a raw that could not be read; only the newest reason for a URI is kept."""
-        row = record_to_row(schema.quarantine, record, reason=record.reason[:MAX_REASON_LENGTH])
-        self._upsert(schema.quarantine, [row], ("camera", "uri"))
-
-    def quarantined(
-        self, camera: str, *, limit: int | None = 200, day_obs: int | None = None, are_errors: bool | None = None
-    ) -> list[QuarantineRecord]:
-        """Return quarantined raws, newest first. ``day_obs`` restricts them to the exposures of one night.
-
-        ``are_errors`` selects unusable raws (True), or files of other cameras, processed copies and stacks (False).
-        """
-        table = schema.quarantine
-        statement = sa.select(table).where(table.c.camera == camera)
-        if are_errors is not None:
-            is_other = table.c.code.in_(sorted(NOT_A_RAW_CODES))
-            statement = statement.where(~is_other if are_errors else is_other)
-        if day_obs is not None:
-            statement = statement.where(match_night(table.c.exposure, day_obs))
-        statement = statement.order_by(table.c.quarantined_at.desc()).limit(limit)
-        return [row_to_record(QuarantineRecord, row) for row in self._fetch(statement)]
-
-    def release_quarantine(self, camera: str, uri: str) -> None:
-        """Remove a raw from quarantine after a readable file has arrived under the same name."""
-        table = schema.quarantine
-        with self._begin() as connection:
-            connection.execute(table.delete().where(table.c.camera == camera, table.c.uri == uri))
-
-    def put_failure(
-        self,
-        *,
-        job_id: str,
-        camera: str,
-        exposure: int,
-        detector: int,
-        pipeline: str,
-        attempts: int,
-        error: dict[str, Any],
-        failed_at: datetime,
-    ) -> None:
-        """Record a failed job."""
-        row = {
-            "job_id": job_id,
-            "camera": camera,
-            "exposure": exposure,
-            "detector": detector,
-            "pipeline": pipeline,
-            "code": str(error.get("code", "unknown"))[:64],
-            "message": str(error.get("message", ""))[:4000],
-            "attempts": attempts,
-            "failed_at": to_naive_utc(failed_at),
-            "document": replace_non_finite(error),
-        }
-        self._upsert(schema.failure, [row], ("job_id",))
-
-    def failures(
-        self, camera: str, *, exposure: int | None = None, day_obs: int | None = None, limit: int | None = 200
-    ) -> list[dict[str, Any]]:
-        """Return failed jobs, newest first: the row's columns and the error document."""
-        table = schema.failure
-        conditions = [table.c.camera == camera]
-        if day_obs is not None:
-            conditions.append(match_night(table.c.exposure, day_obs))
-        if exposure is not None:
-            conditions.append(table.c.exposure == exposure)
-        rows = self._fetch(sa.select(table).where(*conditions).order_by(table.c.failed_at.desc()).limit(limit))
-        return [{name: value for name, value in row._mapping.items() if name != "id"} for row in rows]
-
-    def forget_failure(self, job_id: str) -> None:
-        """Remove a failure after its job was retried with success or discarded."""
-        table = schema.failure
-        with self._begin() as connection:
-            connection.execute(table.delete().where(table.c.job_id == job_id))
 
 
 def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:

@@ -1,0 +1,169 @@
+"""The results of single detectors in the results store."""
+
+from collections.abc import Iterable
+from typing import Any
+
+import sqlalchemy as sa
+
+from rapid.stores.results import schema
+from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
+from rapid.stores.results.calib_uses import record_result_uses
+from rapid.stores.results.damaged_rows import read_results
+from rapid.stores.results.models import IMPORTED_PIPELINE, DetectorResult, ExposureSummary
+from rapid.stores.results.nights import without_index
+from rapid.stores.results.sql import JsonText, SqlStore, cast_to_text, match_values, record_to_row, upsert
+from rapid.stores.results.trend_schema import queue_for_trends
+
+BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
+"""The columns that identify a batch: all jobs of one pipeline on one exposure."""
+
+# These statements are built once, because they run for every CCD and building takes longer than executing them.
+_RESULT_KEYS = (*BATCH_COLUMNS, "detector")
+_RESULT = schema.detector_result.c
+_RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) for name in _RESULT_KEYS))
+_LOCK_RESULT = _RESULT_ID.with_only_columns(
+    cast_to_text(_RESULT.document), cast_to_text(_RESULT.areas, "areas"), _RESULT.exposure, _RESULT.detector
+).with_for_update()
+_RESULTS_OF_BATCH = (
+    sa.select(*_LOCK_RESULT.selected_columns)
+    .where(*(_RESULT[name] == sa.bindparam(name) for name in BATCH_COLUMNS))
+    .order_by(_RESULT.detector)
+)
+
+
+def identify_batch(summary: ExposureSummary) -> dict[str, Any]:
+    """Return the values of `BATCH_COLUMNS` for a summary."""
+    return {name: getattr(summary, name) for name in BATCH_COLUMNS}
+
+
+class DetectorResultStore(SqlStore):
+    """The part of `rapid.stores.results.store.ResultsStore` that keeps the results of single detectors."""
+
+    def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
+        super().__init__(engine)
+        self._visible_results = () if with_imported else (_RESULT.pipeline != IMPORTED_PIPELINE,)
+
+    def put_result(self, result: DetectorResult) -> None:
+        """Write a detector's result; it replaces an older one of the same run, exposure, pipeline and detector.
+
+        Metrics that an afterburner (a slower pipeline that runs later) has added stay if both come from the same image.
+        """
+        with self._begin("cannot write detector_result") as connection:
+            stored = self._stored_result(connection, result, pipeline=result.pipeline)
+            self._write_result(connection, result if stored is None else keep_joined(result, stored))
+
+    def join_result(self, after: DetectorResult, *, pipeline: str) -> DetectorResult:
+        """Add an afterburner's numbers to the result of their detector, in one transaction; return that result.
+
+        Parameters
+        ----------
+        after
+            The afterburner's own numbers, as for `rapid.stores.results.afterburner.join_results`.
+
+        Raises
+        ------
+        AfterburnerMergeError
+            Raised if there is no such result, or if the afterburner measured another one.
+        """
+        with self._begin("cannot write detector_result") as connection:
+            stored = self._stored_result(connection, after, pipeline=pipeline)
+            if stored is None:
+                raise OutdatedError(f"exposure {after.exposure} has no {pipeline} of detector {after.detector}")
+            joined = join_results(stored, after)
+            self._write_result(connection, joined)
+        return joined
+
+    def _stored_result(
+        self, connection: sa.Connection, reference: DetectorResult, *, pipeline: str
+    ) -> DetectorResult | None:
+        """Return the stored result of a run, exposure, pipeline and detector, locked until the transaction ends."""
+        if self.engine.dialect.name != "postgresql":
+            connection.exec_driver_sql("BEGIN IMMEDIATE")  # takes SQLite's single write lock
+        key = {name: getattr(reference, name) for name in _RESULT_KEYS} | {"pipeline": pipeline}
+        results = read_results(connection.execute(_LOCK_RESULT, key).fetchall())
+        return results[0] if results else None
+
+    @staticmethod
+    def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
+        table = schema.detector_result
+        # The areas have a separate column, because earlier releases refuse a document with an unknown field.
+        row = record_to_row(
+            table, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"})
+        )
+        upsert(connection, table, [row], _RESULT_KEYS)
+        # A separate query, because SQLite below 3.35 has no RETURNING.
+        result_key = connection.execute(_RESULT_ID, {name: row[name] for name in _RESULT_KEYS}).scalar_one()
+        record_result_uses(connection, result_key, result)
+        queue_for_trends(connection, result)
+
+    def results(
+        self,
+        exposure: int,
+        *,
+        camera: str | None = None,
+        run: str | None = None,
+        pipeline: str | None = None,
+        detector: int | None = None,
+    ) -> list[DetectorResult]:
+        """Return the detector results of an exposure, by detector."""
+        columns = schema.detector_result.c
+        conditions = match_values(
+            (columns.exposure, exposure),
+            (columns.camera, camera),
+            (columns.run, run),
+            (columns.pipeline, pipeline),
+            (columns.detector, detector),
+        )
+        selected = (
+            cast_to_text(columns.document),
+            cast_to_text(columns.areas, "areas"),
+            columns.exposure,
+            columns.detector,
+        )
+        statement = sa.select(*selected).where(*conditions, *self._visible_results)
+        return read_results(self._fetch(statement.order_by(columns.detector, columns.id)))
+
+    def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
+        """Return the detector results of a summary's batch."""
+        return self._read_batch(identify_batch(summary))
+
+    def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
+        statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))
+        return self._decode_batch(batch, self._fetch(statement, batch))
+
+    def _decode_batch(self, _batch: dict[str, Any], rows: Iterable[Any], /) -> list[DetectorResult]:
+        return read_results(rows)
+
+    def night_results(
+        self, camera: str, day_obs: int, *, detector: int, pipeline: str | None = None, run: str = "prompt"
+    ) -> list[DetectorResult]:
+        """Return a detector's results of a night, in the order of the exposures: the history of its metrics."""
+        columns = schema.detector_result.c
+        conditions = match_values(
+            (columns.camera, camera),
+            (columns.day_obs, day_obs),
+            (columns.detector, detector),
+            (columns.run, run),
+            (columns.pipeline, pipeline),
+        )
+        selected = (cast_to_text(columns.document), columns.exposure, columns.detector)
+        return read_results(
+            self._fetch(
+                sa.select(*selected)
+                .where(*conditions, *self._visible_results)
+                .order_by(without_index(columns.exposure), columns.pipeline)
+            )
+        )
+
+    def finished_detectors(self, camera: str, exposure: int, *, run: str = "prompt") -> dict[str, frozenset[int]]:
+        """Return the detectors of an exposure that have a result, by pipeline, so that they are not enqueued again."""
+        columns = schema.detector_result.c
+        rows = self._fetch(
+            sa.select(columns.pipeline, columns.detector).where(
+                columns.camera == camera, columns.exposure == exposure, columns.run == run, *self._visible_results
+            )
+        )
+        by_pipeline: dict[str, set[int]] = {}
+        for row in rows:
+            by_pipeline.setdefault(row.pipeline, set()).add(row.detector)
+        return {pipeline: frozenset(detectors) for pipeline, detectors in by_pipeline.items()}
