@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import yaml
 
 from docs.generate.markdown import format_block, format_code, format_text, join_blocks
-from rapid.stores.alerts.site_file import load_alerts
+from rapid.alerts.site_file import load_alerts
 
 
 def render() -> str:

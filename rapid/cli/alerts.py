@@ -16,8 +16,8 @@ from rapid.cli.stores import DataStores, LiveStores, Stores, open_job_queue, who
 from rapid.errors import BadRequestError, ConfigurationError, RapidError
 
 if TYPE_CHECKING:
+    from rapid.alerts.rules import AlertRule
     from rapid.stores.alerts.models import Silence
-    from rapid.stores.alerts.rules import AlertRule
     from rapid.system.settings import RoleSettings
 
 MAX_FIRINGS_SHOWN = 10
@@ -228,8 +228,8 @@ def try_on_nights(
 
     Example: rapid alerts try 20261120 --rules alerts.yaml
     """
+    from rapid.alerts.past import try_rules
     from rapid.outside.telemetry.influx import open_telemetry
-    from rapid.stores.alerts.past import try_rules
     from rapid.stores.alerts.store import start_of_observing_day
     from rapid.system.alerts import read_alerts
     from rapid.system.settings import make_settings

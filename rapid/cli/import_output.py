@@ -9,7 +9,7 @@ from rapid.base.text.plurals import pluralize
 
 if TYPE_CHECKING:
     from payloads.verdict.requirements import Requirement
-    from rapid.stores.alerts.past import TrialAlert
+    from rapid.alerts.past import TrialAlert
     from rapid.system.importing.account import RowCount
     from rapid.system.importing.report import Agreement, ImportReport, NightOutcome
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
+from rapid.alerts.clock_error import MAX_TIME_ZONE_OFFSET_S
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.identity import has_id_from_time
@@ -17,7 +18,6 @@ from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.outside.arrival.models import RawVersion
-from rapid.stores.alerts.clock_error import MAX_TIME_ZONE_OFFSET_S
 from rapid.stores.results.models import ExposureSummary
 
 DEFAULT_MAX_AGE_S = 3600.0

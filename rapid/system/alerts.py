@@ -7,11 +7,11 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from rapid.alerts.rules import tolerance_rules
+from rapid.alerts.site_file import AlertFile, add_notified, load_alerts
 from rapid.config import read_table
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.telemetry.models import TelemetryConfig
-from rapid.stores.alerts.rules import tolerance_rules
-from rapid.stores.alerts.site_file import AlertFile, add_notified, load_alerts
 from rapid.system import supervisor_pipe
 from rapid.system.settings import RoleSettings
 

@@ -27,8 +27,8 @@ def is_refused(call: Callable[[], object], error: type[Exception]) -> bool:
 CALLS = {
     "rapid.client": lambda m: m.make_spec(exposures=[2026112000012]).select.exposures == (2026112000012,),
     "rapid.client.alerts": lambda m: is_refused(lambda: m.AlertClient("localhost"), ConfigurationError),
-    "rapid.stores.alerts.receivers": lambda m: {"slack", "webhook"} <= set(m.channel_names()),
-    "rapid.stores.alerts.messages": lambda m: m.Status.TRIGGER.is_firing and not m.Status.RESOLVE.is_firing,
+    "rapid.alerts.receivers": lambda m: {"slack", "webhook"} <= set(m.channel_names()),
+    "rapid.alerts.messages": lambda m: m.Status.TRIGGER.is_firing and not m.Status.RESOLVE.is_firing,
     "rapid.client.tables": lambda m: m.make_table([{"x_px": 1.5}], first=(), units={})["x_px"].unit == "pix",
     "rapid.stores.results.store": lambda m: m.open_results("sqlite://").nights("LSSTCam") == [],
     "rapid.stores.results.models": lambda m: "metrics" in m.ExposureSummary.model_fields,

@@ -38,6 +38,8 @@ MODULES = {
     "rapid.publish.decide": "rapid.publish.rubintv.decide",
     "rapid.requests": "rapid.board.requests",
     "rapid.results": "rapid.stores.results",
+    "rapid.stores.alerts.messages": "rapid.alerts.messages",
+    "rapid.stores.alerts.receivers": "rapid.alerts.receivers",
     "rapid.trends": "rapid.stores.trends",
     "rapid.trends.table": "payloads.trend.table",
     "rapid.verification": "payloads.verification",

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
+from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.board.next_visit.models import NextVisit
 from rapid.definitions.exposure.times import tai_to_utc
-from rapid.stores.alerts.rhythm import AnnouncedVisit
 
 N_ANNOUNCED_VISITS = 20
 """Number of the newest announced visits that are compared with the exposures."""

@@ -8,6 +8,7 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Path, Query
 from pydantic import BaseModel, Field
 
+from rapid.alerts.exposures import AlertExposure
 from rapid.base.http.access import Access, Principal
 from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.board.dispatch.models import EventKind
@@ -16,7 +17,6 @@ from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.expired_products import find_expired
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
-from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore

@@ -8,6 +8,7 @@ from urllib.parse import quote
 from fastapi import APIRouter
 from pydantic import Field
 
+from rapid.alerts.rhythm import AnnouncedVisit, Beat
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -22,7 +23,6 @@ from rapid.display.models import LastImage
 from rapid.display.site import ServedCamera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError
-from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
 

@@ -11,6 +11,7 @@ from functools import lru_cache
 from typing import Any
 
 from payloads.night.sun import find_night_limits
+from rapid.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -18,7 +19,6 @@ from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import LastImage
-from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
 
 MAX_WARNING_DURATION = timedelta(hours=1)
 """Maximum duration of the warning. After that, the telescope is assumed to be closed."""

@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
+from rapid.alerts.rhythm import Beat
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
@@ -23,7 +24,6 @@ from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
 from rapid.errors import NOT_A_RAW_CODES, WrongCameraError
-from rapid.stores.alerts.rhythm import Beat
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
 

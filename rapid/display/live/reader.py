@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 import structlog
 
 from payloads.verdict.requirements import load_requirements
+from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -37,7 +38,6 @@ from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveD
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
-from rapid.stores.alerts.rhythm import AnnouncedVisit
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries

@@ -1,1 +1,1 @@
-"""Alerting in the leading head: it feeds the rule engine of `rapid.stores.alerts` and stores the resulting alerts."""
+"""Alerting in the leading head: it feeds the rule engine of `rapid.alerts` and stores the resulting alerts."""

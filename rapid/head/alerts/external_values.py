@@ -11,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
+from rapid.alerts.rules import AlertRule
 from rapid.definitions.pipeline.models import is_met
 from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
 from rapid.errors import ConfigurationError, RapidError
@@ -19,7 +20,6 @@ from rapid.outside.kafka.relay import RecordRelay
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.kafka.values import ValueDecoder
 from rapid.stores.alerts.models import Reading
-from rapid.stores.alerts.rules import AlertRule
 from rapid.stores.results.models import Scalar
 
 MAX_RECORD_AGE_S = 600.0

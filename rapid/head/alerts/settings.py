@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from rapid.alerts.rules import AlertRule
+from rapid.alerts.site_file import load_alerts
 from rapid.outside.kafka.models import KafkaConfig
-from rapid.stores.alerts.rules import AlertRule
-from rapid.stores.alerts.site_file import load_alerts
 
 
 @dataclass(frozen=True)

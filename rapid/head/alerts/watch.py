@@ -10,6 +10,9 @@ from typing import Any
 
 import structlog
 
+from rapid.alerts.exposures import AlertExposure, has_no_results, read_history
+from rapid.alerts.monitor import AlertMonitor
+from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.event_feed import EventSubscription
@@ -35,11 +38,8 @@ from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.system_values import MAX_ALARM_AGE, read_eviction_policy, read_free_disk_space, read_trend_alarms
 from rapid.head.services.protocol import LeaderContext, LeaderService
-from rapid.stores.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
-from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
-from rapid.stores.alerts.rules import AlertRule, SystemValue
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
 from rapid.stores.results.models import ExposureSummary
 

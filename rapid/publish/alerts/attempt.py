@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 
+from rapid.alerts.messages import Message
+from rapid.alerts.receivers import Receiver
 from rapid.errors import RapidError, RefusedError, Retry, StoreError
 from rapid.redaction import hide_secrets
-from rapid.stores.alerts.messages import Message
-from rapid.stores.alerts.receivers import Receiver
 
 
 @dataclass(frozen=True)

@@ -13,12 +13,12 @@ from urllib.parse import quote
 import structlog
 
 from payloads.measured import as_finite_float
+from rapid.alerts.messages import Message, Status
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
 from rapid.publish.alerts.decide import Notification, is_silenced, read_severity
-from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert, Resolution
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.store import ProductsStore

@@ -8,9 +8,9 @@ The last notification that a receiver was sent is recorded as a *state*: the sev
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from rapid.stores.alerts.messages import Status
+from rapid.alerts.messages import Status
+from rapid.alerts.receivers import Receiver
 from rapid.stores.alerts.models import Alert, Resolution, Severity
-from rapid.stores.alerts.receivers import Receiver
 
 RESOLVED_STATE, ACKNOWLEDGED_PREFIX, PROVISIONAL_SUFFIX = "over", "seen ", "?"
 SILENCE_SEPARATOR = "~"

@@ -13,6 +13,8 @@ from datetime import datetime
 from functools import partial
 from pathlib import Path
 
+from rapid.alerts.messages import ReportMessage
+from rapid.alerts.receivers import Receiver
 from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
@@ -24,9 +26,7 @@ from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.threads import in_thread
-from rapid.stores.alerts.messages import ReportMessage
 from rapid.stores.alerts.night_state import NightStateStore
-from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.night import iter_summaries

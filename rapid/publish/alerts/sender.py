@@ -15,6 +15,8 @@ from functools import partial
 
 import structlog
 
+from rapid.alerts.messages import Message
+from rapid.alerts.receivers import Receiver
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
@@ -25,9 +27,7 @@ from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.threads import in_thread
-from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Alert, Severity
-from rapid.stores.alerts.receivers import Receiver
 from rapid.stores.alerts.store import AlertStore
 
 log = structlog.get_logger()

@@ -6,10 +6,10 @@ from typing import Any
 
 from pydantic import SkipValidation
 
+from rapid.alerts.messages import Message, Status
 from rapid.publish.alerts.channels.webhook import Webhook
 from rapid.publish.alerts.decide import Notification
 from rapid.publish.alerts.sender import AlertSender
-from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.results.models import ExposureSummary
 

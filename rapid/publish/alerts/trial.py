@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 import numpy as np
 from PIL import Image
 
+from rapid.alerts.messages import Status
+from rapid.alerts.receivers import Receiver
 from rapid.errors import RapidError
 from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import MAX_IMAGE_SIDE_PX, AlertMessageComposer, encode_picture
 from rapid.publish.alerts.decide import RESOLVED_STATE, Notification
-from rapid.stores.alerts.messages import Status
 from rapid.stores.alerts.models import Alert, AlertCondition, Severity
-from rapid.stores.alerts.receivers import Receiver
 
 NUMBERS = {"Exposure": "none, this is a test", "FWHM": "1.00″"}
 

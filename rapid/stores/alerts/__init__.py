@@ -1,1 +1,1 @@
-"""Alerts: the rules that detect problems, and the record of each alert from firing to resolution."""
+"""The record of each alert from firing to resolution, of silences, and of the state of the night."""

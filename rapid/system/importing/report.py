@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from pydantic import Field
 
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.alerts.past import RuleTrial, TrialAlert
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ImageType
 from rapid.documents import NoExtraFieldsModel
-from rapid.stores.alerts.past import RuleTrial, TrialAlert
 from rapid.stores.results.models import ExposureSummary
 from rapid.system.importing.account import RowCount
 from rapid.system.importing.nights import ImportedNight

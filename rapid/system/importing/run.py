@@ -7,10 +7,10 @@ from datetime import datetime
 from pathlib import Path
 
 from payloads.verdict.requirements import Requirements
+from rapid.alerts.past import try_rules
+from rapid.alerts.rules import AlertRule
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, StoreError
-from rapid.stores.alerts.past import try_rules
-from rapid.stores.alerts.rules import AlertRule
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.store import ResultsStore
 from rapid.system.importing.account import Outcome, RowAccount

@@ -15,7 +15,7 @@ STEP = re.compile(r"^\*\*\d\. .*?`([\w/]+\.(?:py|toml))`.*?```\w+\n(.*?)```", re
 
 INSERT_BEFORE = {
     "payloads/verdict/causes.py": "    # fmt: on\n",
-    "rapid/stores/alerts/receivers.py": '    "webhook": ',
+    "rapid/alerts/receivers.py": '    "webhook": ',
     "pyproject.toml": 'assemble = "',
 }
 

@@ -13,6 +13,7 @@ import yaml
 
 from payloads.verdict.requirements import load_requirements
 from payloads.verification.thresholds import load_thresholds
+from rapid.alerts.site_file import load_alerts
 from rapid.base.text.yaml_text import parse_yaml
 from rapid.config import load_settings
 from rapid.definitions.camera.headers import HeaderKeys
@@ -22,7 +23,6 @@ from rapid.display.settings import DisplaySettings
 from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
 from rapid.publish.rubintv.channels import load_catalogue
-from rapid.stores.alerts.site_file import load_alerts
 from rapid.system.settings import RoleSettings
 from replay.checking.compare import load_tolerances
 from replay.playing.fault_files import load_faults

@@ -10,7 +10,7 @@ from docs.generate import COMMAND, REFERENCE, SECTIONS, render_page
 from docs.generate.markdown import format_table, format_text
 
 import rapid
-from rapid.stores.alerts.site_file import load_alerts
+from rapid.alerts.site_file import load_alerts
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow("generates the manual's reference from the whole code")

@@ -1,1 +1,1 @@
-"""The built-in notification channels, one in each module. `rapid.stores.alerts.receivers.BUILT_IN_CHANNELS` lists them."""
+"""The built-in notification channels, one in each module. `rapid.alerts.receivers.BUILT_IN_CHANNELS` lists them."""

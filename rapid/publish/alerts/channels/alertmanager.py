@@ -6,11 +6,11 @@ from urllib.parse import quote, urlencode
 
 from pydantic import Field
 
+from rapid.alerts.messages import Message, Status
+from rapid.alerts.receivers import WebAddress
 from rapid.publish.alerts.channels.web import WebReceiver
 from rapid.publish.alerts.decide import RESOLUTION_REPEAT_DURATION
-from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Severity
-from rapid.stores.alerts.receivers import WebAddress
 
 ALERT_LIFETIME = timedelta(minutes=15)
 """Time after which Alertmanager resolves an alert unless we send it again. It outlasts a restart of the publish role."""

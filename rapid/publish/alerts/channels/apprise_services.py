@@ -13,12 +13,12 @@ from urllib.parse import parse_qs
 import apprise
 from pydantic import Field, field_validator
 
+from rapid.alerts.messages import Message, ReportMessage, Status
+from rapid.alerts.receivers import Receiver
 from rapid.base.http.site_network import CA_VARIABLES, complete_proxy_url
 from rapid.errors import StoreError
 from rapid.redaction import hide_secrets
-from rapid.stores.alerts.messages import Message, ReportMessage, Status
 from rapid.stores.alerts.models import Severity
-from rapid.stores.alerts.receivers import Receiver
 
 TIMEOUT_S = 60.0
 

@@ -12,11 +12,11 @@ from urllib.parse import unquote, urlsplit
 
 from pydantic import Field, field_validator
 
+from rapid.alerts.messages import Message, ReportMessage
+from rapid.alerts.receivers import ENCODING_HINT, Receiver, has_server
 from rapid.base.http.site_network import make_ssl_context
 from rapid.errors import RefusedError, StoreError
 from rapid.redaction import hide_secrets, list_url_secrets
-from rapid.stores.alerts.messages import Message, ReportMessage
-from rapid.stores.alerts.receivers import ENCODING_HINT, Receiver, has_server
 
 TIMEOUT_S = 30.0
 

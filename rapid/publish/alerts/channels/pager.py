@@ -5,9 +5,9 @@ from abc import abstractmethod
 from dataclasses import replace
 from typing import ClassVar
 
+from rapid.alerts.messages import Message, Status
 from rapid.errors import RefusedError
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Severity
 
 

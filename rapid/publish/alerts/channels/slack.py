@@ -6,9 +6,9 @@ from typing import Any
 
 from pydantic import Field
 
+from rapid.alerts.messages import Message, ReportMessage
+from rapid.alerts.receivers import WebAddress
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message, ReportMessage
-from rapid.stores.alerts.receivers import WebAddress
 
 
 class Slack(WebReceiver):

@@ -4,10 +4,10 @@ from typing import ClassVar
 
 from pydantic import Field
 
+from rapid.alerts.messages import Message
+from rapid.alerts.receivers import WebAddress
 from rapid.publish.alerts.channels.pager import Pager
-from rapid.stores.alerts.messages import Message
 from rapid.stores.alerts.models import Severity
-from rapid.stores.alerts.receivers import WebAddress
 
 PRIORITIES = {Severity.WARNING: "P3", Severity.SERIOUS: "P2", Severity.CRITICAL: "P1"}
 

@@ -4,10 +4,10 @@ from typing import ClassVar
 
 from pydantic import Field
 
+from rapid.alerts.messages import Message, Status
+from rapid.alerts.receivers import WebAddress
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message, Status
 from rapid.stores.alerts.models import Alert
-from rapid.stores.alerts.receivers import WebAddress
 
 
 class Watcher(WebReceiver):

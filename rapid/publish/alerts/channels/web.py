@@ -7,10 +7,10 @@ from typing import Any
 
 from pydantic import Field, field_validator
 
+from rapid.alerts.messages import Message, ReportMessage
+from rapid.alerts.receivers import Receiver
 from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.errors import RefusedError, StoreError
-from rapid.stores.alerts.messages import Message, ReportMessage
-from rapid.stores.alerts.receivers import Receiver
 
 _HTML = re.compile(r"<(!doctype html|html|head|body|form|script|meta|title|h1|p|div)[\s>]", re.IGNORECASE)
 

@@ -7,10 +7,10 @@ from typing import Any, ClassVar
 
 from pydantic import Field, JsonValue, field_validator
 
+from rapid.alerts.messages import Message, ReportMessage
+from rapid.alerts.receivers import WebAddress
 from rapid.base.text.known_names import resolve_name
 from rapid.publish.alerts.channels.web import WebReceiver
-from rapid.stores.alerts.messages import Message, ReportMessage
-from rapid.stores.alerts.receivers import WebAddress
 
 FIELD_GETTERS: dict[str, Callable[[Message], Any]] = {
     "text": lambda message: message.text,

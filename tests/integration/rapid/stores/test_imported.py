@@ -6,8 +6,8 @@ import pytest
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Verdict
+from rapid.alerts.exposures import read_history
 from rapid.cli import app
-from rapid.stores.alerts.exposures import read_history
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.store import ResultsStore, open_results

@@ -3,10 +3,10 @@
 import pytest
 
 from payloads.verdict.verdict import Judgement
+from rapid.alerts.exposures import AlertExposure
 from rapid.display.headline import HeadlineStatus, make_verdict_headline
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.verdict import add_verdict
-from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.results.models import DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
 from tests.unit.payloads.verdict.test_judge import SCIENCE, store_exposure

@@ -5,13 +5,13 @@ import contextlib
 import numpy as np
 import pytest
 
+from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.headers import FocusKey, HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.translate import translate
 from rapid.display.api.focus.assemble import make_focus_night
 from rapid.gather.late_exposures import recompute_following_verdicts
 from rapid.gather.verdict import add_verdict
-from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.products.store import open_products
 from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.store import open_results

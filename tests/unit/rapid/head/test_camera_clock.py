@@ -4,13 +4,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from rapid.alerts.exposures import AlertExposure
+from rapid.alerts.monitor import AlertMonitor
+from rapid.alerts.site_file import load_alerts
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.camera_clock import CameraClock
-from rapid.stores.alerts.exposures import AlertExposure
-from rapid.stores.alerts.monitor import AlertMonitor
-from rapid.stores.alerts.site_file import load_alerts
 from tests.integration.rapid.publish.alerts.conftest import make_verdict
 from tests.support.records import make_summary
 

@@ -11,11 +11,11 @@ from typer.testing import CliRunner
 
 from payloads.verdict.models import Cause, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, UnmeasuredCode, Verdict
+from rapid.alerts.site_file import load_alerts
 from rapid.base.runtime.tasks import background_tasks
 from rapid.cli.alerts import alerts_app
 from rapid.definitions.camera.store import load_camera
 from rapid.publish.alerts.sender import AlertSender
-from rapid.stores.alerts.site_file import load_alerts
 from rapid.stores.results.store import open_results
 from rapid.system.alerts import make_alert_senders
 from rapid.system.settings import RoleSettings, make_settings

@@ -2,8 +2,8 @@
 
 from datetime import timedelta
 
-from rapid.stores.alerts.exposures import AlertExposure, read_history
-from rapid.stores.alerts.monitor import AlertMonitor
+from rapid.alerts.exposures import AlertExposure, read_history
+from rapid.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, make_judged_summary, make_verdict

@@ -193,7 +193,7 @@ def test_a_webhook_takes_headers_and_a_template_in_which_text_stays_text(results
 def test_a_channel_is_a_class_and_an_entry_point(send_test, tmp_path, monkeypatch):
     (tmp_path / "diary.py").write_text(
         "from pathlib import Path\n"
-        "from rapid.stores.alerts.receivers import Receiver\n"
+        "from rapid.alerts.receivers import Receiver\n"
         "class Diary(Receiver):\n"
         "    diary: Path\n"
         "    def send(self, message):\n"

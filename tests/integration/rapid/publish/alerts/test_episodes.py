@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from rapid.stores.alerts.past import try_rules
+from rapid.alerts.past import try_rules
 from rapid.stores.results.models import DetectorStatus
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, make_verdict
 from tests.integration.rapid.publish.alerts.site import FRAMES, Site

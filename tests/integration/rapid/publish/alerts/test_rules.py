@@ -7,13 +7,13 @@ from typing import Any
 import numpy as np
 import pytest
 
+from rapid.alerts.decide import RuleEngine
+from rapid.alerts.exposures import AlertExposure, RecentExposures
+from rapid.alerts.past import try_rules
+from rapid.alerts.rules import SystemValue, tolerance_rules
 from rapid.errors import ConfigurationError
 from rapid.outside.telemetry.influx import open_telemetry
-from rapid.stores.alerts.decide import RuleEngine
-from rapid.stores.alerts.exposures import AlertExposure, RecentExposures
 from rapid.stores.alerts.models import Reading
-from rapid.stores.alerts.past import try_rules
-from rapid.stores.alerts.rules import SystemValue, tolerance_rules
 from rapid.stores.alerts.store import AlertStore
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, START, make_judged_summary
 from tests.support.telemetry import WIND, write_series

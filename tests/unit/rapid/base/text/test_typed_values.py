@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from payloads.verdict.requirements import Requirements
+from rapid.alerts.rules import AlertRule
 from rapid.base.text.site_files import read_table, read_yaml
 from rapid.config import load_settings
 from rapid.definitions.camera.definition import CameraDefinition
@@ -13,7 +14,6 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Step
 from rapid.errors import ConfigurationError
 from rapid.gather.seeing_table import parse_seeing_values
-from rapid.stores.alerts.rules import AlertRule
 from rapid.system.settings import RoleSettings
 from rapid.worker.registry import resolve_config
 

@@ -6,15 +6,15 @@ The head and ``rapid alerts try`` both use this class, so they find the same epi
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
+from rapid.alerts.amplifiers import DeadAmplifiers
+from rapid.alerts.clock_error import ClockError
+from rapid.alerts.decide import RuleEngine
+from rapid.alerts.exposures import AlertExposure, RecentExposures
+from rapid.alerts.rhythm import AnnouncedVisit
+from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.definitions.camera.models import Camera
-from rapid.stores.alerts.amplifiers import DeadAmplifiers
-from rapid.stores.alerts.clock_error import ClockError
-from rapid.stores.alerts.decide import RuleEngine
-from rapid.stores.alerts.exposures import AlertExposure, RecentExposures
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NightState, NightStateChange
-from rapid.stores.alerts.rhythm import AnnouncedVisit
-from rapid.stores.alerts.rules import AlertRule, SystemValue
 
 MAX_LATENCY_S = 60.0
 """Time allowed between the end of an exposure and its summary, in seconds."""

@@ -11,15 +11,15 @@ from datetime import datetime, timedelta
 from itertools import groupby
 from typing import Any, NamedTuple
 
+from rapid.alerts.episodes import Episode, find_unresolved
+from rapid.alerts.exposures import AlertExposure
+from rapid.alerts.formula import evaluate
+from rapid.alerts.rules import PLACEHOLDER, AlertRule, SystemValue, sort_by_dependency
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.stores.alerts.episodes import Episode, find_unresolved
-from rapid.stores.alerts.exposures import AlertExposure
-from rapid.stores.alerts.formula import evaluate
 from rapid.stores.alerts.models import MAX_READINGS, Alert, AlertCondition, Reading, Resolution, Severity
 from rapid.stores.alerts.night_state import NightState
-from rapid.stores.alerts.rules import PLACEHOLDER, AlertRule, SystemValue, sort_by_dependency
 from rapid.stores.results.models import Scalar
 
 MAX_VALUE_LENGTH = 200

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.models import Camera
-from rapid.stores.alerts.exposures import AlertExposure
 from rapid.stores.alerts.models import Reading
 
 N_HEALTHY_TO_RECOVER = 3

@@ -6,14 +6,14 @@ from typing import Annotated, Any
 
 from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, ValidationInfo, field_validator
 
+from rapid.alerts.receivers import Receiver, read_receiver
+from rapid.alerts.rules import VALUE_SOURCE_FIELDS, AlertRule, sort_by_dependency
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, find_line
 from rapid.config import locate_setting
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
-from rapid.stores.alerts.receivers import Receiver, read_receiver
-from rapid.stores.alerts.rules import VALUE_SOURCE_FIELDS, AlertRule, sort_by_dependency
 
 PACKAGED_RULES_FILE = Path(__file__).with_name("packaged_rules.yaml")
 

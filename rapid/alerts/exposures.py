@@ -8,22 +8,15 @@ from typing import Any
 from payloads.measured import as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
+from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
+from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.stores.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
-from rapid.stores.alerts.rhythm import (
-    MIN_PAUSE_S,
-    RHYTHM_WINDOW,
-    AnnouncedVisit,
-    Beat,
-    find_cadence_s,
-    find_overdue_time,
-)
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 

@@ -2,7 +2,7 @@
 
 from datetime import datetime, timedelta
 
-from rapid.stores.alerts.exposures import AlertExposure
+from rapid.alerts.exposures import AlertExposure
 from rapid.stores.alerts.models import Reading
 
 MAX_MEASUREMENT_AGE = timedelta(days=3)

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rapid.stores.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
+from rapid.alerts.rhythm import AnnouncedVisit, Beat, find_overdue_time
 
 START = datetime(2025, 11, 21, 3, tzinfo=UTC)
 SURVEY = [{}] * 12

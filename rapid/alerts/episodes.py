@@ -9,8 +9,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from rapid.alerts.rules import AlertRule
 from rapid.stores.alerts.models import AlertCondition, Reading
-from rapid.stores.alerts.rules import AlertRule
 
 
 @dataclass

@@ -13,6 +13,9 @@ from pydantic import AliasChoices, Field, ValidationInfo, field_validator, model
 
 from payloads.analyses import analysis_names
 from payloads.verdict.identity_cache import cache_by_identity
+from rapid.alerts.cause_groups import group_names
+from rapid.alerts.conditions import GRADES, ValueDomain, list_alternatives
+from rapid.alerts.formula import list_names_in_formula
 from rapid.base.text.known_names import find_misspelled, resolve_name
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.metrics import (
@@ -25,9 +28,6 @@ from rapid.definitions.metrics import (
 from rapid.definitions.pipeline.models import NAME, Condition, ValueCondition, is_met
 from rapid.definitions.telemetry import InfluxName, SampleFilter, SeriesStatistic
 from rapid.documents import FrozenModel
-from rapid.stores.alerts.cause_groups import group_names
-from rapid.stores.alerts.conditions import GRADES, ValueDomain, list_alternatives
-from rapid.stores.alerts.formula import list_names_in_formula
 from rapid.stores.alerts.models import MAX_READINGS, Severity
 from rapid.stores.alerts.night_state import NightState
 

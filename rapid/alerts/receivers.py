@@ -21,11 +21,11 @@ from pydantic import (
     field_validator,
 )
 
+from rapid.alerts.messages import Message, ReportMessage
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
 from rapid.redaction import describe_server, list_url_secrets, remember_setting
-from rapid.stores.alerts.messages import Message, ReportMessage
 from rapid.stores.alerts.models import Alert, Severity
 
 __all__ = ["Receiver", "WebAddress", "channel_names"]

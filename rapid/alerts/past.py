@@ -8,16 +8,16 @@ from functools import partial
 
 from pydantic import Field
 
+from rapid.alerts.exposures import AlertExposure, read_history
+from rapid.alerts.monitor import AlertMonitor
+from rapid.alerts.rules import DAY_S, AlertRule
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.definitions.telemetry import SeriesStatistic
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
-from rapid.stores.alerts.exposures import AlertExposure, read_history
 from rapid.stores.alerts.models import AlertCondition
-from rapid.stores.alerts.monitor import AlertMonitor
 from rapid.stores.alerts.night_state import NightStateStore
-from rapid.stores.alerts.rules import DAY_S, AlertRule
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.results.models import ExposureSummary, Scalar
 from rapid.stores.results.night import iter_summaries
