@@ -30,14 +30,10 @@ from rapid.base.text.json_text import MAX_DEPTH
 from rapid.board.campaign.listings import open_listing
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.campaign.plan import Listing
-from rapid.board.control.http import control_routes
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.http import request_routes
 from rapid.board.requests.store import AsyncRequestQueue
-from rapid.board.requests.uws import uws_routes
-from rapid.board.requests.waiters import WaitingClients
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import using_camera
@@ -50,15 +46,19 @@ from rapid.display.api.cameras import camera_routes
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.routes import CampaignService, campaign_routes
 from rapid.display.api.cluster.routes import cluster_routes
+from rapid.display.api.control import control_routes
 from rapid.display.api.detector_selection import detector_selection_routes
 from rapid.display.api.evidence.routes import evidence_routes
 from rapid.display.api.exclusions import exclusion_routes
 from rapid.display.api.files import products_routes
 from rapid.display.api.focus.routes import focus_routes
 from rapid.display.api.nightlog import log_routes
+from rapid.display.api.requests import request_routes
 from rapid.display.api.routes import api_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
+from rapid.display.api.uws import uws_routes
+from rapid.display.api.waiters import WaitingClients
 from rapid.display.images.detector_inputs import DetectorInputFinder
 from rapid.display.images.detector_routes import detector_routes
 from rapid.display.images.image_cache import ImageCache

@@ -160,7 +160,7 @@ async def run_head(
         await job_queue.connection.run(store_definition(camera.name))
         announcements = VisitAnnouncements(camera.name, job_queue)
         if settings.metrics_port:
-            from rapid.board.next_visit.http import visit_router
+            from rapid.head.visit_routes import visit_router
 
             routers = (*routers, visit_router(announcements, make_access(settings)))
         control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())

@@ -83,7 +83,7 @@ def _display(folder: Path) -> FastAPI:
 def _head() -> FastAPI:
     from rapid.base.http.access import Access, AccessSettings
     from rapid.base.http.health import HealthChecks, make_health_app
-    from rapid.board.next_visit.http import visit_router
+    from rapid.head.visit_routes import visit_router
     from rapid.outside.arrival.webhook import notify_router
 
     routers = (notify_router(mock.Mock()), visit_router(mock.Mock(), Access(AccessSettings())))

@@ -21,13 +21,6 @@ from rapid.board.control.store import AsyncControlStore
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_spec
 from rapid.board.requests.errors import QueueFullError
-from rapid.board.requests.http import (
-    SUBMIT_ERROR_RESPONSES,
-    cancel_and_wait,
-    make_queue_full_response,
-    post_and_wait,
-    schema_for_openapi,
-)
 from rapid.board.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.store import AsyncRequestQueue
@@ -39,6 +32,13 @@ from rapid.display.api.campaigns.models import (
     CampaignView,
     RunComparison,
     make_request_document,
+)
+from rapid.display.api.requests import (
+    SUBMIT_ERROR_RESPONSES,
+    cancel_and_wait,
+    make_queue_full_response,
+    post_and_wait,
+    schema_for_openapi,
 )
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.live.reader import EventReader

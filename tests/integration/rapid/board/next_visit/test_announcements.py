@@ -17,12 +17,12 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
-from rapid.board.next_visit.http import visit_router
 from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, NextVisit, NextVisitCanceled, extract_messages
 from rapid.board.next_visit.stream import VisitStream
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
+from rapid.head.visit_routes import visit_router
 from rapid.worker.messages import Preload
 from rapid.worker.preload import Preloader
 from tests.support.valkey import serve_valkey

@@ -18,7 +18,7 @@ AUTH = {"Authorization": f"Bearer {TOKEN}"}
 
 @pytest.fixture
 async def web(stage, tmp_path, monkeypatch):
-    monkeypatch.setattr("rapid.board.requests.http.ACCEPT_S", TIMEOUT_S)  # the head is on the same busy machine
+    monkeypatch.setattr("rapid.display.api.requests.ACCEPT_S", TIMEOUT_S)  # the head is on the same busy machine
     monkeypatch.setattr("rapid.base.http.fair_queue.MAX_WAIT_S", TIMEOUT_S)
     settings = DisplaySettings(
         camera="SmallCam9",
@@ -271,7 +271,7 @@ async def test_ocps_follows_a_job_to_its_end(stage, web):
 
 async def test_a_job_that_no_head_has_read_yet_echoes_its_own_values(stage, web, monkeypatch):
     await stage.kill()
-    monkeypatch.setattr("rapid.board.requests.http.ACCEPT_S", 0.01)
+    monkeypatch.setattr("rapid.display.api.requests.ACCEPT_S", 0.01)
     ocps = OcpsClient(web)
     job = await ocps.execute("r5", PIPELINE_URL="quicklook", DATA_QUERY=f"exposure={exposure(1)}")
     for reply in (job, await ocps.get(job["jobId"])):

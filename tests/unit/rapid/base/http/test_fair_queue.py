@@ -13,7 +13,7 @@ from rapid.base.http.body_limit import read_request_body
 from rapid.base.http.fair_queue import FairQueue
 from rapid.base.http.http_server import HttpServer
 from rapid.board.dispatch.valkey import free_port
-from rapid.board.requests.waiters import TooManyWaitersError, WaitingClients
+from rapid.display.api.waiters import TooManyWaitersError, WaitingClients
 from rapid.display.live.single_flight import SingleFlightCache
 from tests.support.waiting import TIMEOUT_S
 

@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.board.requests.errors import BadRequestError
-from rapid.board.requests.uws import JobRequest, read_job
+from rapid.display.api.uws import JobRequest, read_job
 
 
 def parse_job_variables(url: str, options: str = ""):

@@ -11,9 +11,9 @@ from rapid.board.requests.errors import BadRequestError
 from rapid.board.requests.models import RequestSpec, request_schema
 from rapid.board.requests.query import read_data_query
 from rapid.board.requests.reading import MAX_BYTES, read_request
-from rapid.board.requests.uws import JobRequest, read_job
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import packaged_pipeline_registry
+from rapid.display.api.uws import JobRequest, read_job
 from rapid.errors import RapidError
 
 JSON_VALUES = st.recursive(

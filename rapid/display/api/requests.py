@@ -1,6 +1,6 @@
 """Processing requests over HTTP: submit, read, wait, follow, cancel.
 
-To wait, use ``?wait_s=30`` or the stream of server-sent events; `rapid.board.requests.waiters` wakes both at a change.
+To wait, use ``?wait_s=30`` or the stream of server-sent events; `rapid.display.api.waiters` wakes both at a change.
 `rapid.base.http.access` authorizes changes.
 """
 
@@ -33,9 +33,9 @@ from rapid.board.requests.models import (
 )
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestQueue
-from rapid.board.requests.waiters import MAX_WAITERS, TooManyWaitersError, WaitingClients
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.display.api.waiters import MAX_WAITERS, TooManyWaitersError, WaitingClients
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 
 ACCEPT_S = 2.0

@@ -25,20 +25,20 @@ from rapid.base.http.access import Access, Principal
 from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES
 from rapid.base.text.validation_errors import locate_first_error
 from rapid.board.requests.errors import QueueFullError, to_request_fault
-from rapid.board.requests.http import (
+from rapid.board.requests.models import REQUEST_ID_PATTERN, RequestFault, RequestRecord, RequestSpec, RequestState
+from rapid.board.requests.query import read_data_query
+from rapid.board.requests.reading import read_json, read_spec
+from rapid.board.requests.store import AsyncRequestQueue
+from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.display.api.requests import (
     COMMON_ERROR_RESPONSES,
     NOT_FOUND_RESPONSES,
     cancel_and_wait,
     make_too_many_waiters_response,
     post_and_wait,
 )
-from rapid.board.requests.models import REQUEST_ID_PATTERN, RequestFault, RequestRecord, RequestSpec, RequestState
-from rapid.board.requests.query import read_data_query
-from rapid.board.requests.reading import read_json, read_spec
-from rapid.board.requests.store import AsyncRequestQueue
-from rapid.board.requests.waiters import TooManyWaitersError, WaitingClients
-from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
-from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.display.api.waiters import TooManyWaitersError, WaitingClients
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 
