@@ -160,6 +160,8 @@ def load_settings(
     try:
         settings = settings_class(**values)
     except ValidationError as error:
+        for detail in error.errors():  # the reason may quote the value
+            remember_setting(str(detail["loc"][-1:]), detail["input"])
         field, reason = locate_first_error(error)
         if field in file_values.keys() & values.keys() and values[field] is file_values[field]:
             key = next(name for name in (field, *_list_former_names(field)) if name in file_values_as_written)

@@ -32,6 +32,19 @@ _WORD = re.compile(r"[^\W_]+")
 _URL = re.compile(r"([A-Za-z][\w+.-]*://|)([^/?#]*)([^?#]*)[?#]?(.*)", re.DOTALL)
 _HOST_AND_PORT = re.compile(r"(\[[\w:.%]+\]|[\w.-]+)(:\d{1,5})?")
 _PASSWORD_NAME = re.compile(r"pass|pwd|token|secret|key$|key\.pem|credential", re.IGNORECASE)
+_ASSIGNMENT = re.compile(
+    rf"""([\w.-]*(?:{_PASSWORD_NAME.pattern}|key(?=\s*=))[\w.-]*["']?(?:\s*=\s*|:\s+|(?<=["']):))("[^"]*"|'[^']*'|[^\s&;]+)""",
+    re.IGNORECASE,
+)
+"""A secret after its name, as in a connection string, a query, JSON or YAML."""
+_ADDRESS = re.compile(
+    r"(?P<scheme>[a-z][\w+.-]+:/+|https?(?::|/+))(?P<rest>.*)"
+    r"|(?P<bare>\S*:\S*@.*|[^/\s]+@.*|(?:[\w.-]+\.[a-z]{2,}|[\d.]{7,}|localhost|[\w.-]+:\d+)/.*)",
+    re.IGNORECASE | re.DOTALL,
+)
+"""A URL, even if its scheme is mistyped or missing, or `pathlib` has taken a slash from it."""
+_STORE_SCHEMES = ("redis", "valkey", "unix", "postgres", "sqlite", "s3", "file", "butler")
+"""The starts of the schemes whose path names a database, bucket or folder."""
 _USER_NAME = re.compile(r"user(name)?$", re.IGNORECASE)
 _WORDS_BEFORE_USER = ('user "', 'role "', 'user \\"', 'role \\"', "user=", "User ", "'AUTH' '")
 """How PostgreSQL and Redis quote a user name in their errors, also within JSON."""
@@ -169,7 +182,7 @@ def remember_url(url: str) -> None:
             _remember(shown, after="(?<=//)", before="(?=@)")
         _remember_user(user)
         remember_password(password)
-    is_web = parts.scheme.lower() in {"http://", "https://"}
+    is_web = not parts.scheme.lower().startswith(_STORE_SCHEMES)
     for name, value in parts.parameters:
         _remember_parameter(name, value)
         if is_web or _PASSWORD_NAME.search(name):
@@ -184,10 +197,49 @@ def remember_setting(name: str, value: object) -> None:
     if isinstance(value, Mapping):
         for inner_name, inner_value in value.items():
             remember_setting(str(inner_name), inner_value)
-    elif isinstance(value, str) and "://" in value:
-        remember_url(value)
-    elif isinstance(value, str):
-        _remember_parameter(name, value)
+    elif isinstance(value, list | tuple):
+        for item in value:
+            remember_setting(name, item)
+    elif isinstance(value, str | os.PathLike):
+        text = str(value)
+        for _, secret in _ASSIGNMENT.findall(text):
+            remember_password(secret.strip("\"'"))
+        if url := text if "://" in text else _repair_url(text):
+            remember_url(url)
+        else:
+            _remember_parameter(name, text)
+
+
+def _repair_url(text: str) -> str | None:
+    """Return a text as a URL with a scheme; None if it does not look like an address."""
+    if (match := _ADDRESS.fullmatch(text.strip())) is None or os.path.lexists(text):
+        return None
+    return f"https://{match['bare']}" if match["bare"] else f"{match['scheme'].rstrip(':/')}://{match['rest']}"
+
+
+def redact_value(text: str) -> str:
+    """Return the value of a setting without what may be a secret. It need not be valid, nor under the right name.
+
+    Examples
+    --------
+    >>> [redact_value(text) for text in (":word@host:6379", "host=db password=word", "https:/chat.example/hooks/word")]
+    ['...@host:6379', 'host=db password=...', 'https:/chat.example/...']
+    >>> [redact_value(text) for text in ("redis://me:word/0", "tgram://12:word/34", "s3://raws/LSSTCam", "/data/raws")]
+    ['redis://...', 'tgram://...', 's3://raws/LSSTCam', '/data/raws']
+    """
+    text = _ASSIGNMENT.sub(rf"\1{PLACEHOLDER}", text)
+    if (match := _ADDRESS.fullmatch(text.strip())) is None or os.path.lexists(text):
+        return hide_known_secrets(re.sub(r"(?<=://).*@", f"{PLACEHOLDER}@", text))
+    scheme = match["scheme"] or ""
+    login, _, address = (match["bare"] or match["rest"]).rpartition("@")
+    server, slash, path = address.partition("/")
+    is_store = scheme.lower().startswith(_STORE_SCHEMES)
+    is_web = not scheme or scheme.lower().startswith("http")
+    if not (is_store or is_web) or re.search(r":(?!\d+(?:[,?]|$))", server.rpartition("]")[2]):
+        return scheme + PLACEHOLDER  # a token, or a login without its server
+    if is_web and ("hook" in address.lower() or any(map(_looks_like_key, re.split("[/?&=]", path)))):
+        path = path and PLACEHOLDER
+    return hide_known_secrets(f"{scheme}{login and f'{PLACEHOLDER}@'}{server}{slash}{path}")
 
 
 def remember_environment() -> None:

@@ -4,32 +4,39 @@
 set -eu
 : "${RAPID:=http://localhost:8080}" "${CAMERA:=CCD Simulator}" "${FOCUSER:=Focuser Simulator}"
 : "${EXPOSURE_S:=3}" "${STEP:=6000}" # Choose a step that widens stars in focus by about a quarter.
+SWEEP_EXPOSURE_S=${SWEEP_EXPOSURE_S:-$(jq -n "[$EXPOSURE_S, 10] | min")}
 
 advised() { echo "$advice" | jq -r ".$1"; }
 
-expose() { # Take an exposure, and wait until the advice includes it.
+fail() { echo "$1" >&2; exit 1; }
+
+expose() { # Take an exposure of $1 seconds, and wait up to two minutes more until the advice includes it.
     name=frame_$(date +%s%N)
     indi_setprop -s "$CAMERA.UPLOAD_MODE.UPLOAD_LOCAL=On" -x "$CAMERA.UPLOAD_SETTINGS.UPLOAD_PREFIX=$name"
-    indi_setprop -n "$CAMERA.CCD_EXPOSURE.CCD_EXPOSURE_VALUE=$EXPOSURE_S"
-    for _ in $(seq 600); do
+    indi_setprop -n "$CAMERA.CCD_EXPOSURE.CCD_EXPOSURE_VALUE=$1"
+    for _ in $(seq "$(jq -n "($1 + 120) * 5 | floor")"); do
         advice=$(curl -fsS --max-time 20 "$RAPID/api/focus")
-        [ "$(advised file_name)" = "$name.fits" ] && return
+        [ "$(advised file_name)" != "$name.fits" ] || return 0
         sleep 0.2
     done
-    echo "$name.fits was not processed." >&2 && exit 1
+    fail "$name.fits was not processed."
 }
 
-move() {
+move() { # A move has succeeded only in INDI's state 1, which is Ok. A focuser that jams goes to Alert instead.
     position="$FOCUSER.ABS_FOCUS_POSITION.FOCUS_ABSOLUTE_POSITION"
     indi_setprop -n "$position=$1"
-    indi_eval -w -t 60 "\"$position\"==$1 && \"$FOCUSER.ABS_FOCUS_POSITION._STATE\"==1"
+    indi_eval -w -t 60 "\"$position\"==$1 && \"$FOCUSER.ABS_FOCUS_POSITION._STATE\"==1" ||
+        fail "The focuser has not reached $1."
 }
 
-expose
+expose "$EXPOSURE_S"
 if [ "${1:-$(advised action)}" = sweep ]; then
-    start=$(advised current_position)
-    for n in -3 -2 -1 0 1 2 3; do move $((start + n * STEP)) && expose; done
-    [ "$(advised action)" != sweep ] || move "$start" # The minimum was not bracketed.
+    start=$(advised "current_position | round") || fail "The headers have no position of the focuser."
+    for n in -3 -2 -1 0 1 2 3; do
+        move $((start + n * STEP))
+        expose "$SWEEP_EXPOSURE_S"
+    done
+    if [ "$(advised action)" = sweep ]; then move "$start"; fi # The minimum was not bracketed.
 fi
 advised message
-[ "$(advised action)" != move ] || move "$(advised position)"
+if [ "$(advised action)" = move ]; then move "$(advised "position | round")"; fi

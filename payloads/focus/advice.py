@@ -3,6 +3,9 @@
 The night is followed exposure by exposure. A sweep establishes the best position. So does a move after which the stars
 are no wider than before it: comparing with the exposures just before the move keeps a slow change of the seeing out of
 the decision. After a move that widens the stars, the earlier position stays the best one for as long as they stay wide.
+
+Each exposure is also compared with the curve of the sweeps. If its stars are far sharper than they would be at its
+position, the positions no longer mean what they did: the focuser's counter was reset, or it has slipped.
 """
 
 import math
@@ -24,6 +27,8 @@ N_COMPARED = 3
 """Number of exposures whose median FWHM is used. One faulty exposure does not change it."""
 MIN_HARMFUL_DEPTHS, MIN_WORTHWHILE_DEPTHS = 0.5, 0.3
 """Distances from best focus, in depths of focus, that widen stars by 12 % and by 4 %."""
+MIN_SHARPNESS_MISMATCH, MIN_WIDTH_MISMATCH = 1.5, 2.0
+"""Factors by which stars that are sharper or wider than the curve contradict it. The seeing worsens more than it improves."""
 N_RECENT, MIN_JUMP_TO_STEP = 10, 3.0
 """If a focuser moves before most of its recent exposures, only a move this many times as large can be a wrong one.
 
@@ -103,6 +108,8 @@ class _Follower:
         self._model = model
         self._references: dict[str, _Reference] = {}
         self.histories: dict[str, _FilterHistory] = {}
+        self.mismatch = 1.0
+        """The size of the newest measured stars, relative to that on the curve of the sweeps."""
         for point in night.points:
             if (sweep := night.sweep_by_exposure.get(point.exposure_id)) is None:
                 self._add_exposure(_without_elongation(point))
@@ -138,12 +145,21 @@ class _Follower:
             ring_diameter=None,
             temperature_c=sweep.temperature_c,
         )
+        if self._find_mismatch(point) < 1 / MIN_SHARPNESS_MISMATCH:
+            self._forget_positions()
+        self.mismatch = 1.0
         self._references[point.physical_filter] = _Reference(point, best.total_error_mm)
         self.histories[point.physical_filter] = _FilterHistory([point])
 
     def _add_exposure(self, point: FocusPoint) -> None:
         if point.size is None:
             return
+        self.mismatch = self._find_mismatch(point)
+        if self.mismatch < 1 / MIN_SHARPNESS_MISMATCH:
+            expected = self.predict(point.physical_filter, point.temperature_c)
+            if expected and point.size > SHARP_RATIO * (expected.reference.point.size or 0.0):
+                return  # neither this position nor the earlier one is known to be in focus
+            self._forget_positions()
         history = self.histories.setdefault(point.physical_filter, _FilterHistory())
         expected = self.predict(point.physical_filter, point.temperature_c)
         has_moved = not history.accepted or point.position != history.accepted[-1].position
@@ -158,6 +174,22 @@ class _Follower:
         is_new = has_moved or expected is None
         if is_new and point.ring_diameter is None and (expected is None or self._replaces(point, expected)):
             self._references[point.physical_filter] = _Reference(point)
+
+    def _find_mismatch(self, point: FocusPoint) -> float:
+        """Return the size of an exposure's stars relative to that on the curve; 1 if there is no curve to compare with."""
+        expected, depth = self.predict(point.physical_filter, point.temperature_c), self._model.depth
+        if expected is None or not (depth and point.size and expected.reference.point.size):
+            return 1.0
+        if self.is_near(point, expected):
+            return max(point.size / expected.reference.point.size, 1.0)  # sharper stars mean better seeing
+        return (
+            point.size / expected.reference.point.size / math.hypot(1.0, (point.position - expected.position) / depth)
+        )
+
+    def _forget_positions(self) -> None:
+        self._references.clear()
+        self.histories.clear()
+        self.mismatch = 1.0
 
     def is_near(self, point: FocusPoint, expected: _Prediction) -> bool:
         """Return whether an exposure was taken too close to best focus to be widened much."""
@@ -221,6 +253,8 @@ def advise(
     if (expected := follower.predict(physical_filter, temperature_c)) is None:
         in_filter = f" in {physical_filter}" if physical_filter else ""
         return replace(unknown, message=f"No exposure{in_filter} is known to be in focus. Run a focus sweep.")
+    if follower.mismatch < 1 / MIN_SHARPNESS_MISMATCH:
+        return replace(unknown, message=_describe_mismatch(follower.mismatch, "Was the focuser's counter reset?"))
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
     is_wrong, good_size = history.is_wrong and is_measured, expected.reference.point.size
@@ -232,6 +266,8 @@ def advise(
     basis = _describe_basis(expected, physical_filter, temperature_c, model, unit)
     tolerance = max(MIN_WORTHWHILE_DEPTHS * (model.depth or 0.0), expected.error or 0.0, unit.resolution / 2)
     if is_wrong or abs(newest.position - expected.position) > tolerance:
+        if is_same_filter and follower.mismatch > MIN_WIDTH_MISMATCH and not newest.ring_diameter:
+            return replace(advice, message=_describe_mismatch(follower.mismatch, "A move would not explain that."))
         return replace(
             advice, action=FocusAction.MOVE, message=f"Set the focuser to {unit.format(expected.position)}. {basis}"
         )
@@ -244,6 +280,11 @@ def advise(
     return replace(
         advice, action=FocusAction.STAY, message=f"Leave the focuser at {unit.format(newest.position)}. {basis}"
     )
+
+
+def _describe_mismatch(mismatch: float, remark: str) -> str:
+    ratio = f"{max(mismatch, 1 / mismatch):.1f} times as {'wide' if mismatch > 1 else 'sharp'}"
+    return f"The stars are {ratio} as earlier sweeps predict for this position. {remark} Run a focus sweep."
 
 
 def _describe_basis(

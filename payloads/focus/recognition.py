@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property, lru_cache
-from itertools import compress, groupby, pairwise
+from itertools import compress, groupby, pairwise, takewhile
 
 from payloads.focus.points import FocusPoint
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
@@ -60,7 +60,9 @@ class Sweep:
         """The points of the curve. Diameters of rings are less comparable, and count only if FWHMs do not suffice."""
         with_fwhm = tuple(point for point in self.points if point.fwhm)
         fit = _fit(with_fwhm)
-        return with_fwhm if fit and fit.is_bracketed else tuple(point for point in self.points if point.size)
+        return _skip_backlash(
+            with_fwhm if fit and fit.is_bracketed else tuple(point for point in self.points if point.size)
+        )
 
     @property
     def fit(self) -> FocusFit | None:
@@ -100,6 +102,25 @@ def _fit(points: tuple[FocusPoint, ...]) -> FocusFit | None:
         return fit_focus_sweep([point.position for point in points], [point.size or 0.0 for point in points])
     except PayloadError:
         return None
+
+
+def _skip_backlash(points: tuple[FocusPoint, ...]) -> tuple[FocusPoint, ...]:
+    """Return the points without the first ones, if these are equally wide and spoil the curve.
+
+    After a change of direction, the first moves only take up the play of the gears, so that the optics are not where the
+    position says.
+    """
+    if not points or ((fit := _fit(points)) and (fit.fractional_scatter or 0.0) <= ASSUMED_SCATTER):
+        return points
+    first_size = points[0].size or 0.0
+    plateau = list(takewhile(lambda point: _ratio(point.size or 0.0, first_size) < MIN_STEP_EFFECT, points))
+    if plateau[-1].position == points[0].position or first_size < MIN_SIZE_RANGE * min(
+        point.size or 0.0 for point in points
+    ):
+        return points
+    tails = (points[start:] for start in range(1, len(plateau) + 1) if len(points) - start >= MIN_GENTLE_POSITIONS)
+    errors = {tail: fit.total_error_mm for tail in (points, *tails) if (fit := _fit(tail)) and fit.is_bracketed}
+    return min(errors, key=errors.__getitem__, default=points)
 
 
 def find_sweeps(points: Sequence[FocusPoint]) -> list[Sweep]:

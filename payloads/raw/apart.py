@@ -91,7 +91,7 @@ class DecoderProcess:
             self.close()
         self._owner_pid = os.getpid()
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "payloads.raw.apart"],
+            [sys.executable, "-P", "-m", "payloads.raw.apart"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,

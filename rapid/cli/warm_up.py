@@ -48,7 +48,8 @@ def _run_second_compiler() -> Iterator[None]:
     if store.count_kernels() >= EXPECTED_N_KERNELS // 2 or (os.cpu_count() or 1) < 2:
         yield
         return
-    with subprocess.Popen([sys.executable, "-c", SECOND_COMPILER_CODE], stdout=subprocess.DEVNULL) as process:  # noqa: S603 - the code is a constant
+    command = [sys.executable, "-P", "-c", SECOND_COMPILER_CODE]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:  # noqa: S603 - the code is a constant
         try:
             yield
         finally:

@@ -32,7 +32,7 @@ def run_second_compiler() -> Iterator[None]:
     if not is_first_run() or (os.cpu_count() or 1) < 2:
         yield
         return
-    command = [sys.executable, "-m", "payloads.quality.warm_up"]
+    command = [sys.executable, "-P", "-m", "payloads.quality.warm_up"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, env=os.environ | SINGLE_THREAD_ENV, process_group=0):  # noqa: S603 - a constant
         yield
 

@@ -2,23 +2,22 @@
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from pydantic import SecretStr
+from pydantic import BaseModel, SecretStr
 
 from rapid.base.runtime.settings_file import FOUND_VARIABLE
-from rapid.base.text.plain_text import strip_credentials
 from rapid.config import CONFIG_VARIABLE, PREFIX, find_origins
-from rapid.redaction import hide_known_secrets
+from rapid.redaction import redact_value
 from rapid.system.role_settings import settings_table
 from rapid.system.settings import RoleSettings, make_settings
 
 DEFAULT_ORIGIN = "default"
 HIDDEN = "(hidden)"
 
-_SECRET_KEYS = ("token", "passw", "secret", "user")
+_SECRET_KEYS = ("token", "pass", "pwd", "secret", "user", "auth", "key.pem", "jaas")
 """Parts of the keys whose values are hidden in a setting that is a mapping."""
 
 
@@ -81,16 +80,36 @@ def _format_value(name: str, value: object) -> str:
         return ""
     if isinstance(value, SecretStr) or name == "publish_webhook":
         return HIDDEN if value else ""
+    if isinstance(value, Mapping) and (fields := _list_login_fields(name)):
+        value = {key: item if key in fields else HIDDEN for key, item in value.items()}  # such as a mistyped "password"
     plain = _hide_secrets(value)
-    return hide_known_secrets(plain if isinstance(plain, str) else json.dumps(plain, default=str))
+    return plain if isinstance(plain, str) else json.dumps(plain, default=str)
+
+
+def _list_login_fields(name: str) -> Collection[str]:
+    """Return the valid keys of a setting that is a mapping with a login; none for other settings."""
+    from rapid.outside.kafka.models import KafkaConfig
+    from rapid.outside.telemetry.models import TelemetryConfig
+    from rapid.publish.metric_stores.influx import InfluxConfig
+    from rapid.publish.metric_stores.sasquatch import SasquatchConfig
+
+    models: dict[str, type[BaseModel]] = {
+        "kafka": KafkaConfig,
+        "telemetry": TelemetryConfig,
+        "publish_influx": InfluxConfig,
+        "publish_sasquatch": SasquatchConfig,
+    }
+    return models[name].model_fields if name in models else ()
 
 
 def _hide_secrets(value: object) -> object:
+    if isinstance(value, BaseModel):
+        value = value.model_dump(exclude_defaults=True)
     if isinstance(value, Mapping):
         return {
             str(key): HIDDEN if any(part in str(key).lower() for part in _SECRET_KEYS) else _hide_secrets(item)
             for key, item in value.items()
         }
-    if isinstance(value, str) and "://" in value:
-        return strip_credentials(value)
-    return str(value) if isinstance(value, Path) else value
+    if isinstance(value, list):
+        return list(map(_hide_secrets, value))
+    return redact_value(str(value)) if isinstance(value, str | Path) else value

@@ -352,7 +352,7 @@ class Supervisor:
                 role.process = standby
             else:
                 role.process = self.start_process(
-                    [sys.executable, "-m", "rapid", *role.arguments],
+                    [sys.executable, "-P", "-m", "rapid", *role.arguments],
                     env=environment,
                     pass_fds=pass_fds,
                     stdin=subprocess.DEVNULL,

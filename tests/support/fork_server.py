@@ -106,7 +106,7 @@ class ForkedProcess(ProcessHandle):
         n_standbys: int | None = None,
     ) -> None:
         self.args = [str(word) for word in args]
-        _, option, module, *arguments = self.args
+        _, option, module, *arguments = _without_safe_path(self.args)
         assert (option, stdin, text, start_new_session) == ("-m", subprocess.DEVNULL, True, True)
         self.stdout: IO[str] | None = None
         with contextlib.ExitStack() as stack:
@@ -197,6 +197,11 @@ def get_fork_context() -> BaseContext:
     return context
 
 
+def _without_safe_path(args: Sequence[str]) -> list[str]:
+    """Return a command line without Python's ``-P``. A fork has the path of its server anyway."""
+    return [args[0], *args[1 + (args[1] == "-P") :]]
+
+
 def _is_out_of_standbys() -> bool:
     """Return whether this is a forked process that must start its next child as in production."""
     if multiprocessing.parent_process() is None:
@@ -217,7 +222,7 @@ async def _start_child(*args: str, stdin: int, pass_fds: Sequence[int], env: dic
         return await asyncio.create_subprocess_exec(*args, stdin=stdin, pass_fds=pass_fds, env=env)
     if not _standbys:  # The event loop must go on during the server's imports.
         await asyncio.to_thread(get_fork_context)
-    _, _, module, *arguments = args
+    _, _, module, *arguments = _without_safe_path(args)
     descriptors = {0: stdin} | {number: number for number in (1, 2, *pass_fds)}
     return ForkedChild(_start_command(Command(module, arguments, env, str(Path.cwd())), descriptors))
 

@@ -202,7 +202,7 @@ class LineProcess:
                 )
                 self._process = _ForkedChild(standby)
             else:
-                command = (sys.executable, "-m", self._module, str(reply_end))
+                command = (sys.executable, "-P", "-m", self._module, str(reply_end))
                 self._process = await self.start_process(*command, stdin=request_end, pass_fds=(reply_end,), env=env)
         return self._process
 

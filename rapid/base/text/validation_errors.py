@@ -13,10 +13,10 @@ from pydantic import BaseModel, ValidationError
 
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.pattern_words import describe_pattern
-from rapid.base.text.plain_text import strip_credentials
 from rapid.base.text.site_files import read_text, read_yaml
 from rapid.base.text.yaml_text import find_node_line
 from rapid.errors import ConfigurationError
+from rapid.redaction import redact_value
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
 
@@ -116,7 +116,7 @@ def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = Non
     "'n/a' is not a number"
     """
     error_type, input_value = str(error["type"]), error.get("input")
-    quoted_value = f"{strip_credentials(str(input_value))[:40]!r}" if isinstance(input_value, str | int | float) else ""
+    quoted_value = f"{redact_value(str(input_value))[:40]!r}" if isinstance(input_value, str | int | float) else ""
     if error_type == "missing":
         return "is missing"
     if error_type in {"string_too_short", "too_short"} and error["ctx"]["min_length"] == 1:

@@ -30,8 +30,7 @@ class LedgerEntry(NamedTuple):
     Attributes
     ----------
     is_inherited
-        The entry was made by a database in another place, for this same products store. This database may then be a
-        copy, whose original still needs the file. It is false if database and products were moved or copied together.
+        This database may be a copy, whose original still needs the file; see `FileLedger.read_night`.
     """
 
     size_bytes: int
@@ -72,6 +71,15 @@ class FileLedger(SqlStore):
         store = "{0.bucket}/{0.path}".format(parse_object_uri(url)) if is_s3_uri(url) else url_to_path(url).resolve()
         return {"database_tag": crc32(os.fsencode(database)), "store_tag": crc32(os.fsencode(store))}
 
+    @cached_property
+    def _is_neighbour(self) -> bool | None:
+        """Whether this is the database in the data folder that has the products; None if no such folder has one."""
+        url = self._products.url("any")
+        neighbour = None if is_s3_uri(url) else url_to_path(url).resolve().parent.with_name("results.sqlite")
+        if neighbour is None or not neighbour.exists():
+            return None
+        return neighbour.resolve() == Path(self.engine.url.database or "").resolve()
+
     def record_contents(self, contents: Mapping[str, bytes]) -> None:
         """Record files that were just written, by key. Products that never expire need no entry and are skipped."""
         self.record({key: LedgerEntry.of(data) for key, data in contents.items() if _split_key(key)})
@@ -86,11 +94,15 @@ class FileLedger(SqlStore):
         self._upsert(written_file, rows, _KEY_COLUMNS)
 
     def read_night(self, camera: str, day_obs: int) -> dict[str, LedgerEntry]:
-        """Return the entries of a night by key."""
+        """Return the entries of a night by key.
+
+        An entry is this database's own if neither store has moved since it was made. After a move, products in a data
+        folder belong to the database in that folder, and other products to a database that has stayed in its place.
+        """
         column = written_file.c
-        is_inherited = sa.and_(
-            column.database_tag != self._tags["database_tag"], column.store_tag == self._tags["store_tag"]
-        )
+        is_same_database, is_same_store = (column[name] == tag for name, tag in self._tags.items())
+        is_own_after_move = is_same_database if self._is_neighbour is None else sa.literal(self._is_neighbour)
+        is_inherited = ~sa.or_(is_same_database & is_same_store, ~is_same_store & is_own_after_move)
         statement = sa.select(column.path, column.size_bytes, column.md5, is_inherited.label("is_inherited"))
         return {
             f"{camera}/{day_obs}/{row.path}": LedgerEntry(row.size_bytes, row.md5, bool(row.is_inherited))

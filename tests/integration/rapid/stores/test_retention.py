@@ -416,10 +416,12 @@ def test_what_a_restore_has_lost_is_recovered_and_expires_only_after_its_adoptio
     assert json.loads(invoke(tmp_path, *expire, "--json"))["pictures"]["n_files"] == 4
 
 
-def test_a_copy_of_the_database_deletes_only_in_a_copy_of_the_products(tmp_path, monkeypatch):
-    results = open_results(str(tmp_path / "original" / "results.sqlite"))
-    store_exposure(results, open_products(str(tmp_path / "original" / "products")), 20200101)
+@pytest.mark.parametrize("first_place", ["original", "elsewhere", "copy"])
+def test_a_copy_of_the_database_deletes_only_in_a_copy_of_the_products(tmp_path, monkeypatch, first_place):
+    results = open_results(str(tmp_path / first_place / "results.sqlite"))
+    store_exposure(results, open_products(str(tmp_path / first_place / "products")), 20200101)
     results.close()
+    (tmp_path / first_place).rename(tmp_path / "original")
     copy, options = shutil.copytree(tmp_path / "original", tmp_path / "copy"), ("--keep-pictures-days", "0", "--json")
     assert json.loads(invoke(copy, *options))["pictures"]["n_files"] == 4
     monkeypatch.setenv("RAPID_PRODUCTS_URL", str(tmp_path / "original" / "products"))

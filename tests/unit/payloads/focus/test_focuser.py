@@ -24,6 +24,7 @@ class Telescope:
     def __init__(self, seed=0):
         self.records, self.rng = [], np.random.default_rng(seed)
         self.temperature_c, self.filter, self.seeing = 10.0, "R", SEEING
+        self.counter_offset = 0
 
     @property
     def best(self):
@@ -32,7 +33,7 @@ class Telescope:
     def expose(self, *positions, **setup):
         for position in positions:
             seeing = self.seeing * self.rng.normal(1.0, 0.03)
-            focuser = {"focus_position_mm": position / 1000, "focuser_unit": ("steps", 1e-3)}
+            focuser = {"focus_position_mm": (position - self.counter_offset) / 1000, "focuser_unit": ("steps", 1e-3)}
             conditions = {"temperature_c": self.temperature_c, "physical_filter": self.filter}
             fwhm = math.hypot(seeing, SEEING * (position - self.best) / DEPTH)
             self.records.append(make_features(len(self.records), fwhm=fwhm, setup=focuser | conditions | setup))
@@ -216,3 +217,33 @@ def test_an_offset_is_not_learned_from_sweeps_at_different_temperatures():
     telescope = Telescope().sweep()
     telescope.temperature_c, telescope.filter = 5.0, "B"
     assert (telescope.sweep().model.slope, telescope.model.offsets) == (None, {})
+
+
+@pytest.mark.parametrize(
+    ("offset", "seeing_factor", "action"), [(5000, 1.3, "sweep"), (-300, 1.4, "sweep"), (5000, 1.0, "stay")]
+)
+def test_no_move_is_advised_after_the_counter_has_been_reset(offset, seeing_factor, action):
+    telescope = Telescope().sweep().expose(BEST, BEST)
+    telescope.filter = "B"
+    telescope.sweep().expose(telescope.best)
+    telescope.counter_offset, telescope.seeing = offset, SEEING * seeing_factor
+    for _ in range(3):
+        assert telescope.expose(telescope.best).advise().action == action
+    assert telescope.advise(physical_filter="R").position != pytest.approx(BEST, abs=50)
+    assert telescope.sweep().advise().position == pytest.approx(telescope.best - offset, abs=25)
+
+
+def test_a_small_move_is_not_advised_for_very_wide_stars():
+    telescope = Telescope().sweep().expose(BEST, BEST)
+    telescope.seeing *= 4
+    assert telescope.expose(BEST + 60).advise().action == "sweep"
+
+
+@pytest.mark.parametrize("backlash", [70, 150, 200])
+@pytest.mark.parametrize("seed", range(3))
+def test_a_sweep_that_begins_with_backlash_gives_best_focus(seed, backlash):
+    telescope = Telescope(seed)
+    for position in range(BEST + 330, BEST - 271, -60):
+        telescope.counter_offset = min(BEST + 330 - backlash - position, 0)
+        telescope.expose(position + telescope.counter_offset)
+    assert telescope.advise().position == pytest.approx(BEST, abs=15)
