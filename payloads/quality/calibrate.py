@@ -2,13 +2,11 @@
 
 import math
 import os
-from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from payloads.astrometry.butler_catalogue import ButlerCatalogue, ButlerCatalogueConfig
 from payloads.astrometry.catalogue import (
@@ -17,7 +15,6 @@ from payloads.astrometry.catalogue import (
     CatalogueMetadata,
     CatalogueStars,
     ReferenceCatalogue,
-    separation_deg,
 )
 from payloads.astrometry.distortion import Distortion
 from payloads.astrometry.matching import (
@@ -28,7 +25,6 @@ from payloads.astrometry.matching import (
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
-    pixels_to_field_angle,
     solve_astrometry,
     unproject,
 )
@@ -39,16 +35,9 @@ from payloads.quality.bands import find_wavelength_nm, photometric_band
 from payloads.quality.brightest import list_brightest_stars
 from payloads.quality.measure import QualityResult
 from payloads.quality.photometry import MAG_PER_LN
-from payloads.quality.zero_point import (
-    BandValues,
-    ReferenceValues,
-    ZeroPoint,
-    compute_transparency,
-    fit_zero_point,
-    load_reference_values,
-    magnitude_limit,
-)
-from rapid.definitions.camera.models import Parity
+from payloads.quality.pointing_metrics import describe_discrepancy, make_astrometry_metrics, make_plate_solver_metrics
+from payloads.quality.zero_point import ReferenceValues, ZeroPoint, fit_zero_point
+from payloads.quality.zero_point_metrics import make_zero_point_metrics
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import ConfigurationError, StoreError
 
@@ -88,60 +77,6 @@ def aperture_loss_mag(quality: QualityResult) -> float:
     return -MAG_PER_LN * math.log(enclosed) if 0.5 < enclosed <= 1.0 else 0.0
 
 
-def collect_reference_stars(
-    frames: Iterable[Frame], *, values: ReferenceValues | None = None
-) -> tuple[NDArray[np.float64], NDArray[np.float64], dict[str, NDArray[np.float64]], int, Parity]:
-    """Return the PSF stars of measured frames, for a reference catalogue in the instrument's own magnitude system.
-
-    Parameters
-    ----------
-    frames
-        Frames after payload ``quality``. Those without position, airmass or exposure time are ignored.
-    values
-        Extinction per airmass; default: the values of the package.
-
-    Returns
-    -------
-    ra_deg, dec_deg : ndarray of shape (n,)
-    magnitudes : dict of ndarray of shape (n,)
-        Total flux, -2.5 log10 of electron per second, at airmass 1; NaN in the other bands.
-    n_frames
-        Number of frames with stars.
-    parity
-        Parity of the camera: whether its images are mirrored.
-    """
-    reference_values = values or load_reference_values()
-    positions: list[tuple[float, float]] = []
-    band_magnitudes: list[tuple[str, float]] = []
-    n_frames = 0
-    parity: Parity = 1
-    for frame in frames:
-        info, stars = frame.info, frame.tables.get("stars", {})
-        band = photometric_band(info.band, info.physical_filter)
-        aperture_correction_mag = frame.metrics.get("aperture_loss_mag")
-        if info.airmass is None or not info.exposure_time_s or not isinstance(aperture_correction_mag, float):
-            continue
-        clear_sky_values = reference_values.lookup(info.camera, band, info.day_obs)
-        extinction_mag = (clear_sky_values.extinction_mag if clear_sky_values else 0.0) * (info.airmass - 1.0)
-        star_measurements = [
-            ((ra, dec), (band, magnitude - aperture_correction_mag - extinction_mag))
-            for ra, dec, magnitude, is_psf in zip(
-                stars["ra_deg"], stars["dec_deg"], stars["instrument_mag"], stars["is_psf_star"], strict=True
-            )
-            if is_psf and ra is not None and magnitude is not None
-        ]
-        n_frames += bool(star_measurements)
-        parity = frame.camera.parity
-        positions += [position for position, _ in star_measurements]
-        band_magnitudes += [row for _, row in star_measurements]
-    table = np.array(positions, dtype=np.float64).reshape(-1, 2)
-    magnitudes = {
-        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in band_magnitudes])
-        for band in sorted({band for band, _ in band_magnitudes})
-    }
-    return table[:, 0], table[:, 1], magnitudes, n_frames, parity
-
-
 FIELD_RADIUS_DEG = 1.8
 """Field radius of the widest camera [deg]: the corners of LSSTCam's science rafts are at 1.75 degrees."""
 
@@ -155,28 +90,6 @@ def _choose_band(metadata: CatalogueMetadata, frame: Frame) -> str | None:
         return band
     wavelength_nm = find_wavelength_nm(info.band, info.physical_filter) or 620.0
     return GAIA_BANDS[1 if wavelength_nm < 560.0 else 2 if wavelength_nm > 700.0 else 0]
-
-
-def _describe_discrepancy(solution: AstrometricSolution, frame: Frame) -> str | None:
-    """Return a note on the error that a solution reveals in the header or in the camera's definition."""
-    if solution.pointing.parity != frame.camera.parity:
-        return f"stars are mirrored: parity of camera {frame.camera.name} is {solution.pointing.parity}"
-    if abs(solution.match.scale - 1.0) > 0.02:
-        return f"the pixel scale is {solution.match.scale * frame.camera.pixel_scale_arcsec:.4g} arcsec"
-    return f"header orientation was {solution.orientation_change}" if solution.orientation_change else None
-
-
-def _offset_arcsec(header_pointing: Pointing, ra_deg: CoordinateArray, dec_deg: CoordinateArray) -> CoordinateArray:
-    """Return the offset from the header's pointing to a position, east and north, valid for any distance."""
-    ra, dec, dec0 = (
-        math.radians(ra_deg[0] - header_pointing.ra_deg),
-        math.radians(dec_deg[0]),
-        math.radians(header_pointing.dec_deg),
-    )
-    east = math.cos(dec) * math.sin(ra)
-    bearing = math.atan2(east, math.cos(dec0) * math.sin(dec) - math.sin(dec0) * math.cos(dec) * math.cos(ra))
-    distance_deg = float(separation_deg(header_pointing.ra_deg, header_pointing.dec_deg, ra_deg, dec_deg)[0])
-    return 3600.0 * distance_deg * np.array([math.sin(bearing), math.cos(bearing)])
 
 
 def _find_brightest(frame: Frame, quality: QualityResult) -> tuple[CoordinateArray, CoordinateArray]:
@@ -279,7 +192,7 @@ class StarCalibrator:
         if solution is not None:
             ra, dec = solution.ra_deg, solution.dec_deg
             plate_solver_metrics = metrics if "solved_ra_deg" in metrics else {}
-            metrics |= self._astrometry_metrics(frame, solution) | {
+            metrics |= make_astrometry_metrics(frame, solution) | {
                 name: plate_solver_metrics[name] for name in _POINTING_OFFSET_METRICS if plate_solver_metrics
             }
             if band is not None:
@@ -347,7 +260,7 @@ class StarCalibrator:
                 solution = self._solver.solve(
                     frame, pointing, x_px, y_px, stars_around, distortion, find_brightest=find_brightest
                 )
-                metrics |= {} if solution is None else self._plate_solver_metrics(solution, pointing)
+                metrics |= {} if solution is None else make_plate_solver_metrics(solution, pointing)
         except StoreError as error:
             metrics["calibration_note"] = error.message  # names the bad tile; the PSF is useful without a zero point
             return None, None
@@ -366,45 +279,8 @@ class StarCalibrator:
                 filter_band = photometric_band(frame.info.band, frame.info.physical_filter)
                 metrics["calibration_note"] = f"catalogue {name} has no band {filter_band}, so there is no zero point"
         if solution is not None:
-            metrics["calibration_note"] = metrics["calibration_note"] or _describe_discrepancy(solution, frame)
+            metrics["calibration_note"] = metrics["calibration_note"] or describe_discrepancy(solution, frame)
         return solution, band
-
-    @staticmethod
-    def _plate_solver_metrics(solution: AstrometricSolution, header_pointing: Pointing | None) -> dict[str, Metric]:
-        """Return the position and angle that the plate solver has found, and the offset from the header's pointing."""
-        pointing = solution.pointing
-        boresight = solution.match.apply(np.zeros((1, 2)))
-        ra_deg, dec_deg = unproject(boresight, centre_ra_deg=pointing.ra_deg, centre_dec_deg=pointing.dec_deg)
-        east, north = (
-            (None, None) if header_pointing is None else _offset_arcsec(header_pointing, ra_deg, dec_deg).tolist()
-        )
-        return {
-            "solved_ra_deg": float(ra_deg[0]),
-            "solved_dec_deg": float(dec_deg[0]),
-            "solved_angle_deg": (pointing.angle_deg - solution.match.rotation_deg) % 360.0,
-            "pointing_offset_ra_arcsec": east,
-            "pointing_offset_dec_arcsec": north,
-        }
-
-    @staticmethod
-    def _astrometry_metrics(frame: Frame, solution: AstrometricSolution) -> dict[str, Metric]:
-        match, camera, detector = solution.match, frame.camera, frame.detector
-        detector_centre = pixels_to_field_angle(camera, detector, (detector.width - 1) / 2, (detector.height - 1) / 2)
-        point = solution.pointing.to_plane(*detector_centre)
-        shift = (match.apply(point) - point)[0]
-        stars, references, catalogue = match.point_indices, match.reference_indices, solution.catalogue
-        dec_deg = catalogue.dec_deg[references]
-        east_deg = (solution.ra_deg[stars] - catalogue.ra_deg[references] + 180.0) % 360.0 - 180.0
-        offsets_arcsec = 3600.0 * np.hypot(east_deg * np.cos(np.radians(dec_deg)), solution.dec_deg[stars] - dec_deg)
-        return {
-            "astrometry_offset_mean_arcsec": float(offsets_arcsec.mean()) if len(stars) else None,
-            "astrometry_offset_std_arcsec": float(offsets_arcsec.std()) if len(stars) else None,
-            "pointing_offset_ra_arcsec": float(shift[0]),
-            "pointing_offset_dec_arcsec": float(shift[1]),
-            "pointing_rotation_deg": match.rotation_deg,
-            "astrometry_rms_arcsec": match.rms_arcsec,
-            "n_astrometry_stars": len(match.point_indices) + solution.n_unmeasured_stars,
-        }
 
     def _photometry_metrics(
         self,
@@ -419,7 +295,6 @@ class StarCalibrator:
         info, catalogue = frame.info, self._catalogue
         if catalogue is None or not info.exposure_time_s:
             return {}
-        # `first` and `second` are the indices of the matched pairs among the measured and the catalogue stars.
         star_indices, catalogue_indices = solution.match.point_indices, solution.match.reference_indices
         is_psf = quality.stars.is_psf[star_indices]
         star_indices, catalogue_indices = star_indices[is_psf], catalogue_indices[is_psf]
@@ -434,56 +309,10 @@ class StarCalibrator:
         if zero_point_fit is None:
             return {}
         if band in GAIA_BANDS:  # the band only approximates the filter, so the clear-sky values do not apply
-            report = self._zero_point_metrics(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
+            report = make_zero_point_metrics(zero_point_fit, None, frame, quality, gain=gain, is_relative=False)
             return report | {"zero_point_system": str(band).replace("_", " ")}
         clear_sky_values = self._reference_values.lookup(info.camera, band, info.day_obs)
         is_relative = catalogue.metadata.system == "instrument"
-        return self._zero_point_metrics(
+        return make_zero_point_metrics(
             zero_point_fit, clear_sky_values, frame, quality, gain=gain, is_relative=is_relative
         )
-
-    @staticmethod
-    def _zero_point_metrics(
-        fit: ZeroPoint,
-        clear_sky_values: BandValues | None,
-        frame: Frame,
-        quality: QualityResult,
-        *,
-        gain: float,
-        is_relative: bool,
-    ) -> dict[str, Metric]:
-        airmass, time_s = frame.info.airmass, frame.info.exposure_time_s or 1.0
-        extinction = clear_sky_values.extinction_mag if clear_sky_values else 0.0
-        zero_point: float | None = fit.zero_point_mag
-        transparency: float | None = None
-        if is_relative and airmass is not None:
-            # The catalogue was measured with this instrument on a clear night, so any difference from it is extinction.
-            transparency = compute_transparency(
-                fit.zero_point_mag, clear_mag=0.0, extinction_mag=extinction, airmass=airmass
-            )
-            zero_point = clear_sky_values.zero_point_mag + fit.zero_point_mag if clear_sky_values else None
-        elif is_relative:
-            zero_point = None
-        elif clear_sky_values is not None and airmass is not None:
-            transparency = compute_transparency(
-                fit.zero_point_mag,
-                clear_mag=clear_sky_values.zero_point_mag,
-                extinction_mag=extinction,
-                airmass=airmass,
-            )
-        limiting_mag = None
-        noise = quality.sky.noise
-        if zero_point is not None and noise:
-            sigma = float(np.median(quality.stars.sigma_px[quality.stars.is_psf]))
-            limiting_mag = magnitude_limit(
-                zero_point, sky_noise_e=noise * gain, n_effective_px=4.0 * math.pi * sigma**2, exposure_time_s=time_s
-            )
-        return {
-            "zero_point_mag": zero_point,
-            "zero_point_error_mag": fit.error_mag,
-            "zero_point_system": "instrument" if is_relative else "AB",
-            "n_zero_point_stars": fit.n_stars,
-            "transparency": transparency,
-            "transparency_error": None if transparency is None else transparency * fit.error_mag / MAG_PER_LN,
-            "magnitude_limit_5sigma": limiting_mag,
-        }

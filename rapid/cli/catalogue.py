@@ -82,7 +82,7 @@ def learn(
     is enough; overlapping exposures produce duplicate stars.
     """
     from payloads.astrometry.catalogue import write_catalogue
-    from payloads.quality.calibrate import collect_reference_stars
+    from payloads.quality.reference_stars import collect_reference_stars
     from rapid.cli.process import open_calibs, read_file
     from rapid.definitions.pipeline.store import load_pipeline
     from rapid.worker.run import PipelineRunner, RawInput

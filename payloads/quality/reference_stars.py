@@ -1,0 +1,65 @@
+"""Collect measured stars for a reference catalogue in the instrument's own magnitudes."""
+
+from collections.abc import Iterable
+
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.plugin import Frame
+from payloads.quality.bands import photometric_band
+from payloads.quality.zero_point import ReferenceValues, load_reference_values
+from rapid.definitions.camera.models import Parity
+
+
+def collect_reference_stars(
+    frames: Iterable[Frame], *, values: ReferenceValues | None = None
+) -> tuple[NDArray[np.float64], NDArray[np.float64], dict[str, NDArray[np.float64]], int, Parity]:
+    """Return the PSF stars of measured frames, for a reference catalogue in the instrument's own magnitude system.
+
+    Parameters
+    ----------
+    frames
+        Frames after payload ``quality``. Those without position, airmass or exposure time are ignored.
+    values
+        Extinction per airmass; default: the values of the package.
+
+    Returns
+    -------
+    ra_deg, dec_deg : ndarray of shape (n,)
+    magnitudes : dict of ndarray of shape (n,)
+        Total flux, -2.5 log10 of electron per second, at airmass 1; NaN in the other bands.
+    n_frames
+        Number of frames with stars.
+    parity
+        Parity of the camera: whether its images are mirrored.
+    """
+    reference_values = values or load_reference_values()
+    positions: list[tuple[float, float]] = []
+    band_magnitudes: list[tuple[str, float]] = []
+    n_frames = 0
+    parity: Parity = 1
+    for frame in frames:
+        info, stars = frame.info, frame.tables.get("stars", {})
+        band = photometric_band(info.band, info.physical_filter)
+        aperture_correction_mag = frame.metrics.get("aperture_loss_mag")
+        if info.airmass is None or not info.exposure_time_s or not isinstance(aperture_correction_mag, float):
+            continue
+        clear_sky_values = reference_values.lookup(info.camera, band, info.day_obs)
+        extinction_mag = (clear_sky_values.extinction_mag if clear_sky_values else 0.0) * (info.airmass - 1.0)
+        star_measurements = [
+            ((ra, dec), (band, magnitude - aperture_correction_mag - extinction_mag))
+            for ra, dec, magnitude, is_psf in zip(
+                stars["ra_deg"], stars["dec_deg"], stars["instrument_mag"], stars["is_psf_star"], strict=True
+            )
+            if is_psf and ra is not None and magnitude is not None
+        ]
+        n_frames += bool(star_measurements)
+        parity = frame.camera.parity
+        positions += [position for position, _ in star_measurements]
+        band_magnitudes += [row for _, row in star_measurements]
+    table = np.array(positions, dtype=np.float64).reshape(-1, 2)
+    magnitudes = {
+        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in band_magnitudes])
+        for band in sorted({band for band, _ in band_magnitudes})
+    }
+    return table[:, 0], table[:, 1], magnitudes, n_frames, parity
