@@ -8,6 +8,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json
@@ -109,9 +110,9 @@ def _format_sections(learned: "Learned", target: str) -> Iterator[str]:
             (
                 row.target or "-",
                 _name_configuration(row.physical_filter, row.readout_mode),
-                str(row.reference),
-                str(row.n_exposures),
-                str(row.last_day_obs),
+                row.reference,
+                row.n_exposures,
+                row.last_day_obs,
                 "-"
                 if row.clear_dimming_mag is None
                 else f"{row.clear_dimming_mag:+z.2f} mag from the reference, in {pluralize(row.n_clear, 'exposure')}",
@@ -123,14 +124,14 @@ def _format_sections(learned: "Learned", target: str) -> Iterator[str]:
     elif target:
         yield f"No field has a target with {target!r} in its name."
     if learned.nights:
-        nights = [(str(row.day_obs), str(row.n_exposures), str(row.n_ignored)) for row in learned.nights]
+        nights = [(row.day_obs, row.n_exposures, row.n_ignored) for row in learned.nights]
         yield _format_table(("night", "exposures", "ignored"), nights)
     if learned.forgotten:
         entries = [
             (
-                str(entry.id),
+                entry.id,
                 entry.subject,
-                str(entry.n_exposures),
+                entry.n_exposures,
                 f"{entry.author} {entry.created_at:%Y-%m-%d %H:%M}",
                 f"{entry.ended_by} {entry.ended_at:%Y-%m-%d %H:%M}" if entry.ended_at else "-",
                 entry.reason,
@@ -156,7 +157,5 @@ def _name_configuration(physical_filter: str, readout_mode: str) -> str:
     return f"{physical_filter or 'no filter'} {readout_mode}".strip()
 
 
-def _format_table(headings: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    lines = [[one_line(cell) for cell in row] for row in (headings, *rows)]
-    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-    return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)
+def _format_table(headings: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
+    return "\n".join(format_table(headings, rows))

@@ -12,6 +12,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.calib_build import DEADLINE_S as DEADLINE_S
 from rapid.cli.calib_build import MAX_LINES_SHOWN, build
 from rapid.cli.calib_choice import show_exposure_calibs
@@ -279,15 +280,18 @@ def _print_calibs(records: "list[CalibRecord]", *, as_json: bool) -> None:
     if not records:
         print("no calibs")
         return
-    print(f"{'state':11}{'outcome':14}{'valid from (TAI)':21}{'by':18}  calib")
-    for record in records:
-        outcome = (record.outcome or "-").replace("_", " ")
-        override_mark = "*" if record.is_overridden else ""
-        failure_list = f"  {', '.join(record.failures[:4])}" if record.failures else ""
-        print(
-            f"{record.state.value + override_mark:11}{outcome:14}{record.valid_from:%Y-%m-%dT%H:%M:%S}  "
-            f"{record.certified_by[:18]:18}  {record.calib_id}{failure_list}"
+    rows = [
+        (
+            record.state.value + ("*" if record.is_overridden else ""),
+            (record.outcome or "-").replace("_", " "),
+            f"{record.valid_from:%Y-%m-%dT%H:%M:%S}",
+            record.certified_by,
+            record.calib_id,
+            ", ".join(record.failures[:4]),
         )
+        for record in records
+    ]
+    print(*format_table(("state", "outcome", "valid from (TAI)", "by", "calib", ""), rows), sep="\n")
 
 
 def show(

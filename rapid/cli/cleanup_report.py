@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.disk_space import format_size
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.retention.history import DeletionRecord
@@ -62,7 +63,7 @@ class CleanupReport:
 
     def format_lines(self) -> list[str]:
         """Return a table of the totals, and the notes below it."""
-        lines = [f"{'':20}{'retention':>10}{'files':>10}{'size':>10}  nights"]
+        rows = []
         for category, total in self.expired.items():
             days = self._policy.days.get(category)
             if category is FileCategory.BUTLER_OUTPUTS and days is None:
@@ -70,8 +71,9 @@ class CleanupReport:
             period = (
                 pluralize(days, "day") if days is not None else "forever" if category.needs_retention_period else "-"
             )
-            numbers = f"{period:>10}{total.n_files:>10,}{format_size(total.size_bytes):>10}"
-            lines.append(f"{category.label:20}{numbers}  {total.format_nights()}".rstrip())
+            size = format_size(total.size_bytes)
+            rows.append((category.label, period, f"{total.n_files:,}", size, total.format_nights()))
+        lines = format_table(("", "retention", "files", "size", "nights"), rows, align="<>>>")
         lines += ["", self._describe_outcome()]
         if n_recent := sum(total.n_recent for total in self.expired.values()):
             lines.append(f"Files that are kept because they were written recently: {n_recent:,}. See --min-age-hours.")

@@ -10,6 +10,7 @@ from typing import Annotated, Any
 import typer
 
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson, CameraName, RedisUrlOption
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -85,12 +86,10 @@ def status(
 
 
 def _format_status(cluster_status: Any, detector_names: dict[int, str]) -> list[str]:
-    lines = [f"{'group':28} {'ready':>9} {'new':>4}  image"]
-    lines += [
-        f"{group.name:28} {group.ready:>4}/{group.wanted:<4} {group.updated:>4}  {group.image}"
-        for group in cluster_status.groups
+    groups = [
+        (group.name, f"{group.ready}/{group.wanted}", group.updated, group.image) for group in cluster_status.groups
     ]
-    lines += ["", f"{'pod':32} {'phase':9} {'ready':5} {'restarts':>8}  {'worker':8} {'heartbeat':>9}  detectors, job"]
+    pods = []
     for row in cluster_status.pods:
         heartbeat_age = "" if row.heartbeat_age_s is None else f"{row.heartbeat_age_s:.1f} s"
         pinned_detectors = ",".join(detector_names.get(detector_id, str(detector_id)) for detector_id in row.pinned[:4])
@@ -99,9 +98,11 @@ def _format_status(cluster_status: Any, detector_names: dict[int, str]) -> list[
         )
         ready = "yes" if row.pod.is_ready else "NO"
         state = row.worker_state or ("UNKNOWN" if row.pod.component == "worker" else "")
-        lines.append(
-            f"{row.pod.name:32} {row.pod.phase:9} {ready:5} {row.pod.restarts:>8}  {state:8} {heartbeat_age:>9}  {details}".rstrip()
-        )
+        pods.append((row.pod.name, row.pod.phase, ready, row.pod.restarts, state, heartbeat_age, details))
+    lines = [*format_table(("group", "ready", "new", "image"), groups, align="<>>"), ""]
+    lines += format_table(
+        ("pod", "phase", "ready", "restarts", "worker", "heartbeat", "detectors, job"), pods, align="<<<><>"
+    )
     if workers_without_pod := cluster_status.strangers:
         lines.append(f"registered workers without a pod here: {', '.join(workers_without_pod)}")
     if detectors_without_worker := cluster_status.unowned:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from rapid.base.text.plain_text import one_line
+from rapid.base.text.tables import format_table
 from rapid.cli.exclude_exposures import add_exposure_commands
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
@@ -23,28 +23,25 @@ def _format_time(timestamp: datetime | None) -> str:
     return "-" if timestamp is None else f"{timestamp:%Y-%m-%d %H:%M}"
 
 
+def _describe_state(exclusion: "Exclusion", now: datetime) -> str:
+    if exclusion.is_undone:
+        return "undone"
+    if exclusion.covers(now):
+        return "off"
+    return "planned" if exclusion.valid_from > now else "ended"
+
+
 def _format_table(exclusions: "list[Exclusion]", *, now: datetime, with_history: bool) -> str:
-    lines = [f"{'id':>5}  {'what':14}{'from (UTC)':18}{'to (UTC)':18}{'state':9}{'by':22}  reason"]
+    rows = []
     for exclusion in exclusions:
-        state = (
-            "undone"
-            if exclusion.is_undone
-            else "off"
-            if exclusion.covers(now)
-            else "planned"
-            if exclusion.valid_from > now
-            else "ended"
-        )
-        lines.append(
-            f"{exclusion.id:>5}  {exclusion.name:14}{_format_time(exclusion.valid_from):18}{_format_time(exclusion.valid_to):18}{state:9}"
-            f"{one_line(exclusion.author):22}  {one_line(exclusion.reason)}"
-        )
+        period = _format_time(exclusion.valid_from), _format_time(exclusion.valid_to)
+        reason = exclusion.reason
         if with_history and exclusion.ended_by:
-            reason_suffix = f": {one_line(exclusion.end_reason)}" if exclusion.end_reason else ""
-            lines.append(
-                f"{'':7}{'undone' if exclusion.is_undone else 'ended'} by {one_line(exclusion.ended_by)} at {_format_time(exclusion.ended_at)}{reason_suffix}"
-            )
-    return "\n".join(lines)
+            action = "undone" if exclusion.is_undone else "ended"
+            reason += f"; {action} by {exclusion.ended_by} at {_format_time(exclusion.ended_at)}"
+            reason += f": {exclusion.end_reason}" if exclusion.end_reason else ""
+        rows.append((exclusion.id, exclusion.name, *period, _describe_state(exclusion, now), exclusion.author, reason))
+    return "\n".join(format_table(("id", "what", "from (UTC)", "to (UTC)", "state", "by", "reason"), rows, align=">"))
 
 
 def estimate_next_exposure_time(stores: Stores) -> datetime:

@@ -9,6 +9,7 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_list
@@ -36,17 +37,14 @@ rule_app = CommandGroup("Exclude exposures from calib builds automatically, usin
 
 
 def _format_table(exclusions: "list[ExcludedExposure]") -> str:
-    lines = [f"{'id':>5}  {'exposure':24}{'since (UTC)':18}{'by':22}  reason"]
+    rows = []
     for exclusion in exclusions[:MAX_LINES_SHOWN]:
-        rule = f"rule {exclusion.rule}: " if exclusion.rule is not None else ""
-        lines.append(
-            f"{exclusion.id:>5}  {exclusion.name:24}{exclusion.created_at:%Y-%m-%d %H:%M}  {one_line(exclusion.author):22}  {rule}{one_line(exclusion.reason)}"
-        )
+        reason = exclusion.reason if exclusion.rule is None else f"rule {exclusion.rule}: {exclusion.reason}"
         if exclusion.ended_at is not None:
-            reason_suffix = f": {one_line(exclusion.end_reason)}" if exclusion.end_reason else ""
-            lines.append(
-                f"{'':7}included again by {one_line(exclusion.ended_by)} at {exclusion.ended_at:%Y-%m-%d %H:%M}{reason_suffix}"
-            )
+            reason += f"; included again by {exclusion.ended_by} at {exclusion.ended_at:%Y-%m-%d %H:%M}"
+            reason += f": {exclusion.end_reason}" if exclusion.end_reason else ""
+        rows.append((exclusion.id, exclusion.name, f"{exclusion.created_at:%Y-%m-%d %H:%M}", exclusion.author, reason))
+    lines = format_table(("id", "exposure", "since (UTC)", "by", "reason"), rows, align=">")
     if len(exclusions) > MAX_LINES_SHOWN:
         lines.append(f"  ... {len(exclusions) - MAX_LINES_SHOWN} more (--json prints all)")
     return "\n".join(lines)

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
 
@@ -29,10 +30,11 @@ def pipeline(
         if as_json:
             print_json([_describe_pipeline(definition, registry) for definition in registry.pipelines])
         else:
-            print(f"{'Pipeline':16} {'Version':8} {'Payloads':25} Description")
-            for definition in registry.pipelines:
-                payloads = ", ".join(step.payload for step in definition.steps)
-                print(f"{definition.name:16} {definition.version:8} {payloads:25} {definition.description}")
+            rows = [
+                (entry.name, entry.version, ", ".join(step.payload for step in entry.steps), entry.description)
+                for entry in registry.pipelines
+            ]
+            print(*format_table(("Pipeline", "Version", "Payloads", "Description"), rows), sep="\n")
         return
     definition = load_pipeline(name, registry)
     steps = resolved_steps(definition)

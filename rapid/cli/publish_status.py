@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from rapid.base.text.plain_text import one_line
+from rapid.base.text.tables import format_table
 
 if TYPE_CHECKING:
     from rapid.board.publishing.status import DestinationStatus, PublishStatus
@@ -15,13 +16,8 @@ MAX_LISTED = 3
 def format_publish_status(status: "PublishStatus") -> str:
     """Return a table with one row for each destination, followed by their errors and notes."""
     night = "no night yet" if status.night is None else f"night {status.night}"
-    rows = [("destination", "state", "sent", "waiting", "failed", "last sent (UTC)")]
-    rows += [_make_row(destination) for destination in status.destinations]
-    name_width = max(len(row[0]) for row in rows)
-    table = [
-        f"{name:{name_width}}  {state:11}  {n_sent:>7}  {n_waiting:>7}  {n_failed:>6}  {last_sent}"
-        for name, state, n_sent, n_waiting, n_failed, last_sent in rows
-    ]
+    headings = ("destination", "state", "sent", "waiting", "failed", "last sent (UTC)")
+    table = format_table(headings, map(_make_row, status.destinations), align="<<>>>")
     notes = list_publish_notes(status)
     heading = one_line(f"{status.name} publishes {status.camera}, {night}")
     return "\n".join([heading, "", *table, *([""] if notes else []), *notes])
@@ -34,13 +30,13 @@ def list_publish_notes(status: "PublishStatus") -> list[str]:
     return list(map(one_line, notes))
 
 
-def _make_row(destination: "DestinationStatus") -> tuple[str, str, str, str, str, str]:
+def _make_row(destination: "DestinationStatus") -> tuple[object, ...]:
     return (
-        one_line(destination.name),
+        destination.name,
         "available" if destination.is_up else "unavailable",
-        str(destination.n_sent),
-        str(max(destination.n_waiting, destination.n_behind)),
-        str(destination.n_dead),
+        destination.n_sent,
+        max(destination.n_waiting, destination.n_behind),
+        destination.n_dead,
         "never" if destination.last_sent is None else f"{destination.last_sent:%Y-%m-%d %H:%M:%S}",
     )
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
 from rapid.cli.output import print_json
 from rapid.cli.stores import Stores
@@ -92,7 +93,6 @@ def watch(reader: "ConsDBReader", day_obs: int, *, duration_s: float) -> dict[in
 
 def format_comparison(report: "NightComparison") -> str:
     """Return a report as text."""
-    width = max((len(entry.column) for entry in report.columns), default=6)
     lines = [
         f"Night {report.day_obs}. Exposures in both systems: {report.n_common}",
         f"Only ours:   {_format_numbers(report.only_ours)}",
@@ -100,11 +100,12 @@ def format_comparison(report: "NightComparison") -> str:
         f"Our delay:   {_format_delays(report.our_delay, 'unknown')}",
         f"Their delay: {_format_delays(report.their_delay, 'unknown; use --watch while the telescope observes')}",
         "",
-        f"{'column':<{width}} {'n':>5} {'ours':>11} {'theirs':>11} {'difference':>11} {'scatter':>11}",
     ]
+    rows = []
     for entry in report.columns:
         values = (entry.our_median, entry.their_median, entry.median_difference, entry.scatter)
-        lines.append(f"{entry.column:<{width}} {entry.n_exposures:>5} " + " ".join(f"{x:>11.4g}" for x in values))
+        rows.append((entry.column, entry.n_exposures, *(f"{value:.4g}" for value in values)))
+    lines += format_table(("column", "n", "ours", "theirs", "difference", "scatter"), rows, align="<>>>>>")
     for owner, names in (("they", report.columns_only_theirs), ("we", report.columns_only_ours)):
         lines += ["", f"Columns that only {owner} fill:{'' if names else ' none'}"]
         for table, group in groupby((name.split(".") for name in names), key=lambda parts: parts[0]):
