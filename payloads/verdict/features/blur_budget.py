@@ -107,7 +107,7 @@ def _add_motion(
 
     Parameters
     ----------
-    has_subtracted
+    is_motion_subtracted
         Whether ``motion`` has already been subtracted from ``remainder``. Any further motion that only telemetry shows
         is always subtracted here, because isotropic shaking looks like seeing in the image.
     """
