@@ -12,10 +12,10 @@ import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.options import AsJson, CameraName, DataFolderOption
+from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
 from rapid.cli.output_files import ForceOption, write_output
-from rapid.cli.stores import Stores, whoami
+from rapid.cli.stores import DataStores, whoami
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -92,6 +92,7 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
 
 
 def trend(
+    stores: DataStores,
     metric: Annotated[str, typer.Argument(help="Name of the metric, e.g. mean_e; lists all by default.")] = "",
     detector: Annotated[str, typer.Option("--detector", "-d", help="Detector, by name or number: R22_S11 or 94.")] = "",
     amp: Annotated[str | None, typer.Option(help="Only this amplifier, e.g. C00.")] = None,
@@ -117,8 +118,6 @@ def trend(
     acknowledge: Annotated[int | None, typer.Option(help="Acknowledge the alarm with this number.")] = None,
     reason: Annotated[str, typer.Option(help="With --acknowledge: the cause of the alarm.")] = "",
     rebuild: Annotated[bool, typer.Option("--rebuild", help="Recompute the trends from the stored results.")] = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Show the trend of a calibration metric over months, with new calibs, exclusions and alarms.
@@ -145,7 +144,6 @@ def trend(
     if show and show not in DRIFT_VALUES:
         raise ConfigurationError("--show", f"{show!r} is not one of {', '.join(DRIFT_VALUES)}")
     plot_format = get_plot_format(plot) if plot is not None else ""
-    stores = Stores(camera, data=data)
     camera_definition, engine = stores.camera, stores.results.engine
     trend_search = TrendSearch(engine)
     if acknowledge is not None:

@@ -11,7 +11,7 @@ from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.request import EXIT_NOT_DONE
-from rapid.cli.stores import Stores
+from rapid.cli.stores import DataStores, Stores
 
 if TYPE_CHECKING:
     from rapid.board.campaign.missing_results import MissingResultsReport
@@ -56,6 +56,7 @@ def report_missing(
 
 
 def compare(
+    stores: DataStores,
     before: Annotated[
         str, typer.Argument(help="Earlier run: `prompt` (the live processing) or the name of a campaign.")
     ],
@@ -75,8 +76,6 @@ def compare(
     ] = None,
     html: Annotated[Path | None, typer.Option(help="Also write the report as an HTML page.")] = None,
     force: ForceOption = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Compare the results of two runs. The exit status is 1 if they differ by more than allowed.
@@ -89,24 +88,23 @@ def compare(
     from replay.checking.compare_runs import compare_runs, compare_verdicts
     from replay.checking.report import render_html, render_text, serialize_report
 
-    with Stores(camera, data=data) as stores:
-        camera_definition, results = stores.camera, stores.results
-        stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
-        archive = RequestArchive(results.engine)
-        nights = (
-            read_nights(night, stored_nights)
-            if night
-            else find_run_nights(archive, camera_definition.name, (after, before), stored_nights)
+    camera_definition, results = stores.camera, stores.results
+    stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
+    archive = RequestArchive(results.engine)
+    nights = (
+        read_nights(night, stored_nights)
+        if night
+        else find_run_nights(archive, camera_definition.name, (after, before), stored_nights)
+    )
+    allowed_differences = load_tolerances(tolerances) if tolerances is not None else Tolerances()
+    if rtol is not None:
+        allowed_differences = allowed_differences.model_copy(
+            update={"default": Tolerance(rel=rtol, abs=1e-6 if rtol else 0.0)}
         )
-        allowed_differences = load_tolerances(tolerances) if tolerances is not None else Tolerances()
-        if rtol is not None:
-            allowed_differences = allowed_differences.model_copy(
-                update={"default": Tolerance(rel=rtol, abs=1e-6 if rtol else 0.0)}
-            )
-        report = compare_runs(
-            results, camera_definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
-        )
-        verdict_pairs = compare_verdicts(results, camera_definition.name, before=before, after=after, nights=nights)
+    report = compare_runs(
+        results, camera_definition.name, before=before, after=after, nights=nights, tolerances=allowed_differences
+    )
+    verdict_pairs = compare_verdicts(results, camera_definition.name, before=before, after=after, nights=nights)
     # is_same_word says whether both runs gave the exposure the same grade.
     changed_verdicts = [pair for pair in verdict_pairs if not pair.is_same_word]
     if html is not None:

@@ -11,16 +11,17 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
-from rapid.cli.options import AsJson, CameraName, RedisUrlOption
+from rapid.cli.options import AsJson, CameraName
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores, Stores
 from rapid.errors import ConfigurationError, RapidError
 
 Namespace = Annotated[str, typer.Option(help="Namespace of the pods; the pod's own or the kubeconfig's by default.")]
 Context = Annotated[str, typer.Option(help="Context of the kubeconfig.")]
 Timeout = Annotated[float, typer.Option(help="Timeout [s].", min=1)]
 
-cluster_app = typer.Typer(help="Manage the roles as pods on Kubernetes.", no_args_is_help=True)
+cluster_app = CommandGroup("Manage the roles as pods on Kubernetes.")
 
 
 def _connect_cluster(namespace: str, context: str) -> Any:
@@ -43,13 +44,7 @@ def _find_group(cluster: Any, name: str) -> Any:
 
 
 @cluster_app.command()
-def status(
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-    namespace: Namespace = "",
-    context: Context = "",
-    as_json: AsJson = False,
-) -> None:
+def status(stores: LiveStores, namespace: Namespace = "", context: Context = "", as_json: AsJson = False) -> None:
     """Show groups, pods, and the state of their workers.
 
     Example: rapid cluster status --camera LSSTCam --redis redis://rapid-valkey:6379/0
@@ -59,7 +54,7 @@ def status(
     from rapid.definitions.patterns.pattern import parse_pattern
     from rapid.system.cluster.status import make_cluster_status
 
-    cluster, stores = _connect_cluster(namespace, context), Stores(camera, redis_url=redis)
+    cluster = _connect_cluster(namespace, context)
     camera_definition = stores.camera
     queue_status, redis_error = None, ""
     try:
@@ -202,10 +197,9 @@ def drain(
 
 @cluster_app.command()
 def rollout(
+    stores: LiveStores,
     group: Annotated[str, typer.Argument(help="Worker group: science, backlog, wavefront, or a StatefulSet.")],
     image: Annotated[str, typer.Argument(help="Container image of the new version.")],
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     exposures: Annotated[int, typer.Option(min=0, help="Number of exposures to compare; 0 for no comparison.")] = 5,
     compare_timeout: Annotated[
         float, typer.Option("--compare-timeout", min=1, help="Timeout for the exposures to compare [s].")
@@ -228,7 +222,7 @@ def rollout(
 
     if not image.strip() or any(character.isspace() for character in image):
         raise ConfigurationError("image", f"{image!r} is not the name of an image")
-    cluster, stores = _connect_cluster(namespace, context), Stores(camera, redis_url=redis)
+    cluster = _connect_cluster(namespace, context)
     worker_group = _find_group(cluster, group)
     _require_stateful_set(worker_group)
     if worker_group.image == image:
@@ -267,11 +261,10 @@ def rollout(
 
 @cluster_app.command()
 def elastic(
+    stores: LiveStores,
     policy: Annotated[
         Path | None, typer.Option(help="YAML file with a list of scaling policies; a built-in one by default.")
     ] = None,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
     interval: Annotated[float, typer.Option(min=1, help="Time between two decisions [s].")] = 15.0,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Explain the decisions, but change nothing.")] = False,
     once: Annotated[bool, typer.Option("--once", help="Make one decision, then exit.")] = False,
@@ -291,7 +284,6 @@ def elastic(
     if not once:
         for signal_number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(signal_number, lambda *_: stop.set())
-    stores = Stores(camera, redis_url=redis)
     run_elastic(
         _connect_cluster(namespace, context),
         stores.job_queue,

@@ -11,21 +11,21 @@ from rapid.base.text.plurals import pluralize
 from rapid.cli.night_choice import OptionalDayObs, choose_night, find_requirements
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
+from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.output_files import ForceOption, write_output
-from rapid.cli.stores import Stores
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import DataStores
 from rapid.errors import RefusedError
 
-night_app = typer.Typer(
-    help="Pause or end the night; print its report, its log, and its good or rejected raws.", no_args_is_help=True
-)
+night_app = CommandGroup("Pause or end the night; print its report, its log, and its good or rejected raws.")
 night_app.add_typer(night_state_app)
 night_app.command("keep")(keep)
 
 
 @night_app.command("report")
 def report(
+    stores: DataStores,
     day_obs: OptionalDayObs = None,
     html: Annotated[
         Path | None, typer.Option(help="Write the report, with its timeline and the rejects, to this HTML file.")
@@ -33,8 +33,6 @@ def report(
     force: ForceOption = False,
     as_json: AsJson = False,
     link_to: Annotated[str, typer.Option(help="URL of the display that the HTML report links to.")] = "",
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print how a night went: the good time of each target, the time lost by cause, and the periods with problems.
 
@@ -47,20 +45,17 @@ def report(
     from rapid.stores.nightlog.thumbnails import make_thumbnails
     from rapid.stores.products.store import open_products
 
-    with Stores(camera, data=data) as stores:
-        day_obs = choose_night(stores, day_obs)
-        if day_obs not in (nights := [day for day, _ in stores.results.nights(stores.camera.name)]):
-            known = f" (known: {', '.join(map(str, nights[:10]))})" if nights else ""
-            print(f"rapid: the night of {day_obs} has no exposures{known}", file=sys.stderr)
-            if html is not None and html.exists() and not force:
-                raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
-        requirements = find_requirements(stores)
-        hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
-        if hindsight.problem:
-            print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
-        report_data = night_report(
-            stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements
-        )
+    day_obs = choose_night(stores, day_obs)
+    if day_obs not in (nights := [day for day, _ in stores.results.nights(stores.camera.name)]):
+        known = f" (known: {', '.join(map(str, nights[:10]))})" if nights else ""
+        print(f"rapid: the night of {day_obs} has no exposures{known}", file=sys.stderr)
+        if html is not None and html.exists() and not force:
+            raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
+    requirements = find_requirements(stores)
+    hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
+    if hindsight.problem:
+        print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
+    report_data = night_report(stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements)
     if html is not None:
         html.parent.mkdir(parents=True, exist_ok=True)
         thumbnails = make_thumbnails(report_data, open_products(stores.settings.products))
@@ -76,11 +71,10 @@ def report(
 
 @night_app.command("log")
 def log(
+    stores: DataStores,
     day_obs: OptionalDayObs = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, including retracted entries.")] = False,
     as_csv: Annotated[bool, typer.Option("--csv", help="Print as CSV.")] = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print the log of a night.
 
@@ -90,10 +84,9 @@ def log(
     from rapid.stores.nightlog.night import name_entries
     from rapid.stores.nightlog.store import NightLog
 
-    with Stores(camera, data=data) as stores:
-        day_obs = choose_night(stores, day_obs)
-        entries = NightLog(stores.results.engine).entries(stores.camera.name, day_obs=day_obs, history=as_json)
-        entries = name_entries(stores.results, entries)
+    day_obs = choose_night(stores, day_obs)
+    entries = NightLog(stores.results.engine).entries(stores.camera.name, day_obs=day_obs, history=as_json)
+    entries = name_entries(stores.results, entries)
     if as_json:
         print_json(entries)
     elif as_csv:
@@ -110,14 +103,13 @@ def log(
 
 @night_app.command("judge")
 def judge(
+    stores: DataStores,
     day_obs: OptionalDayObs = None,
     requirements: Annotated[
         Path | None,
         typer.Option(help="YAML file with the limits to try; by default those in use [RAPID_REQUIREMENTS]."),
     ] = None,
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Judge a night again from its stored measurements, to try other limits. The stored verdicts do not change.
 
@@ -127,12 +119,11 @@ def judge(
     from rapid.stores.results.verdicts import judge_stored_night
 
     is_default_night = day_obs is None
-    with Stores(camera, data=data) as stores:
-        day_obs = choose_night(stores, day_obs)
-        requirements_file = requirements or find_requirements(stores)
-        summaries_with_new_verdicts = list(
-            judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
-        )
+    day_obs = choose_night(stores, day_obs)
+    requirements_file = requirements or find_requirements(stores)
+    summaries_with_new_verdicts = list(
+        judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
+    )
     rows = [
         (summary, summary.verdict.judgement if summary.verdict else None, verdict)
         for summary, verdict in summaries_with_new_verdicts
@@ -163,6 +154,7 @@ def judge(
 
 @night_app.command("overrides")
 def list_overrides(
+    stores: DataStores,
     day_obs: Annotated[
         int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; all nights by default.")
     ] = None,
@@ -173,8 +165,6 @@ def list_overrides(
         bool, typer.Option("--csv", help="Print as CSV, with the measured numbers and their limits.")
     ] = False,
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print the observer overrides with author, time and reason.
 
@@ -183,10 +173,9 @@ def list_overrides(
     from rapid.stores.nightlog.corrections import observer_verdicts, verdicts_as_csv
     from rapid.stores.results.named_exposures import read_short_names
 
-    with Stores(camera, data=data) as stores:
-        day_obs = day_obs and choose_night(stores, day_obs)
-        overrides = observer_verdicts(stores.results, stores.camera.name, day_obs=day_obs, include_agreements=accepted)
-        names = read_short_names(stores.results, stores.camera.name, (override.exposure_id for override in overrides))
+    day_obs = day_obs and choose_night(stores, day_obs)
+    overrides = observer_verdicts(stores.results, stores.camera.name, day_obs=day_obs, include_agreements=accepted)
+    names = read_short_names(stores.results, stores.camera.name, (override.exposure_id for override in overrides))
     if as_csv:
         print(verdicts_as_csv(overrides), end="")
         return

@@ -26,9 +26,9 @@ from rapid.cli.file_choice import (
 )
 from rapid.cli.file_lists import NullOption
 from rapid.cli.night_choice import OptionalDayObs, choose_night, find_requirements
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, parse_path
+from rapid.cli.options import AsJson, parse_path
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores
+from rapid.cli.stores import DataStores
 from rapid.errors import NotFoundError
 
 CSV_COLUMNS = ("file", "grade", "cause", "exposure_id", "filter", "target")
@@ -37,6 +37,7 @@ MAX_MISSING_SHOWN = 10
 
 
 def keep(
+    stores: DataStores,
     day_obs: OptionalDayObs = None,
     keepers: KeepOption = False,
     rejects: RejectsOption = False,
@@ -52,8 +53,6 @@ def keep(
     null: NullOption = False,
     as_csv: AsCsv = False,
     as_json: AsJson = False,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
 ) -> None:
     """Print the raws of a night that are worth keeping, or the rejects with their reasons.
 
@@ -68,18 +67,17 @@ def keep(
     if null + as_csv + as_json > 1:
         raise typer.BadParameter("choose only one of --null, --csv and --json")
     chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
-    with Stores(camera, data=data) as stores:
-        results, camera_name, day_obs = stores.results, stores.camera.name, choose_night(stores, day_obs)
-        if day_obs not in (nights := [day for day, _ in results.nights(camera_name)]):
-            raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
-        exposures = graded_exposures(
-            results, camera_name, day_obs, requirements=find_requirements(stores), sky_only=sky_only
-        )
-        locator, chosen, missing = open_locator(stores, archives or ()), {}, {}
-        for exposure in (one for one in exposures if one.grade.value in chosen_grades):
-            found = [(raw, locator.locate(raw)) for raw in locator.list_measured(exposure.exposure_id)]
-            chosen[exposure] = sorted({file for _, file in found if file})
-            missing[exposure] = sorted({raw.file for raw, file in found if not file})
+    results, camera_name, day_obs = stores.results, stores.camera.name, choose_night(stores, day_obs)
+    if day_obs not in (nights := [day for day, _ in results.nights(camera_name)]):
+        raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
+    exposures = graded_exposures(
+        results, camera_name, day_obs, requirements=find_requirements(stores), sky_only=sky_only
+    )
+    locator, chosen, missing = open_locator(stores, archives or ()), {}, {}
+    for exposure in (one for one in exposures if one.grade.value in chosen_grades):
+        found = [(raw, locator.locate(raw)) for raw in locator.list_measured(exposure.exposure_id)]
+        chosen[exposure] = sorted({file for _, file in found if file})
+        missing[exposure] = sorted({raw.file for raw, file in found if not file})
     if link is not None:
         link_files([file for exposure_files in chosen.values() for file in exposure_files], link)
     file_list = ChosenFileList(null=null)

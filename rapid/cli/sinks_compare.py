@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from rapid.base.text.tables import format_table
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, read_day
+from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json
-from rapid.cli.stores import Stores
+from rapid.cli.stores import DataStores
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 
 if TYPE_CHECKING:
@@ -27,13 +27,12 @@ MAX_LISTED = 20
 
 
 def compare(
+    stores: DataStores,
     night: Annotated[int, typer.Argument(parser=read_day, metavar="DAY", help="The night, such as 20261120.")],
     consdb: Annotated[str | None, typer.Option(help="ConsDB's REST server [RAPID_PUBLISH_CONSDB].")] = None,
     watch_s: Annotated[
         float, typer.Option("--watch", min=0, help="First watch ConsDB for this time, to measure its delays [s].")
     ] = 0.0,
-    camera: CameraName = None,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Compare a night's numbers and delays with those of the system that fills ConsDB. It writes nothing.
@@ -46,24 +45,23 @@ def compare(
     from rapid.stores.products.store import open_products
     from rapid.system.settings import RoleSettings
 
-    with Stores(camera, data=data) as stores:
-        settings, name, results = stores.settings, stores.camera.name, stores.results
-        url = consdb or load_settings(RoleSettings).publish_consdb  # shadow mode has removed it from `settings`
-        if not url:
-            raise ConfigurationError("consdb", "give --consdb, or set RAPID_PUBLISH_CONSDB")
-        if not (instrument := load_catalogue(name, None, settings.publish_channels).consdb):
-            raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
-        token = settings.publish_consdb_token
-        reader = ConsDBReader(url, instrument, token=token.get_secret_value() if token else "")
-        appeared_at = watch(reader, night, duration_s=watch_s) if watch_s else {}
-        report = compare_night(
-            results,
-            reader,
-            camera=name,
-            day_obs=night,
-            appeared_at=appeared_at,
-            products=open_products(settings.products),
-        )
+    settings, name, results = stores.settings, stores.camera.name, stores.results
+    url = consdb or load_settings(RoleSettings).publish_consdb  # shadow mode has removed it from `settings`
+    if not url:
+        raise ConfigurationError("consdb", "give --consdb, or set RAPID_PUBLISH_CONSDB")
+    if not (instrument := load_catalogue(name, None, settings.publish_channels).consdb):
+        raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
+    token = settings.publish_consdb_token
+    reader = ConsDBReader(url, instrument, token=token.get_secret_value() if token else "")
+    appeared_at = watch(reader, night, duration_s=watch_s) if watch_s else {}
+    report = compare_night(
+        results,
+        reader,
+        camera=name,
+        day_obs=night,
+        appeared_at=appeared_at,
+        products=open_products(settings.products),
+    )
     if not (report.n_common or report.only_ours or report.only_theirs):
         raise NotFoundError("night", night, name)
     if as_json:

@@ -185,9 +185,9 @@ def test_the_status_is_a_table_on_a_terminal_and_json_otherwise(data, monkeypatc
     assert print_command(data, "publish", "--status").splitlines() == [
         "publish.1 publishes LSSTCam, night 20261120",
         "",
-        "destination  state           sent  waiting  failed  last sent (UTC)",
-        "rubintv      available         41        2       1  2026-11-21 03:00:00",
-        "consdb       unavailable        0        7       0  never",
+        "destination  state        sent  waiting  failed  last sent (UTC)",
+        "rubintv      available      41        2       1  2026-11-21 03:00:00",
+        "consdb       unavailable     0        7       0  never",
         "",
         "rubintv: lsstcam/mosaic.jpg failed: too large",
         "consdb: unavailable since 2026-11-21 03:00:00 UTC",
