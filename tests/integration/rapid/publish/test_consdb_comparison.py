@@ -73,7 +73,7 @@ def test_the_report_has_differences_missing_exposures_and_delays(night, consdb_u
     settings = {"RAPID_SHADOW": "true", "RAPID_PUBLISH_CONSDB": consdb_url, "RAPID_READ_ONLY_BUTLER": ""}
     result = CliRunner().invoke(app, ["sinks", "compare", str(NIGHT), "--data", str(tmp_path)], env=settings)
     assert "Our delay:   median 2.5 s, at most 4.0 s (n = 4)\nTheir delay: unknown" in result.output
-    assert "psf_sigma_median     2           2        1.85        0.15" in result.output
+    assert "psf_sigma_median 2 2 1.85 0.15" in " ".join(result.output.split())
     assert "Columns that only they fill:\n  ccdvisit1_quicklook: zero_point\n" in result.output
 
 
