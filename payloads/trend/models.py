@@ -41,10 +41,6 @@ def day_obs_of_ordinal(ordinal: float) -> int:
     return date_to_day_obs(date.fromordinal(max(round(ordinal), 1)))
 
 
-day_obs_of = day_obs_of_ordinal
-"""The former name of `day_obs_of_ordinal`, kept as an alias."""
-
-
 def days_before(day_obs: int, n_days: int) -> int:
     """Return the observing day some days earlier."""
     day = day_obs_to_date(day_obs) - timedelta(days=n_days)
@@ -314,7 +310,6 @@ __all__ = [
     "SeriesKey",
     "SeriesSummary",
     "TrendEvents",
-    "day_obs_of",
     "day_obs_of_ordinal",
     "day_obs_to_date",
     "days_before",

@@ -10,7 +10,6 @@ from datetime import UTC, datetime, timedelta
 from math import isfinite
 from typing import Any
 
-from rapid.definitions.exposure.times import day_obs_at_tai as day_obs_of  # noqa: F401 - its former name
 from rapid.definitions.exposure.times import tai_offset_s
 
 _BLANK_VALUES = {"", "NONE", "NULL", "NAN", "UNDEFINED", "N/A", "UNSPECIFIED"}

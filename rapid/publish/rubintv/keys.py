@@ -62,10 +62,6 @@ def day_obs_of_text(text: str) -> int:
     return int(date.fromisoformat(text).strftime("%Y%m%d"))
 
 
-day_obs_of = day_obs_of_text
-"""An alias of `day_obs_of_text`, for compatibility."""
-
-
 def _require_match(pattern: re.Pattern[str], text: str, description: str) -> str:
     if not pattern.fullmatch(text):
         raise ValueError(f"RubinTV cannot read {text!r} as {description}")
