@@ -5,23 +5,25 @@ leader therefore repeats nothing, and an outage delays the report without losing
 """
 
 import contextlib
-import hashlib
-import threading
-import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 
 from rapid.alerts.messages import ReportMessage
 from rapid.alerts.receivers import Receiver
-from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import call_channel
 from rapid.publish.alerts.night_end import SEND_WINDOW, has_ended_naturally, was_ended_by_observers
-from rapid.publish.alerts.stored_messages import MAX_FAILURES, SHUTDOWN_WAIT_S, StoredMessageSender
+from rapid.publish.alerts.stored_messages import (
+    MAX_FAILURES,
+    SHUTDOWN_WAIT_S,
+    StoredMessageSender,
+    make_unique_content,
+    short_digest,
+)
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -95,7 +97,7 @@ class EndedNights:
         hindsight = HindsightCache(self._results, name, requirements=self._requirements).get(day_obs)
         report = night_report(self.camera, self._results, day_obs, hindsight=hindsight, requirements=self._requirements)
         return ReportMessage(
-            id=_digest(f"report {name} {day_obs} {receiver.key}"),
+            id=short_digest(f"report {name} {day_obs} {receiver.key}"),
             camera=name,
             day_obs=day_obs,
             subject=f"{report.title}: {report.sentences[0].partition(':')[0].lower()}",
@@ -128,17 +130,8 @@ class ReportSender(StoredMessageSender):
             self, n_parallel=1, max_failures=MAX_FAILURES, stop_s=SHUTDOWN_WAIT_S, may_send=may_send, metrics=metrics
         )
         self._receiver, self._store, self._nights = receiver, store, nights
-        self._lock = threading.Lock()
         self._messages: dict[str, ReportMessage] = {}
         """The reports that are being sent, by the key of their outbox message. A retry does not write them again."""
-
-        self._unrecorded: list[tuple[int, str]] = []
-        """The night and recipient of each delivery that the store does not know yet."""
-
-    @property
-    def status(self) -> DestinationStatus:
-        """The current state of the receiver."""
-        return self.outbox.status
 
     async def offer_due(self) -> int:
         """Queue the reports that are due; return their number. Raises `StoreError` in an outage of the store."""
@@ -154,7 +147,7 @@ class ReportSender(StoredMessageSender):
         message = self._messages[parcel.key]
         if waiting := self._list_waiting(message.day_obs):
             refused = call_channel(self._receiver, partial(self._receiver.send_report, message, waiting))
-            self._unrecorded += [(message.day_obs, recipient) for recipient in waiting if recipient not in refused]
+            self._mark_delivered(message.day_obs, [recipient for recipient in waiting if recipient not in refused])
             with contextlib.suppress(StoreError):  # `catch_up` tries again
                 self._record_deliveries()
             if refused:
@@ -164,30 +157,23 @@ class ReportSender(StoredMessageSender):
     def _prepare(self, key: str, day_obs: int) -> bytes:
         if key not in self._messages:
             self._messages[key] = self._nights.compose(day_obs, self._receiver)
-        return (
-            uuid.uuid4().bytes
-        )  # the outbox skips contents that it has sent before, but only the store may decide that
+        return make_unique_content()
 
     def _give_up(self, key: str, day_obs: int) -> None:
         """Record a report that cannot be written or is refused, so that it is not tried again. The status lists it."""
         self._messages.pop(key, None)
-        self._unrecorded += [(day_obs, recipient) for recipient in self._receiver.recipients]
+        self._mark_delivered(day_obs, self._receiver.recipients)
 
     def _name_destination(self, recipient: str) -> str:
-        return f"{self._nights.camera.name} {self._receiver.key} {_digest(recipient)}"
+        return f"{self._nights.camera.name} {self._receiver.key} {short_digest(recipient)}"
 
-    def _record_deliveries(self) -> None:
-        with self._lock:
-            while self._unrecorded:
-                day_obs, recipient = self._unrecorded[0]
-                self._store.record_report(day_obs, self._name_destination(recipient), now=self.clock())
-                del self._unrecorded[0]
+    def _mark_delivered(self, day_obs: int, recipients: Iterable[str]) -> None:
+        self._unrecorded_deliveries += [
+            partial(self._store.record_report, day_obs, self._name_destination(recipient), now=self.clock())
+            for recipient in recipients
+        ]
 
     def _list_waiting(self, day_obs: int) -> list[str]:
         self._record_deliveries()
         served = self._store.list_report_destinations(day_obs)
         return [recipient for recipient in self._receiver.recipients if self._name_destination(recipient) not in served]
-
-
-def _digest(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -5,9 +5,6 @@ its guarantees about outages and bad messages. Each receiver has an outbox of it
 the outbox stands for one alert. Its notifications are looked up at each attempt, so they are never out of date.
 """
 
-import hashlib
-import threading
-import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -22,7 +19,14 @@ from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
 from rapid.publish.alerts.compose import AlertMessageComposer
 from rapid.publish.alerts.decide import Notification, find_due, find_reminder, read_severity
-from rapid.publish.alerts.stored_messages import MAX_FAILURES, POLL_INTERVAL_S, SHUTDOWN_WAIT_S, StoredMessageSender
+from rapid.publish.alerts.stored_messages import (
+    MAX_FAILURES,
+    POLL_INTERVAL_S,
+    SHUTDOWN_WAIT_S,
+    StoredMessageSender,
+    make_unique_content,
+    short_digest,
+)
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
@@ -100,8 +104,6 @@ class AlertSender(StoredMessageSender):
         self._destination = f"{camera} {receiver.key}"
         self._store = store
         self._camera = camera
-        self._store_lock = threading.Lock()
-        self._unrecorded_deliveries: list[Callable[[], None]] = []
         self._attempts: dict[str, tuple[_Due, Message]] = {}
         """The notification that is being sent or has just failed, by the key of its outbox message."""
 
@@ -181,9 +183,7 @@ class AlertSender(StoredMessageSender):
         alert = alert.model_copy(update={"trouble": problem})
         message = self._composer.compose(alert, due.notification, receiver_key=self._receiver.key, sent=due.sent)
         self._attempts[key] = due, message
-        return (
-            uuid.uuid4().bytes
-        )  # the outbox skips contents that it has sent before, but only the store may decide that
+        return make_unique_content()
 
     def _deliver(self, due: _Due, message: Message) -> None:
         outcome = attempt_delivery(self._receiver, message, due.recipients)
@@ -214,10 +214,7 @@ class AlertSender(StoredMessageSender):
     def _list_due(self) -> dict[str, _Due]:
         """Return the notifications that are due next, by the key of their outbox message."""
         with self._store_lock:
-            # During an outage of the store, deliveries stay in memory, so that they are not sent again.
-            while self._unrecorded_deliveries:
-                self._unrecorded_deliveries[0]()
-                del self._unrecorded_deliveries[0]
+            self._record_deliveries()
             now = self.clock()
             deliveries = self._store.deliveries(self._camera, self._destination, now=now)
             alert_ids = [alert.id for alert, _ in deliveries]
@@ -230,7 +227,7 @@ class AlertSender(StoredMessageSender):
             subject = self._receiver.get_subject(alert)
             groups = [(name,) for name in self._receiver.recipients] if states else [self._receiver.recipients]
             for recipients in groups:
-                sent = states.get(_digest(recipients[0]), shared_state)
+                sent = states.get(short_digest(recipients[0]), shared_state)
                 for notification in self._find_due(alert, sent, now)[:1]:
                     key = f"{subject} to {recipients[0]}" if states else subject
                     all_due.setdefault(key, _Due(alert, notification, sent, recipients, is_shared=not states))
@@ -242,7 +239,7 @@ class AlertSender(StoredMessageSender):
         now = self._sent_at[due.alert.id] = self.clock()
         if due.notification.is_reminder:
             return
-        own_destinations = [f"{self._destination} {_digest(recipient)}" for recipient in due.recipients]
+        own_destinations = [f"{self._destination} {short_digest(recipient)}" for recipient in due.recipients]
         self._unrecorded_deliveries += [
             partial(self._store.record_delivery, due.alert.id, destination, due.notification.state, now=now)
             for destination in ([self._destination] if due.is_shared else own_destinations)
@@ -251,7 +248,3 @@ class AlertSender(StoredMessageSender):
 
 def _describe_refusals(refusals: dict[str, str]) -> str:
     return "; ".join(f"{recipient}: {reason}" for recipient, reason in refusals.items())
-
-
-def _digest(recipient: str) -> str:
-    return hashlib.sha256(recipient.encode()).hexdigest()[:16]

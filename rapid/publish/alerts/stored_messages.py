@@ -1,6 +1,9 @@
 """The base class of senders that ask the alert store what is due, and send it through an outbox."""
 
 import asyncio
+import hashlib
+import threading
+import uuid
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -9,6 +12,7 @@ from typing import ClassVar
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
+from rapid.board.publishing.status import DestinationStatus
 from rapid.publish.outbox import Outbox
 from rapid.stores.results.models import ExposureSummary
 
@@ -20,6 +24,16 @@ SHUTDOWN_WAIT_S = 5.0
 
 MAX_FAILURES = 10
 """Number of failures, while other messages succeed, after which a message is dropped."""
+
+
+def short_digest(text: str) -> str:
+    """Return the form in which a recipient is stored, because its address may be long or secret."""
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def make_unique_content() -> bytes:
+    """Return the content of an outbox message. The outbox skips what it has sent before, but only the store may decide that."""
+    return uuid.uuid4().bytes
 
 
 class StoredMessageSender(ABC):
@@ -41,6 +55,20 @@ class StoredMessageSender(ABC):
         self.name = name
         self.clock: Callable[[], datetime] = partial(datetime.now, UTC)
         self._wakeup = asyncio.Event()
+        self._store_lock = threading.RLock()
+        self._unrecorded_deliveries: list[Callable[[], None]] = []
+        """The writes that record deliveries. They wait here in an outage of the store, so that nothing is sent again."""
+
+    @property
+    def status(self) -> DestinationStatus:
+        """The current state of the receiver."""
+        return self.outbox.status
+
+    def _record_deliveries(self) -> None:
+        with self._store_lock:
+            while self._unrecorded_deliveries:
+                self._unrecorded_deliveries[0]()
+                del self._unrecorded_deliveries[0]
 
     @abstractmethod
     async def offer_due(self) -> int:
