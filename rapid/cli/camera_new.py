@@ -7,7 +7,7 @@ import os
 import re
 import tempfile
 from collections import Counter
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from payloads.raw.camera_definition import infer_definition, make_camera_name
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.store import list_cameras, load_camera, load_guesses
@@ -27,7 +28,15 @@ from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.reader import read_info
-from rapid.errors import NotFoundError, RawError, RefusedError, UndatedRawError, WrongCameraError
+from rapid.errors import (
+    ConfigurationError,
+    NotFoundError,
+    RapidError,
+    RawError,
+    RefusedError,
+    UndatedRawError,
+    WrongCameraError,
+)
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.range_reader import RangedBytes, as_raw_errors
@@ -67,6 +76,8 @@ class InferredCamera:
         Whether the files can be read with it. If not, `question` says why.
     scale_note
         A sentence that says why the pixel scale is unknown or doubtful; None if it is neither.
+    samples
+        A few raws of each type.
     """
 
     camera: Camera
@@ -76,12 +87,20 @@ class InferredCamera:
     is_new: bool = False
     is_readable: bool = True
     scale_note: str | None = None
+    samples: Sequence[Path] = ()
 
 
-def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: Iterable[Path] = ()) -> list[Path]:
+def find_raws(
+    paths: Iterable[Path],
+    camera: Camera | None = None,
+    *,
+    skipped: Iterable[Path] = (),
+    others: list[Path] | None = None,
+) -> list[Path]:
     """Return the given files, and the files with a raw's name below the given folders, sorted within each folder.
 
     Hidden folders, recycle bins, snapshots, data folders of Rapid Analysis and the ``skipped`` folders are not searched.
+    ``others`` receives the files with other names, and the hidden folders, recycle bins and snapshots.
     """
     skipped_folders = {folder.resolve() for folder in skipped}
     raws: list[Path] = []
@@ -90,6 +109,10 @@ def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: I
             raws.append(path)
         for folder, subfolders, names in os.walk(path):
             current = Path(folder)
+            kinds = {current / name: classify_file(name, camera) for name in sorted(names)}
+            if others is not None:
+                others += [file for file, kind in kinds.items() if kind is FileKind.OTHER]
+                others += [current / name for name in subfolders if is_ignored_folder(name)]
             subfolders[:] = sorted(
                 name
                 for name in subfolders
@@ -97,8 +120,18 @@ def find_raws(paths: Iterable[Path], camera: Camera | None = None, *, skipped: I
             )
             if "results.sqlite" in names:
                 subfolders[:] = [name for name in subfolders if name not in {"calibs", "products", "sky"}]
-            raws += [current / name for name in sorted(names) if classify_file(name, camera) is FileKind.RAW]
+            raws += [file for file, kind in kinds.items() if kind is FileKind.RAW]
     return raws
+
+
+def describe_other_files(others: Sequence[Path]) -> Iterator[str]:
+    """Yield a sentence on the files, and one on the folders, that `find_raws` has left out."""
+    if files := [path for path in others if not path.is_dir()]:
+        endings = Counter("hidden" if path.name.startswith(".") else path.suffix.lower() or path.name for path in files)
+        listed = ", ".join(f"{count} {ending}" for ending, count in endings.most_common(5))
+        yield f"Skipped for not being named like a raw: {pluralize(len(files), 'file')} ({listed})."
+    if folders := [path for path in others if path.is_dir()]:
+        yield f"Not searched: {pluralize(len(folders), 'hidden folder')} or recycle bin, such as {folders[0]}."
 
 
 def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> InferredCamera:
@@ -130,7 +163,15 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
     is_new = path is None
     if path is None:
         folder.mkdir(parents=True, exist_ok=True)
-        path = write_new_camera(raws, folder, name=name or _choose_unused_name(instrument, folder))[0]
+        name = name or _choose_unused_name(instrument, folder)
+        try:
+            path = write_new_camera(raws, folder, name=name)[0]
+        except (RawError, ConfigurationError):  # one damaged raw must not decide for the others
+            if not (intact := [path for path, _ in samples[:MAX_SAMPLES] if _can_infer(path)]):
+                raise
+            (folder / f"{name}.yaml").unlink(missing_ok=True)  # the failed attempt may have written it
+            raws = choose_raws(intact)
+            path = write_new_camera(raws, folder, name=name)[0]
     text = path.read_text(encoding="utf-8")
     read_error = explain_read_failure(path, raws[:1])
     question = scale_note = None
@@ -143,8 +184,18 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         question = f"What is the pixel scale in arcsec? {scale_note} Replace line {guess.line} of {path} by `pixel_arcsec: VALUE`."
     guesses = _list_guessed_lines(text)
     return InferredCamera(
-        camera, path, guesses, question, is_new=is_new, is_readable=not read_error, scale_note=scale_note
+        camera, path, guesses, question, is_new=is_new, is_readable=not read_error, scale_note=scale_note, samples=raws
     )
+
+
+def _can_infer(raw: Path) -> bool:
+    """Return whether a raw by itself gives a valid definition."""
+    try:
+        with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:
+            write_new_camera([raw], Path(folder), name="Trial")
+    except (RapidError, OSError):
+        return False
+    return True
 
 
 def sample_raws(paths: Sequence[Path], *, skipped: Iterable[Path] = ()) -> list[SampleRaw]:
@@ -291,7 +342,8 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
         raise WrongCameraError(f"raws of more than one camera: {', '.join(sorted(instruments))}")
     instrument = instruments.pop()
     path = folder / f"{name or make_camera_name(instrument)}.yaml"
-    text = infer_definition(instrument, files, name=name)
+    with as_raw_errors():
+        text = infer_definition(instrument, files, name=name)
     try:
         with path.open("x", encoding="utf-8") as file:
             file.write(text)

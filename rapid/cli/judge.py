@@ -80,6 +80,7 @@ def judge(
     Biases, darks and flats among the files are combined and applied. Your files are not changed. The exit status
     is 1 if a file could not be judged, whatever the grades are.
     """
+    from rapid.cli.camera_new import describe_other_files
     from rapid.cli.judge_cameras import sort_by_camera
     from rapid.cli.judge_nights import describe_nights
     from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
@@ -100,9 +101,14 @@ def judge(
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the temporary folder is removed
     register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
+    others: list[Path] = []
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
         with _show_status("Reading headers"):
-            cameras, file_problems = sort_by_camera(paths, Path(temporary_folder) / "cameras", camera=camera)
+            cameras, file_problems = sort_by_camera(
+                paths, Path(temporary_folder) / "cameras", camera=camera, others=others
+            )
+        for note in describe_other_files(others):
+            print_note(note)
         check_requirements(settings)  # only now, because they may name the filters of an inferred camera
         for camera_files in cameras:
             check_fwhm_limit(settings, camera_files.camera)

@@ -35,7 +35,7 @@ class CameraFiles:
 
 
 def sort_by_camera(
-    paths: Sequence[Path], folder: Path, *, camera: str | None
+    paths: Sequence[Path], folder: Path, *, camera: str | None, others: list[Path] | None = None
 ) -> tuple[list[CameraFiles], list[FileProblem]]:
     """Group files and folders by camera. Return the cameras that have exposures, and the files that cannot be judged.
 
@@ -45,6 +45,8 @@ def sort_by_camera(
         The folder into which the definitions of inferred cameras are written.
     camera
         Name or definition file of the only camera; None to infer the cameras.
+    others
+        As for `find_raws`.
 
     Raises
     ------
@@ -52,7 +54,7 @@ def sort_by_camera(
         Raised if no file in the folders is named like a raw.
     """
     requested_camera = load_and_register_camera(camera) if camera else None
-    raws = list(dict.fromkeys(find_raws(paths, requested_camera)))
+    raws = list(dict.fromkeys(find_raws(paths, requested_camera, others=others)))
     if not raws:
         raise RefusedError(f"there is no FITS file in {', '.join(map(str, paths))}")
     problems: list[FileProblem] = []

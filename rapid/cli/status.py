@@ -207,7 +207,11 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
 
 def status(
     picture: Annotated[
-        str, typer.Argument(metavar="[FILE_OR_EXPOSURE]", help="Show the progress of this raw or exposure id.")
+        str,
+        typer.Argument(
+            metavar="[FILE_OR_EXPOSURE]",
+            help="Show the progress of this raw or exposure id, or of all files in this folder.",
+        ),
     ] = "",
     camera: CameraName = None,
     redis: RedisUrlOption = None,

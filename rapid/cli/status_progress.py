@@ -1,5 +1,7 @@
 """`rapid status FILE_OR_EXPOSURE`: describe the progress of one raw or exposure, and what delays it."""
 
+import os
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -9,6 +11,7 @@ from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summa
 from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.options import read_exposure
+from rapid.cli.status_folder import describe_folder
 from rapid.cli.status_labels import label_detector_state, label_exposure
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.detector_files import split_uri
@@ -22,7 +25,7 @@ from rapid.stores.results.models import DetectorStatus
 
 
 def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
-    """Describe the progress of an exposure or a file. The path may be relative to the folder of raws.
+    """Describe the progress of an exposure, a file or a folder. The path may be relative to the folder of raws.
 
     Raises
     ------
@@ -30,8 +33,11 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
         Raised if there is no such file.
     """
     folders = [Path(location).absolute() for location in stores.settings.raw_locations]
-    candidates = (folder / file_or_exposure for folder in (Path.cwd(), *folders))
-    path = next(filter(Path.is_file, candidates), None)
+    candidates = (Path(os.path.normpath(folder / file_or_exposure)) for folder in (Path.cwd(), *folders))
+    path = next(filter(Path.exists, candidates), None)
+    # A number names an exposure, unless it has the digits of a night.
+    if path is not None and path.is_dir() and not re.fullmatch(r"\d{1,7}|\d{9,}", file_or_exposure):
+        return describe_folder(path, stores)
     if path is None or file_or_exposure.isdecimal():
         camera, data = stores.settings.camera, stores.settings.data
         texts = resolve_exposures([file_or_exposure], camera, data)
@@ -56,7 +62,7 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
         if split_uri(raw.uri)[0] == str(path) and raw.exposure != exposure_info.exposure_id:
             # Its exposure id belongs to another file, so the verdict on that exposure says nothing about this one.
             return [f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"]
-    lines = list(_describe_exposure(exposure_info.exposure_id, stores))
+    lines = [*_describe_exposure(exposure_info.exposure_id, stores), *filter(None, [exposure_info.assumption])]
     if folders and not any(
         path.is_relative_to(folder) or path.resolve().is_relative_to(folder.resolve()) for folder in folders
     ):

@@ -1,11 +1,15 @@
 """Find the camera for `rapid up FOLDER`, and report which values of its definition were guessed."""
 
+import shlex
 import threading
 from pathlib import Path
 
+from rapid.base.text.plain_text import one_line
 from rapid.cli.camera_new import InferredCamera, find_raws, infer_camera
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
+from rapid.outside.arrival.decide import FileKind
+from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.system.running_system import CAMERAS_FOLDER
 
 POLL_INTERVAL_S = 1.0
@@ -34,9 +38,18 @@ def find_folder_camera(raws: Path, data: Path) -> str:
     )
     if guessed_keys:
         print(f"          guessed: {', '.join(guessed_keys)}. To correct them, edit that file and restart.", flush=True)
+    for guess, path in _find_assumptions(inferred).items():
+        print(f"guessed   {one_line(path.name)} and similar files: {guess}", flush=True)
+    print(f"files     `rapid status {one_line(shlex.quote(str(raws)))}` says what has become of each", flush=True)
     if inferred.question:
         print(f"question  {inferred.question}", flush=True)
     return str(inferred.path)
+
+
+def _find_assumptions(inferred: InferredCamera) -> dict[str, Path]:
+    """Return what is guessed about the first raws, with one file for each guess."""
+    files = ((path, inspect_file(str(path), kind=FileKind.RAW, camera=inferred.camera)) for path in inferred.samples)
+    return {guess: path for path, file in files if file and file.header and (guess := file.header.info.assumption)}
 
 
 def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:

@@ -8,6 +8,7 @@ from astropy.io import fits
 from xisf import XISF
 
 from rapid.cli.camera_new import infer_camera
+from rapid.cli.judge_cameras import sort_by_camera
 from rapid.definitions.exposure.processed_files import load_rules
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
@@ -127,6 +128,40 @@ async def test_a_watcher_skips_a_stack_that_it_finds_before_the_sub_frames(tmp_p
     stack = write(tmp_path / "raws/M31/Stacked_20_M31.fit", make_pixels(1), **{"DATE-OBS": "2026-11-21T04:00:00"})
     arrivals = await watch(DirectorySource(tmp_path / "raws", camera=camera)).count(2)
     assert {type(one): one.uri for one in arrivals} == {RawArrived: str(frame), RawQuarantined: str(stack)}
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_every_file_of_a_folder_is_accounted_for_once(tmp_path, monkeypatch, seed):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")
+    rng, folder, expected = np.random.default_rng(seed), tmp_path / "night", {}
+    for n in range(12):
+        keys = {"DATE-OBS": (BEGIN + timedelta(minutes=n)).isoformat()}
+        raw, other = write(folder / f"{n}.fits", make_pixels(n), **keys), folder / f"{n}_other.fits"
+        outcome = rng.choice(["duplicate", "raw_stack", "raw_processed_copy", "raw_truncated", "raw_corrupt", "other"])
+        content = raw.read_bytes()
+        if outcome == "raw_stack":
+            write(other, make_pixels(99), STACKCNT=5, **keys)
+        elif outcome == "raw_processed_copy":
+            write(other, make_pixels(n) / 65535.0, **keys)
+        else:
+            other = other.with_suffix(".jpg") if outcome == "other" else other
+            damaged = {"raw_truncated": content[:5000], "raw_corrupt": content.replace(b"BITPIX", b"BITPIC")}
+            other.write_bytes(damaged.get(outcome, content))
+        expected |= {raw: "used", other: outcome}
+    others = []
+    (camera_files,), problems = sort_by_camera([folder], tmp_path / "cameras", camera=None, others=others)
+    found = [(path, "used") for exposure in camera_files.exposures for path in exposure.files]
+    found += [(problem.path, problem.code) for problem in problems] + [(path, "other") for path in others]
+    assert sorted(found) == sorted(expected.items())
+
+
+def test_a_camera_is_inferred_although_the_pixels_of_its_first_raw_are_damaged(tmp_path):
+    paths = [tmp_path / f"{n}.fits.fz" for n in range(2)]
+    for path in paths:
+        fits.CompImageHDU(make_pixels(), fits.Header(HEADER)).writeto(path)
+    content = paths[0].read_bytes()
+    paths[0].write_bytes(content[:5760] + b"\xff" * (len(content) - 5760))
+    assert infer_camera(paths, tmp_path / "cameras").samples == paths[1:]
 
 
 def test_every_entry_on_a_program_has_a_source():
