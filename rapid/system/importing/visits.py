@@ -259,7 +259,7 @@ class VisitCollector:
         joined = visit.values if detector is None else visit.detectors.setdefault(detector, {})
         earlier_rows = visit.rows.setdefault(detector, [])
         same_table = [other for other in earlier_rows[-1:] if other.table == row.table]
-        if changed := earlier_rows and [name for name, value in values.items() if joined.get(name, value) != value]:
+        if changed := [name for name, value in joined.items() if values.get(name, value) != value]:
             messages = self._account.problems if same_table else self._account.warnings
             messages.append(f"{row}: is the same visit as {earlier_rows[-1]}, and replaces its {', '.join(changed)}")
         elif same_table:

@@ -143,3 +143,7 @@ def test_a_readable_file_in_quarantine_does_not_get_the_verdict_on_its_twin(valk
     options = ["--camera", "SmallCam9", "--redis", valkey.url, "--data", str(tmp_path / "data")]
     shown = CliRunner().invoke(app, ["status", str(path), *options]).output
     assert shown == f"quarantined {path}: began in the same second\n"
+    (path.parent / "notes.txt").touch()
+    shown = CliRunner().invoke(app, ["status", str(path.parent), *options]).output
+    assert shown.startswith(f"refused {path.name}: began in the same second\n")
+    assert shown.endswith("1 file (1 .txt).\n1 raw: 1 refused\n")

@@ -50,6 +50,7 @@ INFO = ExposureInfo(
     row_order="top-down",
     rotator_position_deg=12.0,
     telescope="Newton",
+    n_stacked=20,
     optics={"focal_length_mm": 800.0},
 )
 
