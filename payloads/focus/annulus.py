@@ -11,8 +11,8 @@ from payloads.kernel import kernel
 
 N_SECTORS = 36
 """Number of angular sectors. Sectors of 10 degrees resolve the ring's ellipticity and still have enough signal."""
-N_ITERATIONS = 4
-"""Number of recentrings; the first moves the centre by pixels, the last by hundredths."""
+N_ITERATIONS, MIN_SHIFT_PX = 4, 0.1
+"""Maximum number of recentrings, and the shift below which they end. The first moves the centre by pixels."""
 MIN_SECTORS = 18
 """With fewer than half of the sectors, centre, radius and ellipticity cannot be separated."""
 
@@ -51,14 +51,18 @@ def _sum_sectors(
 ) -> None:
     """Add the pixels of each sector and ring of 1 px to ``total``, and their numbers to ``count``."""
     n_sectors, n_radii = total.shape
+    sector, start_x, start_y, end_x, end_y = 0, 0.0, 0.0, 0.0, 0.0
     for row in range(stamp.shape[0]):
         for column in range(stamp.shape[1]):
             value = stamp[row, column]
             dx, dy = column - x, row - y
             ring = int(math.sqrt(dx * dx + dy * dy))
             if ring < n_radii and math.isfinite(value):
-                angle_fraction = (math.atan2(dy, dx) + math.pi) / (2.0 * math.pi)
-                sector = int(angle_fraction * n_sectors) % n_sectors
+                # The angle is expensive, and most pixels lie between the same borders as the previous one.
+                if not start_x * dy - start_y * dx > 0.0 > end_x * dy - end_y * dx:
+                    sector = int((math.atan2(dy, dx) + math.pi) / (2.0 * math.pi) * n_sectors) % n_sectors
+                    start, end = 2.0 * math.pi * sector / n_sectors, 2.0 * math.pi * (sector + 1) / n_sectors
+                    start_x, start_y, end_x, end_y = -math.cos(start), -math.sin(start), -math.cos(end), -math.sin(end)
                 total[sector, ring] += value
                 count[sector, ring] += 1.0
 
@@ -66,30 +70,34 @@ def _sum_sectors(
 def _sector_profiles(
     stamp: NDArray[np.float64], x: float, y: float, n_radii: int
 ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
-    """Return mean value and pixel count, of shape (N_SECTORS, n_radii), radii in steps of 1 px."""
+    """Return mean value and pixel count, of shape (N_SECTORS, n_radii), radii in steps of 1 px.
+
+    Rings without a pixel are interpolated. A sector without any pixel is NaN.
+    """
     total, count = np.zeros((2, N_SECTORS, n_radii))
     _sum_sectors(stamp, x, y, total, count)
-    return np.divide(total, count, out=np.full_like(total, np.nan), where=count > 0), count
+    # The sectors are interpolated in one line, so each is first extended to both of its ends.
+    has_pixels, sectors = count > 0, np.arange(N_SECTORS)
+    mean = np.divide(total, count, out=np.full_like(total, np.nan), where=has_pixels)
+    mean[:, 0] = mean[sectors, has_pixels.argmax(axis=1)]
+    mean[:, -1] = mean[sectors, -1 - has_pixels[:, ::-1].argmax(axis=1)]
+    has_pixels[:, [0, -1]] = True
+    mean[~has_pixels] = np.interp(np.flatnonzero(~has_pixels), np.flatnonzero(has_pixels), mean[has_pixels])
+    return mean, count
 
 
-def _find_crossing(profile: list[float], level: float, start: int, step: int) -> float | None:
-    """Return the radius at which a profile falls below a level, inwards or outwards from ``start`` [px]."""
-    k = start
-    while 0 <= k + step < len(profile):
-        value, next_value = profile[k], profile[k + step]
-        if next_value < level <= value:
-            # Bin k has radii k to k+1, so its value belongs to the middle.
-            return k + 0.5 + step * (value - level) / (value - next_value)
-        k += step
-    return None
-
-
-def _fill_gaps(profiles: NDArray[np.float64]) -> None:
-    """Replace missing values of each profile by interpolation. A profile without any value is unchanged."""
-    is_finite = np.isfinite(profiles)
-    radii = np.arange(profiles.shape[1])
-    for k in np.flatnonzero(is_finite.any(axis=1) & ~is_finite.all(axis=1)):
-        profiles[k] = np.interp(radii, radii[is_finite[k]], profiles[k, is_finite[k]])
+def _find_crossings(
+    profiles: NDArray[np.float64], levels: NDArray[np.float64], starts: NDArray[np.intp]
+) -> NDArray[np.float64]:
+    """Return the radius [px] at which each profile first falls below its level, from its start on; NaN if it never does."""
+    values, next_values, levels = profiles[:, :-1], profiles[:, 1:], levels[:, None]
+    is_crossing = (next_values < levels) & (levels <= values) & (np.arange(values.shape[1]) >= starts[:, None])
+    sectors = np.flatnonzero(is_crossing.any(axis=1))
+    k = is_crossing[sectors].argmax(axis=1)
+    radii = np.full(len(profiles), np.nan)
+    # Bin k has radii k to k+1, so its value belongs to the middle.
+    radii[sectors] = k + 0.5 + (values - levels)[sectors, k] / (values - next_values)[sectors, k]
+    return radii
 
 
 def _smooth(profiles: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -169,12 +177,8 @@ def measure_annulus(
     """
     n_radii = math.ceil(1.5 * radius_px) + 2
     middle_angles = (np.arange(N_SECTORS) + 0.5) / N_SECTORS * 2.0 * math.pi - math.pi
-    fit = None
-    outer_edge_radii = np.full(N_SECTORS, np.nan)
-    inner_edge_radii = np.full(N_SECTORS, np.nan)
     for _ in range(N_ITERATIONS):
         mean, count = _sector_profiles(stamp, x, y, n_radii)
-        _fill_gaps(mean)
         low, high = int(0.68 * radius_px), max(int(0.92 * radius_px), int(0.68 * radius_px) + 1)
         ring_level = np.median(mean[:, low:high], axis=1)
         n_ring_pixels = count[:, low:high].sum(axis=1)
@@ -182,23 +186,17 @@ def measure_annulus(
             (n_ring_pixels == 0) | (ring_level * np.sqrt(n_ring_pixels) >= min_edge_snr * noise)
         )
         peak_radii = low + np.argmax(mean[:, low:high], axis=1)
-        outer_edge_radii[:] = np.nan
-        inner_edge_radii[:] = np.nan
-        for k, profile in enumerate(_smooth(mean).tolist()):
-            if is_detected[k]:
-                edge_out = _find_crossing(profile, 0.5 * ring_level[k], int(peak_radii[k]), +1)
-                edge_in = _find_crossing(profile, 0.5 * ring_level[k], int(peak_radii[k]), -1)
-                outer_edge_radii[k] = np.nan if edge_out is None else edge_out
-                inner_edge_radii[k] = np.nan if edge_in is None else edge_in
-        fit = _fit_edge(middle_angles, outer_edge_radii)
+        profiles, levels = _smooth(mean), np.where(is_detected, 0.5 * ring_level, np.nan)
+        fit = _fit_edge(middle_angles, _find_crossings(profiles, levels, peak_radii))
         if fit is None:
             return None
-        coefficients, _, _ = fit
+        coefficients, rms, keep = fit
         x, y, radius_px = x + coefficients[1], y + coefficients[2], float(coefficients[0])
         if not 2.0 < radius_px < n_radii or not (0 <= x < stamp.shape[1] and 0 <= y < stamp.shape[0]):
             return None
-    assert fit is not None  # noqa: S101 - the loop runs at least once
-    coefficients, rms, keep = fit
+        if math.hypot(coefficients[1], coefficients[2]) < MIN_SHIFT_PX:
+            break
+    inner_edge_radii = n_radii - _find_crossings(profiles[:, ::-1], levels, n_radii - 1 - peak_radii)
     n_good = int(np.count_nonzero(keep))
     inner_radii = inner_edge_radii[np.isfinite(inner_edge_radii) & (inner_edge_radii > 1.5)]
     return Annulus(

@@ -61,12 +61,12 @@ def is_blended(stamp: NDArray[np.float64], annulus: Annulus, *, noise: float) ->
     # The median removes cosmic rays and hot columns.
     image = cv2.medianBlur(np.where(is_good, stamp, 0.0).astype(np.float32), 5)
     grid_y, grid_x = np.ogrid[: stamp.shape[0], : stamp.shape[1]]
-    dx, dy = grid_x - annulus.x, grid_y - annulus.y
-    radii = np.hypot(dx, dy) / radius_px
+    dx, dy = (grid_x - annulus.x).astype(np.float32), (grid_y - annulus.y).astype(np.float32)
+    squared_px = np.maximum(dx**2 + dy**2, 1e-6)
+    radii = np.sqrt(squared_px) / radius_px
     ring_level = float(np.median(image[(radii > 0.68) & (radii < 0.92)]))
     # An astigmatic donut is elliptical. Use elliptical radii, so that its long axis is not mistaken for a neighbour.
-    angle = 2.0 * np.arctan2(dy, dx)
-    elliptical_radii = radii / (1.0 + 0.5 * (annulus.e1 * np.cos(angle) + annulus.e2 * np.sin(angle)))
+    elliptical_radii = radii / (1.0 + (0.5 * annulus.e1 * (dx**2 - dy**2) + annulus.e2 * dx * dy) / squared_px)
     is_in_donut = (elliptical_radii < 0.9) | (
         (image > EDGE_FRACTION * ring_level) & (elliptical_radii < MAX_OUTLINE_RADII)
     )
@@ -76,11 +76,11 @@ def is_blended(stamp: NDArray[np.float64], annulus: Annulus, *, noise: float) ->
         return False
 
     # The wings depend mainly on the distance from the outline. Coma makes them up to twice as bright on one side.
-    distance_bins, values = (distance_px[is_searched] // 2).astype(np.intp), image[is_searched]
-    wings = np.zeros(distance_bins.max() + 1)
-    for distance_bin in np.unique(distance_bins):
-        wings[distance_bin] = np.median(values[distance_bins == distance_bin])
-    wings = np.minimum.accumulate(np.where(np.bincount(distance_bins) > 0, np.maximum(wings, 0.0), np.inf))
+    distance_bins, values = (0.5 * distance_px[is_searched]).astype(np.int16), image[is_searched]
+    groups = np.split(values[np.argsort(distance_bins, kind="stable")], np.cumsum(np.bincount(distance_bins))[:-1])
+    wings = np.minimum.accumulate(
+        [max(np.sort(group)[len(group) // 2], 0.0) if len(group) else np.inf for group in groups]
+    )
     excess = np.zeros_like(image)
     excess[is_searched] = values - 2.0 * wings[distance_bins]
 

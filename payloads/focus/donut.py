@@ -192,8 +192,8 @@ def _measure_donut(
         bad |= (mask[y0:y1, x0:x1] & NOT_FOR_STATISTICS) != 0
     if np.count_nonzero(bad) > MAX_BAD_FRACTION * bad.size:
         return None
-    grid_y, grid_x = np.mgrid[: stamp.shape[0], : stamp.shape[1]]
-    outside = (np.hypot(grid_x - (x - x0), grid_y - (y - y0)) > 1.3 * radius) & ~bad
+    grid_y, grid_x = np.ogrid[: stamp.shape[0], : stamp.shape[1]]
+    outside = ((grid_x - (x - x0)) ** 2 + (grid_y - (y - y0)) ** 2 > (1.3 * radius) ** 2) & ~bad
     level = float(np.median(stamp[outside])) if np.count_nonzero(outside) > 100 else float(sky.level or 0.0)
     stamp = np.where(bad, np.nan, stamp - level)
     annulus = measure_annulus(stamp, x - x0, y - y0, radius, noise=sky.noise or 0.0, min_edge_snr=settings.min_edge_snr)
@@ -201,7 +201,7 @@ def _measure_donut(
         return None
     if math.hypot(annulus.e1, annulus.e2) > MAX_ELLIPTICITY or is_blended(stamp, annulus, noise=sky.noise or 0.0):
         return None
-    inside = np.hypot(grid_x - annulus.x, grid_y - annulus.y) <= 1.25 * annulus.outer_radius_px
+    inside = (grid_x - annulus.x) ** 2 + (grid_y - annulus.y) ** 2 <= (1.25 * annulus.outer_radius_px) ** 2
     return Donut(
         x=annulus.x + x0,
         y=annulus.y + y0,
@@ -209,6 +209,12 @@ def _measure_donut(
         annulus=annulus,
         defocus_um=defocus_from_diameter_um(2.0 * annulus.outer_radius_px, f_ratio=camera.f_ratio, pixel_mm=pixel_mm),
     )
+
+
+def warm_up_donuts() -> None:
+    """Load or compile the kernels of `measure_donuts`."""
+    measure_sky(np.ones((96, 96), np.float32), np.zeros((96, 96), np.int32), factor=12)
+    measure_annulus(np.zeros((9, 9)), 4.0, 4.0, 3.0, noise=1.0)
 
 
 def _reject_outliers(donuts: list[Donut]) -> list[Donut]:

@@ -5,23 +5,34 @@ sensor, in one exposure) or a detector (in two exposures, with the camera on eit
 CPU-bound, so the gather role runs them in a child process.
 """
 
+import io
 import itertools
 import math
+import os
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus.field import fit_field
-from payloads.focus.joint_documents import NOLL_INDICES, FieldWavefront, JointInput, JointReport, SiteWavefront
+from payloads.focus.joint_documents import (
+    DONUTS_PRODUCT,
+    NOLL_INDICES,
+    FieldWavefront,
+    JointInput,
+    JointReport,
+    SiteWavefront,
+)
 from payloads.focus.joint_documents import (
     SiteInput as SiteInput,  # re-exported for code that imports it from this module
 )
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.optics import z4_um_per_mm, zernikes_to_fwhm
 from payloads.focus.stamps import DonutFile, FittedDonut, FittedPair, from_fits
-from payloads.focus.wavefront import fit_wavefront
+from payloads.focus.wavefront import fit_wavefront, warm_up_fit
 from payloads.focus.wavefront_payload import mean_wavefront
 from rapid.base.runtime.line_process import serve_lines
 from rapid.base.text.plurals import pluralize
@@ -29,6 +40,11 @@ from rapid.errors import PayloadError
 
 SAME_STAR_RADIUS_PX = 200.0
 """Donuts closer than this in two exposures of a detector count as one star: pointing and distortion move it less."""
+MAX_THREADS = 4
+"""Maximum number of pairs that are fitted at once. More threads would wait for Python's interpreter lock."""
+N_PICTURED_SITES = 4
+MAX_PICTURED_SIGMA = 5.0
+"""Residual that gets the strongest colour, in units of the noise."""
 NICENESS = 5
 """Niceness of the process, which gives the workers' jobs priority."""
 
@@ -101,7 +117,7 @@ def average_site(name: str, pairs: list[FittedPair]) -> SiteWavefront:
         thy_deg=math.degrees(sum(stamp.thy_rad for stamp in stamps) / len(stamps)),
         n_pairs=len(pairs),
         zernikes_um=zernikes.tolist(),
-        errors_um=add_model_errors(zernikes, errors, is_pair=True).tolist(),
+        errors_um=add_model_errors(errors, is_pair=True).tolist(),
         chi2_per_dof=float(np.median([pair.fit.chi2_per_dof for pair in pairs])),
         blur_arcsec=float(np.median([fwhm for pair in pairs for fwhm in pair.fit.fwhm_arcsec])),
         aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, zernikes),
@@ -117,7 +133,7 @@ def fit_field_wavefront(sites: list[SiteWavefront], *, optics: str, band: str) -
         np.array([site.errors_um for site in sites]),
     )
     mean: NDArray[np.float64] = fit.coefficients_um[0]
-    fit.errors_um[0] = np.maximum(fit.errors_um[0], add_model_errors(mean, np.zeros_like(mean), is_pair=True))
+    fit.errors_um[0] = np.maximum(fit.errors_um[0], add_model_errors(np.zeros_like(mean), is_pair=True))
     z4_per_defocus_um = z4_um_per_mm(optics, band) / 1000.0
     return FieldWavefront(
         coefficients_um=fit.coefficients_um.tolist(),
@@ -155,23 +171,23 @@ def fit_sites(
     pairs = {name: pair_donuts(extra.donuts, intra.donuts, n_pairs) for name, (extra, intra) in files.items()}
     n_possible = sum(len(site_pairs) for site_pairs in pairs.values())
     begin = time.monotonic()
-    fitted: list[FittedPair] = []
-    notes: list[str] = []
-    for name, extra, intra in _round_robin(pairs):
+
+    def try_fit(task: tuple[str, FittedDonut, FittedDonut]) -> FittedPair | str | None:
+        """Return the fitted pair, the reason for a failure, or None if the time is up."""
         if time.monotonic() - begin > budget_s:
-            notes.append(
-                f"{pluralize(n_possible - len(fitted) - len(notes), 'pair')} skipped after the timeout of {budget_s:g} s"
-            )
-            break
+            return None
         try:
-            pair = fit_pair(name, extra, intra, optics=optics, band=band)
+            pair = fit_pair(*task, optics=optics, band=band)
         except (PayloadError, ArithmeticError, np.linalg.LinAlgError) as error:
-            notes.append(f"{name}: {error}")
-            continue
-        if pair.fit.converged:
-            fitted.append(pair)
-        else:
-            notes.append(f"{name}: a fit did not converge")
+            return f"{task[0]}: {error}"
+        return pair if pair.fit.converged else f"{task[0]}: a fit did not converge"
+
+    with ThreadPoolExecutor(min(os.cpu_count() or 1, MAX_THREADS)) as threads:
+        outcomes = list(threads.map(try_fit, _round_robin(pairs)))
+    fitted = [outcome for outcome in outcomes if isinstance(outcome, FittedPair)]
+    notes = [outcome for outcome in outcomes if isinstance(outcome, str)]
+    if n_skipped := n_possible - len(fitted) - len(notes):
+        notes.append(f"{pluralize(n_skipped, 'pair')} skipped after the timeout of {budget_s:g} s")
     sites = [
         average_site(name, site_fits)
         for name in sorted(files)
@@ -191,20 +207,43 @@ def fit_sites(
     )
 
 
+def pack_pictures(pairs: list[FittedPair]) -> bytes:
+    """Return the content of `DONUTS_PRODUCT`, for the first pair of some sites."""
+    first_pairs = {pair.site: pair for pair in reversed(pairs)}
+    pictures = []
+    for site, pair in sorted(first_pairs.items())[:N_PICTURED_SITES]:
+        sides = (
+            (pair.extra.stamp, "extra", f"residual, χ²/ν {pair.fit.chi2_per_dof:.2f}"),
+            (pair.intra.stamp, "intra", "residual [σ]"),
+        )
+        for (stamp, side, label), model, fwhm in zip(sides, pair.fit.models, pair.fit.fwhm_arcsec, strict=True):
+            residual = (stamp.image - model) / np.sqrt(np.maximum(model, 0.0) + stamp.sky_variance)
+            levels = np.array([-0.05, 1.0]) * np.percentile(model, 99.5)
+            pictures += [
+                (f"{site} {side}", stamp.image, levels),
+                (f"model, {fwhm:.2f}″", model, levels),
+                (label, residual, np.array([-MAX_PICTURED_SIGMA, MAX_PICTURED_SIGMA])),
+            ]
+    images = [np.interp(image, levels, [0, 255]).round().astype(np.uint8) for _, image, levels in pictures]
+    np.savez(file := io.BytesIO(), *images, labels=[label for label, _, _ in pictures])
+    return file.getvalue()
+
+
 def handle_request(line: str) -> str:
-    """Return the `JointReport` for a `JointInput`, both as JSON, and write the plots to its folder."""
+    """Return the `JointReport` for a `JointInput`, both as JSON. An empty request only prepares for the first fit."""
+    if not line.strip():
+        warm_up_fit()
+        return "ready"
     request = JointInput.model_validate_json(line)
     files = {
         site.name: (from_fits(site.extra.read_bytes()), from_fits(site.intra.read_bytes())) for site in request.sites
     }
     report, pairs = fit_sites(files, n_pairs=request.n_pairs, budget_s=request.budget_s)
-    if report.field is not None:
-        from payloads.focus.wavefront_plot import plot_donuts, plot_wavefront
-
-        (request.folder / "wavefront.png").write_bytes(plot_wavefront(report, title=request.title))
-        (request.folder / "wavefront_donuts.png").write_bytes(plot_donuts(pairs, title=request.title))
+    if pairs:
+        (request.folder / DONUTS_PRODUCT).write_bytes(pack_pictures(pairs))
     return report.model_dump_json()
 
 
 if __name__ == "__main__":
+    cv2.setNumThreads(1)
     serve_lines(handle_request, niceness=NICENESS)

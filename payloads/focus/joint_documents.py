@@ -19,6 +19,11 @@ STAMPS_PRODUCT = "wavefront_stamps"
 """Name of the file with the fitted donuts, for the joint fit of an intra- and an extra-focal one."""
 REPORT_PRODUCT = "wavefront"
 """Name of the summary's product that holds the `JointReport`."""
+DONUTS_PRODUCT = "wavefront_donuts"
+"""Name of the summary's product from which donuts are plotted.
+
+It is a NumPy archive with the 8-bit images ``arr_0``, ``arr_1``, ... of donut, model and residual in turn, and ``labels``.
+"""
 DETECTORS_PRODUCT = "wavefront_detectors"
 """Name of the summary's table with the wavefront that the observatory's ``ts_wep`` has found at each detector.
 
@@ -49,11 +54,10 @@ class SiteInput(NoExtraFieldsModel):
 class JointInput(NoExtraFieldsModel):
     """The input of a joint fit."""
 
-    title: str = ""
     sites: list[SiteInput] = Field(min_length=1)
     n_pairs: int = Field(default=3, ge=1, description="Number of pairs per site, brightest first.")
     budget_s: float = Field(default=120.0, gt=0, description="Time after which no further pair is started [s].")
-    folder: Path = Field(description="Folder for the plots.")
+    folder: Path = Field(description="Folder for the file `DONUTS_PRODUCT`.")
 
 
 class SiteWavefront(NoExtraFieldsModel):

@@ -9,36 +9,20 @@ from numpy.typing import NDArray
 
 from payloads.focus.joint_documents import NOLL_INDICES
 
-SINGLE_SIDE_ERRORS_UM = {4: 0.017, 5: 0.05, 6: 0.05, 9: 0.05, 10: 0.05, 11: 0.045}
+SINGLE_SIDE_ERRORS_UM = {4: 0.017, 5: 0.02, 6: 0.02, 11: 0.045}
 DEFAULT_ERROR_UM = 0.012
 """Systematic errors of a fit to one side of focus, by Noll index, and for all terms that are not listed."""
 PAIR_ERROR_FRACTION = 0.3
 """Fraction of the single-side errors that remains in a pair, in which most of them have opposite signs."""
-ASTIGMATISM_ERRORS = (
-    (5, 5, 0.08), (6, 6, 0.08), (13, 5, 0.035), (12, 6, 0.035),
-    (5, 23, 0.4), (6, 24, 0.4), (13, 23, 0.12), (12, 24, 0.12),
-)  # fmt: skip
-"""Errors that grow with primary or tertiary astigmatism and remain in a pair.
-
-Each has the Noll index of the affected term, that of the astigmatism term, and the fraction of it that is added.
-"""
 
 
-def add_model_errors(
-    zernikes_um: NDArray[np.float64], errors_um: NDArray[np.float64], *, is_pair: bool
-) -> NDArray[np.float64]:
+def add_model_errors(errors_um: NDArray[np.float64], *, is_pair: bool) -> NDArray[np.float64]:
     """Return the total errors of Z4 to Z26.
 
     Examples
     --------
-    >>> add_model_errors(np.r_[0.9, 0.9, 0.9, np.zeros(20)], np.full(23, 0.01), is_pair=True)[:3].round(3).tolist()
-    [0.011, 0.074, 0.074]
+    >>> add_model_errors(np.full(23, 0.01), is_pair=True)[:3].round(3).tolist()
+    [0.011, 0.012, 0.012]
     """
-    model_errors_um = np.array([SINGLE_SIDE_ERRORS_UM.get(j, DEFAULT_ERROR_UM) for j in NOLL_INDICES]) * (
-        PAIR_ERROR_FRACTION if is_pair else 1.0
-    )
-    for j, astigmatism_index, fraction in ASTIGMATISM_ERRORS:
-        model_errors_um[NOLL_INDICES.index(j)] = np.hypot(
-            model_errors_um[NOLL_INDICES.index(j)], fraction * zernikes_um[NOLL_INDICES.index(astigmatism_index)]
-        )
-    return np.asarray(np.hypot(errors_um, model_errors_um))
+    model_errors_um = np.array([SINGLE_SIDE_ERRORS_UM.get(j, DEFAULT_ERROR_UM) for j in NOLL_INDICES])
+    return np.asarray(np.hypot(errors_um, model_errors_um * (PAIR_ERROR_FRACTION if is_pair else 1.0)))

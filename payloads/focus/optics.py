@@ -1,19 +1,18 @@
 """The telescope model for the wavefront fit: pupil mask, intrinsic aberrations, and the effect of Zernikes on the FWHM.
 
-Needs the optional packages batoid (ray tracing) and danish (donut models).
+Needs the optional packages batoid (ray tracing) and danish (the mask of the pupil).
 """
 
 import math
 from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import yaml
 from numpy.typing import NDArray
 
 from payloads.focus import zernike
-from payloads.focus.pupil_mesh import join_triangles
 from payloads.gaussian import SIGMA_TO_FWHM
 from rapid.errors import PayloadError
 
@@ -23,8 +22,6 @@ R_INNER_M = 2.5498
 FOCAL_LENGTH_M = 10.31
 MAX_NOLL_INDEX = 28
 """Highest Noll index of the intrinsic aberrations. Higher terms blur by less than a pixel."""
-N_RINGS = 20
-"""Default number of rings of triangles in the pupil model."""
 OPTICS_BY_CAMERA = {
     "LSSTCam": ("LSST_{band}.yaml", "RubinObsc.yaml", "LSSTCamera"),
     "LSSTComCam": ("ComCam_{band}.yaml", "ComCamObsc.yaml", "ComCam"),
@@ -66,7 +63,59 @@ def _get_optics(camera: str) -> tuple[str, str, str]:
 @lru_cache(maxsize=8)
 def _load_telescope(camera: str, band: str) -> Any:
     batoid, _ = _import_packages()
+    if band not in WAVELENGTH_M:
+        raise PayloadError(f"no optics are known for band {band}", band=band)
     return batoid.Optic.fromYaml(_get_optics(camera)[0].format(band=band))
+
+
+def _defocus_telescope(camera: str, band: str, defocus_mm: float, camera_mm: float) -> Any:
+    shifted = _load_telescope(camera, band).withGloballyShiftedOptic(
+        _get_optics(camera)[2], [0.0, 0.0, camera_mm * 1e-3]
+    )
+    return shifted.withGloballyShiftedOptic("Detector", [0.0, 0.0, defocus_mm * 1e-3])
+
+
+class TracedRays(NamedTuple):
+    """Where rays meet the surfaces of the telescope, of which the detector is the last.
+
+    Attributes
+    ----------
+    apertures_m : ndarray of shape (n_surfaces, 2)
+        Inner and outer radius of each aperture. Without a hole, the inner one is minus infinity.
+    hits_m : ndarray of shape (n_field_angles, n_surfaces, 2, n_rays)
+        Positions on each surface; NaN for a ray that misses it.
+    """
+
+    names: list[str]
+    apertures_m: NDArray[np.float64]
+    hits_m: NDArray[np.float64]
+
+
+def trace_rays(
+    camera: str,
+    pupil_m: NDArray[np.float64],
+    thx_rad: NDArray[np.float64],
+    *,
+    band: str,
+    defocus_mm: float,
+    camera_mm: float,
+) -> TracedRays:
+    """Trace rays from several field angles through the telescope of `intrinsic_zernikes_m`.
+
+    ``pupil_m``, of shape (2, n_rays), has their positions in the entrance pupil.
+    """
+    batoid, _ = _import_packages()
+    telescope = _defocus_telescope(camera, band, defocus_mm, camera_mm)
+    beam = {"optic": telescope, "wavelength": WAVELENGTH_M[band], "theta_y": 0.0}
+    steps = telescope.traceFull(
+        batoid.concatenateRayVectors([batoid.RayVector.fromStop(*pupil_m, theta_x=angle, **beam) for angle in thx_rad])
+    )
+    apertures_m = [
+        (clear.inner, clear.outer) if isinstance(clear, batoid.ObscAnnulus) else (-math.inf, clear.radius)
+        for clear in (telescope[name].obscuration.original for name in steps)
+    ]
+    hits_m = np.array([np.where(step["out"].failed, np.nan, [step["out"].x, step["out"].y]) for step in steps.values()])
+    return TracedRays(list(steps), np.array(apertures_m), np.array(np.split(hits_m, len(thx_rad), axis=-1)))
 
 
 @lru_cache(maxsize=512)
@@ -91,14 +140,8 @@ def intrinsic_zernikes_m(
         Annular, Noll index; the first is not used.
     """
     batoid, _ = _import_packages()
-    if band not in WAVELENGTH_M:
-        raise PayloadError(f"no optics are known for band {band}", band=band)
-    shifted = _load_telescope(camera, band).withGloballyShiftedOptic(
-        _get_optics(camera)[2], [0.0, 0.0, camera_mm * 1e-3]
-    )
-    shifted = shifted.withGloballyShiftedOptic("Detector", [0.0, 0.0, defocus_mm * 1e-3])
     waves = batoid.zernikeTA(
-        shifted,
+        _defocus_telescope(camera, band, defocus_mm, camera_mm),
         thx_rad,
         thy_rad,
         WAVELENGTH_M[band],
@@ -124,43 +167,6 @@ def z4_um_per_mm(camera: str, band: str) -> float:
     return (far - near) * 1e6 / 0.2
 
 
-@lru_cache(maxsize=1)
-def _factory_class() -> Any:
-    _, danish = _import_packages()
-    if not hasattr(danish, "DonutTriangleFactory"):  # as in the Science Pipelines of 2025
-        raise PayloadError("the wavefront fit needs danish 1.1 or newer: pip install '.[wavefront]'")
-
-    class DonutFactory(danish.DonutTriangleFactory):  # type: ignore[misc, name-defined]  # danish has no types
-        _mesh_from_triangles = staticmethod(join_triangles)
-        # The unobscured mesh is the same at every field angle, and takes as long to build as a donut takes to fit.
-        build_annulus_mesh = lru_cache(maxsize=8)(danish.DonutTriangleFactory.build_annulus_mesh)
-
-        def pupil_triangles(self, thx_rad: float, thy_rad: float) -> Any:
-            """Return the corners of the illuminated triangles of the pupil in metres, of shape (n, 3, 2)."""
-            mesh = self._get_mesh(thx_rad, thy_rad)
-            return mesh["vertices"][mesh["triangles"]]
-
-    return DonutFactory
-
-
-@lru_cache(maxsize=8)
-def donut_factory(camera: str, *, pixel_m: float, n_rings: int = N_RINGS) -> Any:
-    """Return danish's donut factory for a camera and pixel size.
-
-    This factory works forwards: it maps triangles of the pupil to the focal plane. danish's inverse factory instead
-    solves for the pupil point of every pixel. At the corners of the field, the edge of an extra-focal donut folds over,
-    so that a pixel has several such points, and fits with the inverse factory are wrong by hundreds of nanometres.
-    """
-    return _factory_class()(
-        R_outer=R_OUTER_M,
-        R_inner=R_INNER_M,
-        mask_params=pupil_mask(camera),
-        focal_length=FOCAL_LENGTH_M,
-        pixel_scale=pixel_m,
-        nrad=n_rings,
-    )
-
-
 @lru_cache(maxsize=64)
 def fwhm_per_um(j: int) -> float:
     """Return the FWHM that one micrometre of a Zernike adds in quadrature [arcsec/um].
@@ -177,11 +183,15 @@ def fwhm_per_um(j: int) -> float:
     """
     coefficients = np.zeros(j + 1)
     coefficients[j] = 1e-6
-    axis_m = np.linspace(-R_OUTER_M, R_OUTER_M, 201)
-    u, v = np.meshgrid(axis_m, axis_m)
-    inside = (np.hypot(u, v) <= R_OUTER_M) & (np.hypot(u, v) >= R_INNER_M)
-    slope_x, slope_y = zernike.gradient(coefficients, u[inside], v[inside], r_outer=R_OUTER_M, r_inner=R_INNER_M)
-    rms = math.sqrt((float(slope_x.var()) + float(slope_y.var())) / 2.0)
+    # Rings at the Gauss-Legendre nodes of the area, with evenly spaced spokes, integrate these polynomials exactly.
+    nodes, weights = np.polynomial.legendre.leggauss(8)
+    radii_m = np.sqrt(R_INNER_M**2 + 0.5 * (1.0 + nodes) * (R_OUTER_M**2 - R_INNER_M**2))
+    points_m = radii_m * np.exp(2j * math.pi * np.arange(32) / 32)[:, None]
+    slopes = np.array(
+        zernike.gradient(coefficients, points_m.real, points_m.imag, r_outer=R_OUTER_M, r_inner=R_INNER_M)
+    )
+    means, mean_squares = (0.5 * (slopes**power).mean(axis=1) @ weights for power in (1, 2))
+    rms = math.sqrt(max(float((mean_squares - means**2).mean()), 0.0))
     return SIGMA_TO_FWHM * math.degrees(rms) * 3600.0
 
 

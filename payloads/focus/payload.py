@@ -4,7 +4,7 @@ from typing import ClassVar
 
 import numpy as np
 
-from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
+from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts, warm_up_donuts
 from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.sky import SkyWorkspace
 
@@ -23,6 +23,10 @@ class DonutQuickLook:
     def __init__(self, config: DonutSettings) -> None:
         self.config = config
         self._workspace = SkyWorkspace()
+
+    def warm_up(self) -> None:
+        """Load the kernels, before the first image arrives."""
+        warm_up_donuts()
 
     def run(self, frame: Frame) -> None:
         """Measure the frame's image.

@@ -9,10 +9,12 @@ from numpy.typing import NDArray
 
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, WavefrontFit
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, Cards
+from rapid.definitions.exposure.fits_cards import header as write_header
 
 if TYPE_CHECKING:
     from astropy.io import fits
-else:  # every worker loads this module, and few fit wavefronts
+else:  # the workers only write these files
     fits = lazy_module("astropy.io.fits")
 
 FORMAT_VERSION = 1
@@ -66,32 +68,37 @@ class DonutFile:
 
 def to_fits(donut_file: DonutFile) -> bytes:
     """Return a FITS file with one image per donut, in the camera's axes, and its metadata in the header."""
-    primary = fits.PrimaryHDU()
-    primary.header["FORMAT"] = (FORMAT_VERSION, "of a file of fitted donuts")
-    primary.header["OPTICS"] = donut_file.optics
-    primary.header["BAND"] = donut_file.band
-    primary.header["DETNAME"] = donut_file.detector_name
-    hdus = fits.HDUList([primary])
+    primary: Cards = [
+        *(("SIMPLE", True, ""), ("BITPIX", 8, ""), ("NAXIS", 0, ""), ("EXTEND", True, "")),
+        ("FORMAT", FORMAT_VERSION, "of a file of fitted donuts"),
+        ("OPTICS", donut_file.optics, ""),
+        ("BAND", donut_file.band, ""),
+        ("DETNAME", donut_file.detector_name, ""),
+    ]
+    parts = [write_header(primary)]
     for donut in donut_file.donuts:
-        stamp = donut.stamp
-        hdu = fits.ImageHDU(stamp.image.astype(np.float32))
-        hdu.header["BUNIT"] = "electron"
-        hdu.header["SKYVAR"] = (stamp.sky_variance, "[electron2] of a pixel without the star")
-        hdu.header["PIXEL"] = (stamp.pixel_m, "[m] side of a pixel")
-        hdu.header["PIXARC"] = (stamp.pixel_arcsec, "[arcsec] side of a pixel")
-        hdu.header["DETZ"] = (stamp.defocus_mm, "[mm] detector, positive beyond focus")
-        hdu.header["CAMZ"] = (stamp.camera_mm, "[mm] camera, positive beyond focus")
-        hdu.header["THX"] = (stamp.thx_rad, "[rad] field angle, camera axes")
-        hdu.header["THY"] = (stamp.thy_rad, "[rad] field angle, camera axes")
-        hdu.header["X"] = (donut.x, "[px] in the detector")
-        hdu.header["Y"] = (donut.y, "[px] in the detector")
-        hdu.header["FWHM"] = (donut.fwhm_arcsec, "[arcsec] blur of the donut's own fit")
-        for j, value in zip(NOLL_INDICES, donut.zernikes_um, strict=True):
-            hdu.header[f"Z{j}"] = (float(value), "[um] of the donut's own fit")
-        hdus.append(hdu)
-    out = io.BytesIO()
-    hdus.writeto(out)
-    return out.getvalue()
+        stamp, pixels = donut.stamp, donut.stamp.image.astype(">f4")
+        cards: Cards = [
+            *(("XTENSION", "IMAGE", ""), ("BITPIX", -32, ""), ("NAXIS", 2, "")),
+            *(("NAXIS1", pixels.shape[1], ""), ("NAXIS2", pixels.shape[0], ""), ("PCOUNT", 0, ""), ("GCOUNT", 1, "")),
+            ("BUNIT", "electron", ""),
+            ("SKYVAR", stamp.sky_variance, "[electron2] of a pixel without the star"),
+            ("PIXEL", stamp.pixel_m, "[m] side of a pixel"),
+            ("PIXARC", stamp.pixel_arcsec, "[arcsec] side of a pixel"),
+            ("DETZ", stamp.defocus_mm, "[mm] detector, positive beyond focus"),
+            ("CAMZ", stamp.camera_mm, "[mm] camera, positive beyond focus"),
+            ("THX", stamp.thx_rad, "[rad] field angle, camera axes"),
+            ("THY", stamp.thy_rad, "[rad] field angle, camera axes"),
+            ("X", donut.x, "[px] in the detector"),
+            ("Y", donut.y, "[px] in the detector"),
+            ("FWHM", donut.fwhm_arcsec, "[arcsec] blur of the donut's own fit"),
+            *(
+                (f"Z{j}", float(z), "[um] of the donut's own fit")
+                for j, z in zip(NOLL_INDICES, donut.zernikes_um, strict=True)
+            ),
+        ]
+        parts += [write_header(cards), pixels.tobytes(), bytes(-pixels.nbytes % BLOCK_BYTES)]
+    return b"".join(parts)
 
 
 def from_fits(data: bytes) -> DonutFile:

@@ -9,6 +9,7 @@ Stamps binned 2 x 2 are undersampled in seeing below 0.65 arcsec, which raises `
 All Zernikes here are deviations from those of the perfect telescope, in the camera's axes as in batoid.
 """
 
+import contextlib
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -16,25 +17,36 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.donut_model import DonutModel
+from payloads.focus.donut_model import (
+    DESIGN_FRACTION,
+    FWHM,
+    LENS_SHADOW,
+    N_OWN_PARAMETERS,
+    N_PARAMETERS,
+    ZERNIKES,
+    DonutModel,
+    make_parameters,
+)
 from payloads.focus.joint_documents import (
     NOLL_INDICES as NOLL_INDICES,  # re-exported for code that imports it from this module
 )
-from payloads.focus.optics import donut_factory, intrinsic_zernikes_m, zernikes_to_fwhm
+from payloads.focus.optics import zernikes_to_fwhm
 from rapid.errors import PayloadError
 
-CHI2_TOLERANCE = 1e-3
+CHI2_TOLERANCE = 3e-4
 """Relative change of chi-squared at which the fit stops. The next step would change the terms by far less than their errors."""
-ZERNIKE_UNIT_M = 1e-7
-"""Unit of Zernikes in the fit, a tenth of a micrometre, so that they are of the same order as the other parameters."""
-STAMP_M_PER_RING, MIN_RINGS = 140e-6, 14
-"""Stamp width [m] per ring of the pupil model, and the minimum number of rings.
-
-Neighbouring rays then land about 20 um (0.4 arcsec) apart, and the seeing smooths over this spacing.
-"""
+MAX_EVALUATIONS = 30
+"""Number of trial steps after which a fit counts as not converged. Most fits take fewer than eight."""
+INITIAL_DAMPING, MAX_FINAL_DAMPING = 1e-6, 0.1
+"""Levenberg-Marquardt damping of the first step, and the most with which a small step still shows a minimum."""
 FWHM_RANGE_ARCSEC = (0.2, 4.0)
-N_DONUT_PARAMETERS = 4
-"""Number of parameters that are not shared between donuts: flux, x, y and FWHM."""
+PRIOR_SIGMAS = {LENS_SHADOW: 1.0, DESIGN_FRACTION: 0.25}
+"""Widths of the priors on the pupil, around the telescope as built.
+
+They decide only if the donuts cannot. A single donut near the axis cannot tell a narrower pupil from Z11 and Z22.
+"""
+MAX_CHANGE_PER_JACOBIAN = 0.5
+"""Decrease of chi-squared per pixel up to which a Jacobian is used again. The model has then moved by less than the noise."""
 
 
 @dataclass(frozen=True)
@@ -111,77 +123,115 @@ def bin_stamp(image: NDArray[np.float64], factor: int) -> NDArray[np.float64]:
     return summed
 
 
-def _make_model(stamp: DonutStamp, camera: str, band: str) -> DonutModel:
-    size_px = stamp.image.shape[0]
-    if stamp.image.shape != (size_px, size_px) or size_px % 2 == 0:
-        raise ValueError("a donut stamp must be square, with an odd number of pixels on each side")
-    angles = {"thx_rad": stamp.thx_rad, "thy_rad": stamp.thy_rad}
-    intrinsic_m = intrinsic_zernikes_m(
-        camera, band=band, defocus_mm=stamp.defocus_mm, camera_mm=stamp.camera_mm, **angles
-    )
-    n_rings = max(math.ceil(size_px * stamp.pixel_m / STAMP_M_PER_RING), MIN_RINGS)
-    factory = donut_factory(camera, pixel_m=stamp.pixel_m, n_rings=n_rings)
-    return DonutModel(factory, intrinsic_m, size_px=size_px, **angles)
-
-
 def _measure_centroid(stamp: DonutStamp) -> tuple[float, float]:
-    """Return the centroid relative to the centre of the stamp, in arcseconds."""
+    """Return the centroid relative to the centre of the stamp, in pixels."""
     signal = np.where(stamp.image > 3.0 * math.sqrt(stamp.sky_variance), stamp.image, 0.0)
     if signal.sum() <= 0.0:
         raise PayloadError("the donut has no light above the noise")
     offsets_px = np.arange(len(signal)) - (len(signal) - 1) / 2.0
     return (
-        float((signal.sum(axis=0) * offsets_px).sum() / signal.sum()) * stamp.pixel_arcsec,
-        float((signal.sum(axis=1) * offsets_px).sum() / signal.sum()) * stamp.pixel_arcsec,
+        float((signal.sum(axis=0) * offsets_px).sum() / signal.sum()),
+        float((signal.sum(axis=1) * offsets_px).sum() / signal.sum()),
     )
 
 
-class _Residuals:
-    """The normalised residuals of one donut, as a function of the parameters of the whole fit.
+class _StampFit:
+    """One donut's part in a fit, whose vector has the own parameters of each donut, and then the shared ones."""
 
-    The fit's fluxes are relative to the sum of the stamp, its positions and FWHMs are in arcseconds, and its Zernikes
-    are in units of `ZERNIKE_UNIT_M`, so that all parameters are of order 1.
-    """
-
-    def __init__(self, stamp: DonutStamp, model: DonutModel, *, index: int, n_stamps: int) -> None:
-        self._stamp, self._model = stamp, model
-        self._parameter_indices = np.r_[
-            N_DONUT_PARAMETERS * index + np.arange(N_DONUT_PARAMETERS),
-            N_DONUT_PARAMETERS * n_stamps + np.arange(len(NOLL_INDICES)),
+    def __init__(self, stamp: DonutStamp, *, camera: str, band: str, index: int, n_stamps: int) -> None:
+        size_px = stamp.image.shape[0]
+        if stamp.image.shape != (size_px, size_px) or size_px % 2 == 0:
+            raise ValueError("a donut stamp must be square, with an odd number of pixels on each side")
+        self.stamp = stamp
+        self.indices = np.r_[
+            N_OWN_PARAMETERS * index + np.arange(N_OWN_PARAMETERS),
+            N_OWN_PARAMETERS * n_stamps + np.arange(N_PARAMETERS - N_OWN_PARAMETERS),
         ]
+        self._model = DonutModel(
+            camera,
+            band=band,
+            defocus_mm=stamp.defocus_mm,
+            camera_mm=stamp.camera_mm,
+            thx_rad=stamp.thx_rad,
+            thy_rad=stamp.thy_rad,
+            size_px=size_px,
+            pixel_m=stamp.pixel_m,
+        )
+        # The photon noise is taken from the data, so that the weights are fixed. The bias is one electron per pixel.
+        self._inverse_noise = (stamp.sky_variance + np.maximum(stamp.image, 0.0)) ** -0.5
+
+    def choose_start(self, seeing_arcsec: float) -> NDArray[np.float64]:
+        """Return the lower bounds, start values and upper bounds of the own parameters, of shape (3, 6)."""
+        stamp = self.stamp
+        (x, y), max_offset_px = _measure_centroid(stamp), 0.25 * len(stamp.image)
         flux = max(float(stamp.image.sum()), 1.0)
-        self._parameter_units = np.array([flux, *[1.0 / stamp.pixel_arcsec] * 3, *[ZERNIKE_UNIT_M] * len(NOLL_INDICES)])
-        self._last_model: tuple[NDArray[np.float64], NDArray[np.float64]] | None = None
+        narrowest_px, widest_px = np.array(FWHM_RANGE_ARCSEC) / stamp.pixel_arcsec
+        return np.array(
+            [
+                [0.1 * flux, narrowest_px, -np.inf, x - max_offset_px, y - max_offset_px, -np.inf],
+                [flux, seeing_arcsec / stamp.pixel_arcsec, 0.0, x, y, 0.0],
+                [10.0 * flux, widest_px, np.inf, x + max_offset_px, y + max_offset_px, np.inf],
+            ]
+        )
 
-    def draw_model(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
-        """Return the model image. The last one is cached, because a fit evaluates and differentiates the same point."""
-        if self._last_model is None or not np.array_equal(self._last_model[0], parameters):
-            self._last_model = (
-                parameters.copy(),
-                self._model.draw(parameters[self._parameter_indices] * self._parameter_units),
-            )
-        return self._last_model[1]
+    def draw(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
+        return self._model.draw(parameters[self.indices])
 
-    def evaluate(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
-        model = self.draw_model(parameters)
-        return np.ravel((self._stamp.image - model) / np.sqrt(self._stamp.sky_variance + np.maximum(model, 0.0)))
+    def normalise_residuals(self, model: NDArray[np.float64]) -> NDArray[np.float64]:
+        return np.ravel((self.stamp.image - model) * self._inverse_noise)
 
     def differentiate(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
-        """Return the derivatives of `evaluate`, of shape (n_parameters, n_pixels)."""
-        model = self.draw_model(parameters)
-        variance = self._stamp.sky_variance + np.maximum(model, 0.0)
-        # The second term is there because the variance includes the photon noise of the model.
-        residual_derivative = -(variance + 0.5 * (self._stamp.image - model) * (model > 0.0)) / (
-            variance * np.sqrt(variance)
-        )
-        derivatives = (
-            self._model.differentiate(parameters[self._parameter_indices] * self._parameter_units) * residual_derivative
-        )
-        jacobian = np.zeros((len(parameters), model.size))
-        jacobian[self._parameter_indices] = (
-            derivatives.reshape(len(self._parameter_units), -1) * self._parameter_units[:, None]
-        )
-        return jacobian
+        """Return the model's derivatives in units of the noise, of shape (n_pixels, n_parameters)."""
+        derivatives = self._model.differentiate(parameters[self.indices])
+        derivatives *= self._inverse_noise.astype(np.float32)[..., None]
+        return derivatives.reshape(-1, N_PARAMETERS).astype(np.float64)
+
+
+def _minimise_chi2(
+    donuts: list[_StampFit], lower: NDArray[np.float64], start: NDArray[np.float64], upper: NDArray[np.float64]
+) -> tuple[NDArray[np.float64], NDArray[np.float64], bool]:
+    """Return the best parameters, their variances, and whether the Levenberg-Marquardt iteration has converged.
+
+    It solves the normal equations, to which each donut adds a small block. SciPy's solvers instead decompose the whole
+    Jacobian, which takes longer than to compute it.
+    """
+    prior = np.zeros(len(start))
+    for k, sigma in PRIOR_SIGMAS.items():
+        prior[[donut.indices[k] for donut in donuts]] = sigma**-2
+
+    def evaluate(parameters: NDArray[np.float64]) -> tuple[list[NDArray[np.float64]], float]:
+        residuals = [donut.normalise_residuals(donut.draw(parameters)) for donut in donuts]
+        return residuals, float(sum(values @ values for values in residuals) + prior @ parameters**2)
+
+    parameters, damping, has_converged = np.clip(start, lower, upper), INITIAL_DAMPING, False
+    residuals, chi2 = evaluate(parameters)
+    n_pixels, chi2_at_jacobians = sum(len(values) for values in residuals), math.inf
+    for _ in range(MAX_EVALUATIONS):
+        if chi2_at_jacobians - chi2 > MAX_CHANGE_PER_JACOBIAN * n_pixels:
+            jacobians, chi2_at_jacobians = [donut.differentiate(parameters) for donut in donuts], chi2
+            curvature = np.diag(prior)
+            for donut, jacobian in zip(donuts, jacobians, strict=True):
+                curvature[np.ix_(donut.indices, donut.indices)] += jacobian.T @ jacobian
+        descent = -prior * parameters
+        for donut, jacobian, values in zip(donuts, jacobians, residuals, strict=True):
+            descent[donut.indices] += values @ jacobian
+        # A parameter that presses against its bound is held, so that the steps of the others do not count on it.
+        is_free = np.where(descent > 0.0, parameters < upper, parameters > lower)
+        damped = curvature + damping * np.diag(np.diag(curvature))
+        step = np.zeros(len(start))
+        step[is_free] = np.linalg.solve(damped[np.ix_(is_free, is_free)], descent[is_free])
+        trial = np.clip(parameters + step, lower, upper)
+        trial_residuals, trial_chi2 = evaluate(trial)
+        has_converged = damping <= MAX_FINAL_DAMPING and abs(chi2 - trial_chi2) < CHI2_TOLERANCE * max(chi2, n_pixels)
+        if trial_chi2 < chi2:
+            parameters, residuals, chi2, damping = trial, trial_residuals, trial_chi2, 0.1 * damping
+        elif chi2 < chi2_at_jacobians:
+            chi2_at_jacobians = math.inf  # the step may have failed because they are out of date
+        else:
+            damping = 30.0 * max(damping, INITIAL_DAMPING)
+        if has_converged:
+            break
+    return parameters, np.diag(np.linalg.inv(curvature)), has_converged
 
 
 def fit_wavefront(
@@ -213,51 +263,35 @@ def fit_wavefront(
     if not stamps:
         raise ValueError("a wavefront fit needs a donut")
     donuts = [
-        _Residuals(stamp, _make_model(stamp, camera, band), index=index, n_stamps=len(stamps))
+        _StampFit(stamp, camera=camera, band=band, index=index, n_stamps=len(stamps))
         for index, stamp in enumerate(stamps)
     ]
-    n_unshared = N_DONUT_PARAMETERS * len(stamps)
-    start: list[float] = []
-    lower_bounds: list[float] = []
-    upper_bounds: list[float] = []
-    for stamp in stamps:
-        x, y = _measure_centroid(stamp)
-        max_offset = 0.25 * len(stamp.image) * stamp.pixel_arcsec
-        start += [1.0, x, y, seeing_arcsec]
-        lower_bounds += [0.1, x - max_offset, y - max_offset, FWHM_RANGE_ARCSEC[0]]
-        upper_bounds += [10.0, x + max_offset, y + max_offset, FWHM_RANGE_ARCSEC[1]]
-    start += [0.0] * len(NOLL_INDICES) if start_um is None else [float(z) * 1e-6 / ZERNIKE_UNIT_M for z in start_um]
-    lower_bounds += [-np.inf] * len(NOLL_INDICES)
-    upper_bounds += [np.inf] * len(NOLL_INDICES)
-
-    def compute_residuals(parameters: NDArray[np.float64]) -> NDArray[np.float64]:
-        return np.concatenate([donut.evaluate(parameters) for donut in donuts])
-
-    def jacobian(parameters: NDArray[np.float64]) -> NDArray[np.float64]:
-        return np.concatenate([donut.differentiate(parameters) for donut in donuts], axis=1).T
-
-    from scipy.optimize import least_squares  # imported late: every worker loads this module, but few fit wavefronts
-
-    fit = least_squares(
-        compute_residuals,
-        start,
-        jac=jacobian,
-        bounds=(lower_bounds, upper_bounds),
-        ftol=CHI2_TOLERANCE,
-        xtol=1e-4,
-        gtol=1e-4,
-        max_nfev=30,
+    shared = np.outer([-np.inf, 0.0, np.inf], np.ones(N_PARAMETERS - N_OWN_PARAMETERS))
+    shared[:, DESIGN_FRACTION - N_OWN_PARAMETERS] = 0.0, 0.0, 1.0
+    lower, start, upper = np.hstack([*(donut.choose_start(seeing_arcsec) for donut in donuts), shared])
+    zernike_indices = donuts[0].indices[ZERNIKES]
+    if start_um is not None:
+        start[zernike_indices] = start_um
+    parameters, variances, has_converged = _minimise_chi2(donuts, lower, start, upper)
+    models = tuple(donut.draw(parameters) for donut in donuts)
+    chi2 = sum(
+        float(((stamp.image - model) ** 2 / (stamp.sky_variance + np.maximum(model, 0.0))).sum())
+        for stamp, model in zip(stamps, models, strict=True)
     )
-    derivatives = np.asarray(fit.jac, dtype=np.float64)
-    covariance = np.linalg.pinv(derivatives.T @ derivatives)
-    n_dof = len(fit.fun) - len(fit.x)
-    zernikes_um = fit.x[n_unshared:] * ZERNIKE_UNIT_M * 1e6
     return WavefrontFit(
-        zernikes_um=zernikes_um,
-        errors_um=np.sqrt(np.diag(covariance)[n_unshared:]) * ZERNIKE_UNIT_M * 1e6,
-        fwhm_arcsec=tuple(float(fit.x[N_DONUT_PARAMETERS * k + 3]) for k in range(len(stamps))),
-        chi2_per_dof=float(2.0 * fit.cost / n_dof),
-        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, zernikes_um),
-        converged=bool(fit.status > 0),
-        models=tuple(donut.draw_model(fit.x) for donut in donuts),
+        zernikes_um=parameters[zernike_indices],
+        errors_um=np.sqrt(variances[zernike_indices]),
+        fwhm_arcsec=tuple(float(parameters[donut.indices[FWHM]]) * donut.stamp.pixel_arcsec for donut in donuts),
+        chi2_per_dof=chi2 / (sum(model.size for model in models) - len(parameters)),
+        aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, parameters[zernike_indices]),
+        converged=has_converged,
+        models=models,
     )
+
+
+def warm_up_fit() -> None:
+    """Fit a donut of LSSTCam's corners, so that the first real fit finds the packages and the kernels loaded."""
+    with contextlib.suppress(PayloadError):  # a real fit will report that a package is missing
+        site = {"defocus_mm": 1.5, "thx_rad": 0.02, "thy_rad": 0.02, "pixel_m": 20e-6}
+        image = DonutModel("LSSTCam", band="r", size_px=91, **site).draw(make_parameters(1e6, 2.0, []))
+        fit_wavefront([DonutStamp(image, sky_variance=1e3, pixel_arcsec=0.4, **site)])

@@ -7,11 +7,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.focus.donut import Donut, DonutSettings, donut_columns, donut_metrics, measure_donuts
+from payloads.focus.donut import Donut, DonutSettings, donut_columns, donut_metrics, measure_donuts, warm_up_donuts
 from payloads.focus.joint_documents import NOLL_INDICES, STAMPS_PRODUCT
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
-from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront
+from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront, warm_up_fit
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
@@ -58,15 +58,17 @@ def cut_donut(
     if x0 < 0 or y0 < 0 or x0 + size > image.shape[1] or y0 + size > image.shape[0]:
         return None
     cutout = image[y0 : y0 + size, x0 : x0 + size].astype(np.float64)
-    grid_y, grid_x = np.mgrid[:size, :size]
-    background = cutout[np.hypot(grid_x - (donut.x - x0), grid_y - (donut.y - y0)) > 0.65 * donut.diameter_px]
+    grid_y, grid_x = np.ogrid[:size, :size]
+    background = cutout[
+        (grid_x - (donut.x - x0)) ** 2 + (grid_y - (donut.y - y0)) ** 2 > (0.65 * donut.diameter_px) ** 2
+    ]
     level = float(np.median(background))
     scatter = MAD_TO_SIGMA * float(np.median(np.abs(background - level)))
     rotated = rotate_to_focal_plane(cutout - level, detector).T
     x_mm, y_mm = detector_to_focal_plane(detector, donut.x, donut.y)
     x_deg, y_deg = focal_plane_to_field_angle(camera, x_mm, y_mm)
     return DonutStamp(
-        image=bin_stamp(rotated, bin_factor),
+        image=bin_stamp(np.ascontiguousarray(rotated), bin_factor),
         sky_variance=max(scatter**2, 1.0) * bin_factor**2,
         pixel_m=detector.pixel_mm * 1e-3 * bin_factor,
         pixel_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm * bin_factor,
@@ -99,11 +101,16 @@ class Wavefront:
     """
 
     name: ClassVar[str] = "wavefront"
-    version: ClassVar[str] = "1"
+    version: ClassVar[str] = "2"
     Config: ClassVar[type[PayloadConfig]] = WavefrontConfig
 
     def __init__(self, config: WavefrontConfig) -> None:
         self.config = config
+
+    def warm_up(self) -> None:
+        """Load the kernels and the optics, before the first image arrives."""
+        warm_up_donuts()
+        warm_up_fit()
 
     def run(self, frame: Frame) -> None:
         """Fit the frame's donuts.
@@ -118,7 +125,7 @@ class Wavefront:
         band = find_band(frame.info.band, frame.info.physical_filter)
         if band is None:
             raise PayloadError("the wavefront fit needs the filter", physical_filter=frame.info.physical_filter)
-        image = np.ascontiguousarray(assembled, dtype=np.float32) * np.float32(frame.gain)
+        image = np.ascontiguousarray(assembled if frame.gain == 1.0 else assembled * frame.gain, dtype=np.float32)
         measured = measure_donuts(
             image,
             frame.mask,
@@ -185,8 +192,8 @@ def wavefront_metrics(fits: list[WavefrontFit]) -> dict[str, Metric]:
     """Return the metrics of the mean wavefront of several fits; None without a fit."""
     metrics: dict[str, Metric] = {"n_wavefronts": len(fits)}
     zernikes, errors = mean_wavefront(fits) if fits else (None, None)
-    if zernikes is not None and errors is not None:
-        errors = add_model_errors(zernikes, errors, is_pair=False)
+    if errors is not None:
+        errors = add_model_errors(errors, is_pair=False)
     for k, j in enumerate(NOLL_INDICES):
         metrics[f"z{j}_um"] = None if zernikes is None else float(zernikes[k])
         metrics[f"z{j}_error_um"] = None if errors is None else float(errors[k])

@@ -19,12 +19,10 @@ from payloads.focus.plot import (
     POINT_COLOUR,
     RESULT_COLOUR,
 )
-from payloads.focus.stamps import FittedPair
 from rapid.base.text.plurals import pluralize
 
 SITE_COLOURS = (CURVE_COLOUR, POINT_COLOUR, "#e87bb1", "#b39ddb")
 """Colours of up to four sites. More sites share one colour, so that the field's mean stands out."""
-MAX_DONUT_ROWS = 4
 ASTIGMATISM_UM_PER_DEG = 0.5
 """Scale of the bars on the map: this many micrometres are as long as one degree."""
 
@@ -165,49 +163,26 @@ def _draw_map(axes: Any, report: "JointReport") -> None:
     )
 
 
-def plot_donuts(pairs: "list[FittedPair]", *, title: str = "Donuts") -> bytes:
-    """Draw the donuts of the first pair of some sites, the fitted models, and the residuals in units of the noise.
+def plot_donuts(product: bytes, *, title: str = "Donuts") -> bytes:
+    """Draw the content of `joint_documents.DONUTS_PRODUCT`.
 
     Returns
     -------
     png
-        One row per pair, at most four: extra-focal donut, model, residual, then the intra-focal ones.
-
-    Raises
-    ------
-    ValueError
-        Raised if there is no pair.
+        One row per pair: extra-focal donut, model, residual in units of the noise, then the intra-focal ones.
     """
-    first_pairs = sorted({pair.site: pair for pair in reversed(pairs)}.values(), key=lambda pair: pair.site)[
-        :MAX_DONUT_ROWS
-    ]
-    if not first_pairs:
-        raise ValueError("no donuts to draw")
-    # An automatic layout of 24 panels would take longer than drawing them, and the active optics waits for this plot.
-    height = 2.1 * len(first_pairs) + 0.5
+    with np.load(BytesIO(product)) as archive:
+        pictures = [(label, archive[f"arr_{k}"]) for k, label in enumerate(archive["labels"])]
+    # An automatic layout of 24 panels would take longer than drawing them.
+    n_rows = len(pictures) // 6
+    height = 2.1 * n_rows + 0.5
     figure = _make_figure(12.0, height)
     margins = {"left": 0.005, "right": 0.995, "bottom": 0.05 / height, "top": 1.0 - 0.6 / height}
-    rows = figure.subplots(len(first_pairs), 6, squeeze=False, gridspec_kw={**margins, "wspace": 0.04, "hspace": 0.16})
-    for row, pair in zip(rows, first_pairs, strict=True):
-        sides = ((pair.extra.stamp, "extra"), (pair.intra.stamp, "intra"))
-        for side, ((stamp, name), model) in enumerate(zip(sides, pair.fit.models, strict=True)):
-            residual = (stamp.image - model) / np.sqrt(np.maximum(model, 0.0) + stamp.sky_variance)
-            top = float(np.percentile(model, 99.5))
-            images = (
-                (stamp.image, f"{pair.site} {name}", "viridis", -0.05 * top, top),
-                (model, f"model, {pair.fit.fwhm_arcsec[side]:.2f}″", "viridis", -0.05 * top, top),
-                (
-                    residual,
-                    f"residual, χ²/ν {pair.fit.chi2_per_dof:.2f}" if side == 0 else "residual [σ]",
-                    "PuOr",
-                    -5.0,
-                    5.0,
-                ),
-            )
-            for column, (image, label, colours, low, high) in enumerate(images):
-                axes = row[3 * side + column]
-                axes.imshow(image, origin="lower", cmap=colours, vmin=low, vmax=high, interpolation="nearest")
-                axes.set_title(label, color=FOREGROUND_COLOUR, fontsize=9, y=1.0)
-                axes.set_axis_off()
+    panels = figure.subplots(n_rows, 6, squeeze=False, gridspec_kw={**margins, "wspace": 0.04, "hspace": 0.16})
+    for k, (axes, (label, image)) in enumerate(zip(panels.flat, pictures, strict=True)):
+        colours = "PuOr" if k % 3 == 2 else "viridis"
+        axes.imshow(image, origin="lower", cmap=colours, vmin=0, vmax=255, interpolation="nearest")
+        axes.set_title(label, color=FOREGROUND_COLOUR, fontsize=9, y=1.0)
+        axes.set_axis_off()
     figure.suptitle(title, color=FOREGROUND_COLOUR, fontsize=11, x=0.01, ha="left")
     return _to_png(figure)

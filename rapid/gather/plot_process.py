@@ -36,7 +36,7 @@ from payloads.focal_plane.plots import plot_map, plot_whiskers
 from payloads.focal_plane.visit_summary import make_visit_summary
 from payloads.focal_plane.whiskers import PsfMap, make_psf_map
 from payloads.focus.exposures import SweepPoints
-from payloads.focus.joint_documents import DETECTORS_PRODUCT, REPORT_PRODUCT, JointReport
+from payloads.focus.joint_documents import DETECTORS_PRODUCT, DONUTS_PRODUCT, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector
 from payloads.focus.plot import plot_focus_sweep
 from payloads.guider.pictures import draw_guiding
@@ -161,6 +161,13 @@ class PlotMaker:
             points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
+        if DONUTS_PRODUCT in summary.products:
+            from payloads.focus.wavefront_plot import plot_donuts, plot_wavefront
+
+            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
+            donuts, heading = self._products.get(summary.products[DONUTS_PRODUCT]), f"Wavefront, {exposure_name}"
+            yield "wavefront_plot", "png", plot_wavefront(report, title=heading)
+            yield "wavefront_donuts_plot", "png", plot_donuts(donuts, title=heading)
         if fwhms := self._read_aberration_fwhms(camera, summary):
             yield "wavefront_fwhm_map", "png", plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]")
         if spectra := [result.products["spectrum"] for result in results if "spectrum" in result.products]:

@@ -183,7 +183,9 @@ class Gatherer:
             changed = await asyncio.to_thread(
                 update_verdicts_of_exposure, new_summary, self._results, self._products, requirements=self._requirements
             )
-            changed += await asyncio.to_thread(find_later_partners, new_summary, self._results)
+            for partner in await asyncio.to_thread(find_later_partners, new_summary, self._results):
+                self._on_summary(partner)
+                changed.append(partner)
             changed += await asyncio.to_thread(refit_sweep, new_summary, self._results, self._products)
         except RapidError as error:  # The summary is already published, and the older verdicts remain valid.
             log.warning("related verdicts not recomputed", exposure_id=new_summary.exposure, error=error.message)

@@ -1,6 +1,6 @@
 """Add the jointly fitted wavefront to a summary: from an exposure's corner sensors, or an intra/extra-focal pair.
 
-The fits of an exposure take seconds. They run in a child process with a timeout, so that other gathers continue. Their
+The fits of a whole focal plane take seconds. They run in a child process with a timeout, so that other gathers continue. Their
 inputs are the donut stamps that the workers have cut out, fitted individually and saved in the products store. A *site*
 is a field position at which the wavefront is fitted: a corner sensor or a detector.
 """
@@ -13,12 +13,20 @@ from pathlib import Path
 import structlog
 
 from payloads.focus.exposures import find_focus_side
-from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointInput, JointReport, SiteInput
+from payloads.focus.joint_documents import (
+    DONUTS_PRODUCT,
+    PARTNER_METRIC,
+    REPORT_PRODUCT,
+    JointInput,
+    JointReport,
+    SiteInput,
+)
 from payloads.focus.joint_sites import StampKeys, choose_partner, corner_sites, find_stamp_keys, pair_sites
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
 from rapid.base.runtime.tasks import background_tasks
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import PayloadRetryError
 from rapid.gather.warm_process import WarmProcess
 from rapid.stores.products.naming import summary_key
@@ -32,7 +40,7 @@ log = structlog.get_logger()
 FIT_MODULE = "payloads.focus.joint"
 """The module that the fitting process runs."""
 TIMEOUT_MARGIN_S = 60.0
-"""Time allowed beyond the budget of the fits, for starting Python, finishing the last pair and drawing the plots."""
+"""Time allowed beyond the budget of the fits, for starting Python and finishing the last pair."""
 STOP_POLL_INTERVAL_S = 0.1
 """Interval at which a running fit checks for a stop request from another thread."""
 WAVEFRONT_METRIC = "n_wavefronts_median"
@@ -40,10 +48,16 @@ WAVEFRONT_METRIC = "n_wavefronts_median"
 PENDING_STATES = frozenset({DetectorState.QUEUED, DetectorState.RUNNING})
 
 
+def expects_wavefronts(camera: str) -> bool:
+    """Return whether a rule sends images of a camera to the payload whose donuts this step fits."""
+    pipelines = default_pipeline_registry().for_camera(camera)
+    return any(step.payload == "wavefront" for pipeline in pipelines for step in pipeline.steps)
+
+
 def find_later_partners(summary: ExposureSummary, results: ResultsStore) -> list[ExposureSummary]:
     """Return the summary of the later exposure of a donut pair, in a list, if ``summary`` is that of the earlier one.
 
-    `WavefrontStep` stores the wavefront with the later exposure, whose change must then be announced.
+    `WavefrontStep` stores the wavefront with the later exposure, whose change must then be announced and plotted.
     """
     partner = summary.metrics.get(PARTNER_METRIC)
     if not isinstance(partner, int) or partner < summary.exposure:
@@ -101,7 +115,7 @@ class WavefrontStep:
         self._stopped = False
 
     def __call__(self, summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
-        """Add ``wavefront_*`` metrics, the report and two plots to a summary that has fitted donuts.
+        """Add ``wavefront_*`` metrics, the report and the input of the plots to a summary that has fitted donuts.
 
         Does nothing for other summaries, or while one side of focus or the fits of some detectors are missing; a later
         summary then gets the wavefront.
@@ -129,7 +143,6 @@ class WavefrontStep:
             put_summary(stored, products, read_stored=results.same_summary)
 
     def _fit(self, summary: ExposureSummary, sites: dict[str, tuple[str, str]], products: ProductsStore) -> None:
-        title = f"Wavefront, {summary.day_obs} {summary.seq_num}"
         with tempfile.TemporaryDirectory(prefix="rapid-wavefront-") as name:
             folder = Path(name)
             inputs = []
@@ -140,9 +153,7 @@ class WavefrontStep:
                     path.write_bytes(products.get(key))
                     files.append(path)
                 inputs.append(SiteInput(name=site, extra=files[0], intra=files[1]))
-            request = JointInput(
-                title=title, sites=inputs, n_pairs=self._n_pairs, budget_s=self._budget_s, folder=folder
-            )
+            request = JointInput(sites=inputs, n_pairs=self._n_pairs, budget_s=self._budget_s, folder=folder)
             report = asyncio.run(self._run(request))
             if report is None:
                 summary.metrics["wavefront_note"] = "the joint fit failed; see the gather's log"
@@ -179,9 +190,6 @@ class WavefrontStep:
         key = summary_key(summary, kind=REPORT_PRODUCT, extension="json")
         products.put(key, report.model_dump_json().encode(), content_type="application/json")
         summary.products[REPORT_PRODUCT] = key
-        for kind in ("wavefront", "wavefront_donuts"):
-            path = folder / f"{kind}.png"
-            if path.exists():
-                key = summary_key(summary, kind=kind, extension="png")
-                products.put(key, path.read_bytes(), content_type="image/png")
-                summary.products[f"{kind}_plot"] = key
+        if (path := folder / DONUTS_PRODUCT).exists():
+            summary.products[DONUTS_PRODUCT] = key = summary_key(summary, kind=DONUTS_PRODUCT, extension="npz")
+            products.put(key, path.read_bytes(), content_type="application/octet-stream")

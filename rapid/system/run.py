@@ -277,7 +277,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.gather.verification import VerificationStep
     from rapid.gather.visit_pipeline import VisitPipelineStep
     from rapid.gather.warm_process import WarmProcess
-    from rapid.gather.wavefront import FIT_MODULE, WavefrontStep
+    from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
 
@@ -328,6 +328,8 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         )
         ready.set()
         # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
+        if expects_wavefronts(camera.name):
+            fit_process.start()
         preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries))
         missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
         plot_task = asyncio.create_task(plot_queue.run(stop))

@@ -1,8 +1,8 @@
 """Draw ray-traced, vignetted donuts on the corner wavefront sensors of a sky image.
 
 Far off the axis a donut is not a plain ring. If the packages batoid and danish are installed and know the camera's
-optics, they draw each star of a corner sensor with the exposure's aberrations. Otherwise the corner sensors show the
-same kind of image as the other sensors.
+optics, the model of the wavefront fit draws each star of a corner sensor with the exposure's aberrations.
+Otherwise the corner sensors show the same kind of image as the other sensors.
 """
 
 import math
@@ -11,14 +11,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.focus.optics import OPTICS_BY_CAMERA, donut_factory, intrinsic_zernikes_m
+from payloads.focus.donut_model import DonutModel, make_parameters
+from payloads.focus.optics import OPTICS_BY_CAMERA, intrinsic_zernikes_m
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.errors import PayloadError
 from replay.simulated.plan import PlannedExposure
-
-NOLL_INDICES = (6, 7, 8)
-"""Noll indices of astigmatism and coma in the camera's axes. A plan uses focal-plane axes, which swap x and y."""
 
 
 def has_corner_donuts(exposure: PlannedExposure, camera: Camera, detector: Detector) -> bool:
@@ -28,7 +26,6 @@ def has_corner_donuts(exposure: PlannedExposure, camera: Camera, detector: Detec
     if camera.name not in OPTICS_BY_CAMERA or exposure.physical_filter is None:
         return False
     try:
-        donut_factory(camera.name, pixel_m=detector.pixel_mm * 1e-3)
         intrinsic_zernikes_m(camera.name, band=exposure.physical_filter[0], defocus_mm=0.0, thx_rad=0.0, thy_rad=0.0)
     except PayloadError:
         return False
@@ -54,29 +51,23 @@ def add_corner_donuts(
         Changed in place.
     x, y, flux : ndarrays of shape (n,)
     """
-    import danish
-
     coma_x, coma_y, astigmatism = (*exposure.zernikes_um, 0.0, 0.0, 0.0)[:3]
-    zernikes_m = np.array([-astigmatism, coma_x, coma_y]) * 1e-6
+    # Z4 to Z8 in the camera's axes. A plan uses focal-plane axes, which swap x and y.
+    zernikes_um = [0.0, 0.0, -astigmatism, coma_x, coma_y]
+    fwhm_px = fwhm_arcsec / (camera.plate_scale_arcsec_per_mm * detector.pixel_mm)
     half_size_px = math.ceil(1.35 * abs(detector.z_mm) / math.sqrt(4 * camera.f_ratio**2 - 1) / detector.pixel_mm)
     for star_x, star_y, star_flux in zip(x, y, flux, strict=True):
         x_deg, y_deg = focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, star_x, star_y))
-        thx, thy = math.radians(float(y_deg)), math.radians(float(x_deg))
-        optics = {
-            "band": str(exposure.physical_filter)[0],
-            "defocus_mm": -detector.z_mm,
-            "thx_rad": thx,
-            "thy_rad": thy,
-        }
-        model = danish.SingleDonutModel(
-            donut_factory(camera.name, pixel_m=detector.pixel_mm * 1e-3),
-            z_ref=intrinsic_zernikes_m(camera.name, **optics),
-            z_terms=NOLL_INDICES,
-            thx=thx,
-            thy=thy,
-            npix=2 * half_size_px + 1,
+        model = DonutModel(
+            camera.name,
+            band=str(exposure.physical_filter)[0],
+            defocus_mm=-detector.z_mm,
+            thx_rad=math.radians(float(y_deg)),
+            thy_rad=math.radians(float(x_deg)),
+            size_px=2 * half_size_px + 1,
+            pixel_m=detector.pixel_mm * 1e-3,
         )
-        donut = model.model(float(star_flux), 0.0, 0.0, fwhm_arcsec, zernikes_m)
+        donut = np.maximum(model.draw(make_parameters(float(star_flux), fwhm_px, zernikes_um)), 0.0)
         _add_stamp(
             image,
             np.rot90(donut.T, k=detector.n_quarter),

@@ -13,6 +13,7 @@ KERNEL_TESTS = (
     "calib_stats/test_payload.py",
     "combine/test_combine_kernels.py",
     "difference/test_difference_kernels.py",
+    "focus/test_donut_model.py",
     "isr/test_brighter_fatter.py",
     "isr/test_colours.py",
     "isr/test_cosmic_rays.py",

@@ -61,6 +61,14 @@ async def test_a_request_does_not_wait_for_a_busy_process(process, tmp_path):
     assert temporary != await slow == process.pid
 
 
+async def test_a_process_that_was_started_in_advance_takes_the_first_request_and_stays(module):
+    process = WarmProcess(module, idle_s=0.0)
+    process.start()
+    assert await request_pid(process) == process.pid
+    assert process._idle_timer is None
+    await process.close()
+
+
 async def test_an_idle_process_ends(module):
     process = WarmProcess(module, idle_s=0.0)
     await request_pid(process)

@@ -10,17 +10,19 @@ from PIL import Image
 
 from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint import JointReport
-from payloads.focus.optics import donut_factory, intrinsic_zernikes_m
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadRetryError
+from rapid.gather.plot_messages import PlotTask
+from rapid.gather.plot_process import PlotMaker
 from rapid.gather.wavefront import WavefrontStep, choose_partner, corner_sites, find_later_partners, pair_sites
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S
+from tests.unit.payloads.focus.test_wavefront import render
 
 LSSTCAM = load_camera("LSSTCam")
 TRUTH_UM = np.zeros(len(NOLL_INDICES))
@@ -28,16 +30,10 @@ TRUTH_UM[[0, 3, 7]] = 0.2, -0.15, 0.1  # Z4, Z7, Z11
 
 
 def render_stamp(*, defocus_mm=0.0, camera_mm=0.0, seed=1) -> DonutStamp:
-    import danish
-
     angle = np.deg2rad(1.1)
-    reference = intrinsic_zernikes_m(
-        "LSSTCam", band="r", defocus_mm=defocus_mm, camera_mm=camera_mm, thx_rad=angle, thy_rad=angle
+    light = render(
+        TRUTH_UM * 1e-6, defocus_mm=defocus_mm, camera_mm=camera_mm, thx=angle, thy=angle, fwhm=0.9, flux=3e6
     )
-    model = danish.SingleDonutModel(
-        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL_INDICES, thx=angle, thy=angle, npix=183
-    )
-    light = model.model(3e6, 0.0, 0.0, 0.9, TRUTH_UM * 1e-6)
     noisy = light + np.random.default_rng(seed).normal(size=light.shape) * np.sqrt(np.maximum(light, 0) + 500.0)
     return DonutStamp(bin_stamp(noisy, 2), 2000.0, 20e-6, 0.4, defocus_mm, angle, angle, camera_mm)
 
@@ -143,9 +139,7 @@ def test_an_exposure_in_focus_has_no_partner():
 
 def check_products(summary, night) -> JointReport:
     report = JointReport.model_validate_json(night.products.get(summary.products["wavefront"]))
-    for kind in ("wavefront_plot", "wavefront_donuts_plot"):
-        path = night.products.get(summary.products[kind])
-        assert path[:4] == b"\x89PNG"
+    assert night.products.get(summary.products["wavefront_donuts"])
     return report
 
 
@@ -167,9 +161,12 @@ def test_a_corner_of_a_science_exposure_is_fitted_jointly(night, tmp_path):
     report = check_products(summary, night)
     assert [site.name for site in report.sites] == ["R00"]
     assert not list(tmp_path.glob("rapid-wavefront*"))
-    picture = tmp_path / "products" / summary.products["wavefront_plot"]
-    with Image.open(picture) as image:
-        assert image.size == (1440, 660)
+    night.results.put_summary(summary)
+    task = PlotTask(**summary.model_dump(include={"camera", "exposure", "run", "pipeline", "version"}))
+    plots = PlotMaker(night.results, night.products).run(task)
+    for kind, size in {"wavefront_plot": (1440, 660), "wavefront_donuts_plot": (1440, 312)}.items():
+        with Image.open(tmp_path / "products" / plots[kind]) as image:
+            assert image.size == size
 
 
 @pytest.mark.slow("fits donuts in a child process")

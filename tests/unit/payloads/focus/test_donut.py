@@ -190,4 +190,7 @@ def test_sector_profiles_agree_with_numpy():
         for radius in range(n_radii):
             values = stamp[(sector == k) & (ring == radius) & np.isfinite(stamp)]
             assert count[k, radius] == len(values)
-            assert mean[k, radius] == pytest.approx(values.mean() if len(values) else np.nan, nan_ok=True)
+            if len(values):
+                assert mean[k, radius] == pytest.approx(values.mean())
+        filled = np.flatnonzero(count[k])
+        assert mean[k] == pytest.approx(np.interp(np.arange(n_radii), filled, mean[k, filled]))

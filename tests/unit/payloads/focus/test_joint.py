@@ -239,7 +239,7 @@ def test_a_failed_pair_is_noted_and_the_time_budget_is_kept(monkeypatch):
     assert (pairs, report.field, report.n_pairs, report.n_pairs_possible) == ([], None, 0, 3)
     assert len(report.notes) == 3
     assert all("no light" in note for note in report.notes)
-    clock = iter([0.0, 0.0, 100.0])
+    clock = iter([0.0, 0.0, 100.0, 100.0])
     # Replace the clock of this module only, because pytest and other threads use the real one.
     monkeypatch.setattr(joint, "time", SimpleNamespace(monotonic=lambda: next(clock)))
     report, _ = fit_sites(files, budget_s=10.0)

@@ -8,7 +8,6 @@ import pytest
 
 from payloads.focus.defocus import defocus_from_diameter_um
 from payloads.focus.donut import measure_donuts
-from payloads.focus.model_errors import add_model_errors
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from payloads.quality.mode import MeasurementMode, choose_mode, commanded_defocus_um
 from rapid.definitions.exposure.models import ImageType
@@ -21,10 +20,10 @@ pytestmark = pytest.mark.slow("traces rays through the telescope")
 CORNER_FIELD_ANGLE_RAD = float(np.deg2rad(1.19))
 
 
-def fit_traced_pair(figure_um: dict[int, float]):
-    """Return the true wavefront of a telescope with a bent mirror, and the fit to its donuts."""
-    thx, thy = np.deg2rad([0.9, -0.5])
-    telescope = with_mirror_figure(nominal_telescope(), figure_um)
+def fit_traced_pair(figure_um: dict[int, float], field_deg: tuple[float, float], prescription: str = "LSST_r.yaml"):
+    """Return the change of the wavefront by a bent mirror, and the fit to the donuts of that telescope."""
+    thx, thy = np.deg2rad(field_deg)
+    telescope = with_mirror_figure(batoid.Optic.fromYaml(prescription), figure_um)
     truth_um = (wavefront_um(telescope, thx, thy) - wavefront_um(nominal_telescope(), thx, thy))[4:]
     stamps = [
         DonutStamp(bin_stamp(2e7 * trace_donut(telescope, thx, thy, defocus_mm=z), 2), 4000.0, 20e-6, 0.4, z, thx, thy)
@@ -33,43 +32,23 @@ def fit_traced_pair(figure_um: dict[int, float]):
     return truth_um, fit_wavefront(stamps)
 
 
-def test_the_fit_finds_every_zernike_term_of_a_traced_telescope():
+@pytest.mark.parametrize(
+    "field_deg", [(0.0, 0.0), (0.9, -0.5), (-1.3, 1.2)], ids=["axis", "midway", "behind the filter's edge"]
+)
+def test_the_fit_finds_every_zernike_term_of_a_traced_telescope(field_deg):
     # The sizes differ by more than the tolerance, so that a wrong sign or two exchanged terms cannot pass.
-    sizes = [
-        0.3,
-        -0.4,
-        0.2,
-        -0.1,
-        0.15,
-        0.35,
-        -0.2,
-        -0.08,
-        0.1,
-        -0.15,
-        0.25,
-        -0.1,
-        0.08,
-        -0.09,
-        0.12,
-        -0.12,
-        -0.2,
-        0.16,
-        0.07,
-        -0.07,
-        0.08,
-        0.11,
-        -0.08,
-    ]
-    truth_um, fit = fit_traced_pair(dict(zip(NOLL_INDICES, sizes, strict=True)))
+    sizes = [0.3, -0.4, 0.2, -0.1, 0.15, 0.35, -0.2, -0.08, 0.1, -0.15, 0.25, -0.1]
+    sizes += [0.08, -0.09, 0.12, -0.12, -0.2, 0.16, 0.07, 0.2, -0.15, 0.11, -0.08]
+    truth_um, fit = fit_traced_pair(dict(zip(NOLL_INDICES, sizes, strict=True)), field_deg)
     assert np.abs(truth_um).min() > 0.06
-    assert fit.zernikes_um == pytest.approx(truth_um, abs=0.03)
+    assert fit.zernikes_um == pytest.approx(truth_um, abs=0.02)
+    assert fit.fwhm_arcsec == pytest.approx((0.8, 0.8), abs=0.02)
 
 
-def test_the_errors_of_the_astigmatism_grow_with_strong_tertiary_astigmatism():
-    truth_um, fit = fit_traced_pair({23: 0.2, 24: -0.15})
-    errors_um = add_model_errors(fit.zernikes_um, fit.errors_um, is_pair=True)
-    astigmatism = np.isin(NOLL_INDICES, [5, 6, 12, 13])
-    assert (np.abs(fit.zernikes_um - truth_um) < 2 * errors_um)[astigmatism].all()
+@pytest.mark.parametrize("prescription", ["LSST_r.yaml", "Rubin_v1000_r.yaml"], ids=["design", "as built"])
+def test_tertiary_astigmatism_does_not_appear_as_primary_astigmatism(prescription):
+    truth_um, fit = fit_traced_pair({23: 0.2, 24: -0.15}, (1.19, 1.19), prescription)
+    assert fit.zernikes_um[1:3] == pytest.approx(truth_um[1:3], abs=0.012)
 
 
 @pytest.mark.parametrize("defocus_mm", [1.5, -1.5], ids=["extra", "intra"])

@@ -5,12 +5,12 @@ import sys
 from dataclasses import replace
 
 import batoid
-import danish
 import numpy as np
 import pytest
 
 from payloads.focus import optics
-from payloads.focus.optics import donut_factory, fwhm_per_um, intrinsic_zernikes_m, zernikes_to_fwhm
+from payloads.focus.donut_model import DonutModel, make_parameters
+from payloads.focus.optics import fwhm_per_um, intrinsic_zernikes_m, zernikes_to_fwhm
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig, wavefront_metrics
@@ -25,13 +25,9 @@ N_FULL = 183
 
 def render(zernikes_m, *, defocus_mm, thx, thy, fwhm, flux=2e6, camera_mm=0.0):
     """Return a noiseless full-resolution donut of the fit's own optics."""
-    reference = intrinsic_zernikes_m(
-        "LSSTCam", band="r", defocus_mm=defocus_mm, camera_mm=camera_mm, thx_rad=thx, thy_rad=thy
-    )
-    model = danish.SingleDonutModel(
-        donut_factory("LSSTCam", pixel_m=10e-6), z_ref=reference, z_terms=NOLL_INDICES, thx=thx, thy=thy, npix=N_FULL
-    )
-    return model.model(flux, 0.1, -0.2, fwhm, zernikes_m)
+    place = {"defocus_mm": defocus_mm, "camera_mm": camera_mm, "thx_rad": thx, "thy_rad": thy}
+    model = DonutModel("LSSTCam", band="r", size_px=N_FULL, pixel_m=10e-6, **place)
+    return model.draw(make_parameters(flux, fwhm / 0.2, 1e6 * zernikes_m))
 
 
 def simulate(zernikes_m, rng, *, defocus_mm, fwhm, sky=1000.0):
@@ -65,7 +61,7 @@ def test_a_pair_is_better_than_its_donuts_alone_and_all_find_the_aberrations():
     # The aberrations put in are 650 nm rss.
     assert max(alone) < 115.0  # 99 nm, give or take what another machine rounds
     assert together < min(0.9 * np.mean(alone), 70.0)
-    assert np.std(pulls) == pytest.approx(1.3, abs=0.4)
+    assert np.std(pulls) == pytest.approx(1.0, abs=0.3)
 
 
 def test_an_aligned_telescope_in_focus_has_hardly_any_aberration():
@@ -78,7 +74,7 @@ def test_an_aligned_telescope_in_focus_has_hardly_any_aberration():
 
 
 def test_the_model_is_oriented_like_traced_rays():
-    """Orientation and field-angle signs, without danish: rays through batoid's telescope onto the detector."""
+    """Orientation and field-angle signs, without the model's rotation: rays through batoid's telescope onto the detector."""
     thx, thy = np.deg2rad([1.125, 0.6])
     telescope = batoid.Optic.fromYaml("LSST_r.yaml").withGloballyShiftedOptic("Detector", [0, 0, 1.5e-3])
     rays = telescope.trace(
@@ -210,7 +206,7 @@ def test_the_mean_of_wavefronts_is_weighted_by_their_errors():
     assert wavefront_metrics([make_wavefront_fit(rng.normal(size=len(NOLL_INDICES)), 0.1)])[
         "z4_error_um"
     ] == pytest.approx(np.hypot(0.1, 0.017))
-    assert wavefront_metrics([good] * 100)["z5_error_um"] > 0.05, "many donuts do not mend the model"
+    assert wavefront_metrics([good] * 100)["z5_error_um"] > 0.02, "many donuts do not mend the model"
 
 
 def make_wavefront_fit(zernikes_um, error_um):
