@@ -3,12 +3,14 @@
     python bench/bench_accuracy.py
     python bench/bench_accuracy.py wavefronts --n 30
 
-The simulations are those of the unit tests, with other seeds.
+The simulations are those of the unit tests, with other seeds. The donuts are traced through the telescope as built, and
+are also fitted by danish, with the options that the observatory's ``ts_wep`` gives it.
 """
 
 import argparse
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 import numpy as np
@@ -19,20 +21,85 @@ FIRST_SEED = 100
 MATCH_RADIUS_PX = 3.0
 
 
-def measure_wavefronts(n_pairs: int) -> None:
-    """Print the root sum square of the Zernike terms' errors, for single donuts and for pairs."""
-    from payloads.focus.wavefront import NOLL_INDICES, fit_wavefront
-    from tests.unit.payloads.focus.test_wavefront import rss_nm, simulate
+def fit_with_danish(stamps: list) -> np.ndarray:
+    """Return Z4 to Z26 [um] from danish's model of several donuts and SciPy's solver."""
+    import danish
+    from scipy.optimize import least_squares
 
-    results: dict[int, list[float]] = {1: [], 2: []}
-    for seed in range(FIRST_SEED, FIRST_SEED + n_pairs):
-        rng = np.random.default_rng(seed)
-        truth_m, fwhm_arcsec = rng.normal(0.0, 0.15e-6, len(NOLL_INDICES)), rng.uniform(0.7, 1.1)
-        pair = [simulate(truth_m, rng, defocus_mm=defocus_mm, fwhm=fwhm_arcsec) for defocus_mm in (1.5, -1.5)]
-        for stamps in (pair[:1], pair[1:], pair):
-            results[len(stamps)].append(rss_nm(fit_wavefront(stamps), truth_m))
-    for name, errors_nm in zip(("one donut", "a pair"), results.values(), strict=True):
-        print(f"{name}: median error {np.median(errors_nm):.0f} nm ({min(errors_nm):.0f} to {max(errors_nm):.0f} nm)")
+    from payloads.focus.optics import intrinsic_zernikes_m, pupil_mask
+    from payloads.focus.wavefront import NOLL_INDICES
+
+    places = [{"defocus_mm": stamp.defocus_mm, "thx_rad": stamp.thx_rad, "thy_rad": stamp.thy_rad} for stamp in stamps]
+    model = danish.DZMultiDonutModel(
+        danish.DonutTriangleFactory(mask_params=pupil_mask("LSSTCam"), pixel_scale=stamps[0].pixel_m),
+        z_refs=[intrinsic_zernikes_m("LSSTCam", band="r", **place) for place in places],
+        dz_terms=[(1, j) for j in NOLL_INDICES],
+        field_radius=np.deg2rad(1.85),
+        thxs=[stamp.thx_rad for stamp in stamps],
+        thys=[stamp.thy_rad for stamp in stamps],
+        npix=len(stamps[0].image),
+        bkg_order=0,
+    )
+    zeros = [0.0] * len(stamps)
+    start = model.pack_params(
+        fluxes=[stamp.image.sum() for stamp in stamps],
+        dxs=zeros,
+        dys=zeros,
+        fwhm=0.9,
+        wavefront_params=np.zeros(len(NOLL_INDICES)),
+        bkgs=[(0.0,)] * len(stamps),
+    )
+    data = [stamp.image for stamp in stamps], [stamp.sky_variance for stamp in stamps]
+    options = {"ftol": 1e-3, "xtol": 1e-3, "gtol": 1e-3, "x_scale": "jac"}
+    fit = least_squares(model.chi, start, jac=model.jac, args=data, max_nfev=20, **options)
+    return 1e6 * np.array(model.unpack_params(fit.x)["wavefront_params"])
+
+
+def trace_pair(seed: int) -> tuple[np.ndarray, list]:
+    """Return the true Z4 to Z26 [um] of a telescope with a bent mirror, and noisy donuts at a place in a corner."""
+    import batoid
+
+    from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp
+    from tests.support.traced_donuts import nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
+
+    rng = np.random.default_rng(seed)
+    figure_um = dict(zip(NOLL_INDICES, rng.normal(0.0, 0.15, len(NOLL_INDICES)), strict=True))
+    telescope = with_mirror_figure(batoid.Optic.fromYaml("Rubin_v1000_r.yaml"), figure_um)
+    angles, fwhm_arcsec = np.deg2rad(rng.uniform(1.1, 1.22, 2) * rng.choice([-1, 1], 2)), rng.uniform(0.7, 1.1)
+    stamps = []
+    for defocus_mm in (1.5, -1.5):
+        light = 4e6 * trace_donut(telescope, *angles, defocus_mm=defocus_mm, fwhm_arcsec=fwhm_arcsec)[9:-9, 9:-9]
+        noisy = rng.normal(light, np.sqrt(np.maximum(light, 0.0) + 1000.0))
+        stamps.append(DonutStamp(bin_stamp(noisy, 2), 4000.0, 20e-6, 0.4, defocus_mm, *angles))
+    return (wavefront_um(telescope, *angles) - wavefront_um(nominal_telescope(), *angles))[4:], stamps
+
+
+def measure_wavefronts(n_pairs: int) -> None:
+    """Print the root sum square of the Zernike terms' errors and the CPU time, for single donuts and for pairs."""
+    from threadpoolctl import threadpool_limits
+
+    from payloads.focus.wavefront import fit_wavefront, warm_up_fit
+
+    fitters = {
+        "one donut": lambda stamps: fit_wavefront(stamps[:1]).zernikes_um,
+        "a pair": lambda stamps: fit_wavefront(stamps).zernikes_um,
+        "a pair, by danish": fit_with_danish,
+    }
+    results: dict[str, list[tuple[float, float]]] = {name: [] for name in fitters}
+    warm_up_fit()
+    for truth_um, stamps in map(trace_pair, range(FIRST_SEED, FIRST_SEED + n_pairs)):
+        for name, fit in fitters.items():
+            with threadpool_limits(1):
+                begin_s = time.process_time()
+                results[name].append((1e3 * np.linalg.norm(fit(stamps) - truth_um), time.process_time() - begin_s))
+    for name, rows in results.items():
+        errors_nm, cpu_s = np.transpose(rows)
+        if not np.isfinite(errors_nm).all():
+            raise SystemExit(f"{name}: a fit has no result")
+        print(
+            f"{name}: median error {np.median(errors_nm):.0f} nm ({min(errors_nm):.0f} to {max(errors_nm):.0f} nm), "
+            f"{np.median(cpu_s):.3f} s of CPU"
+        )
 
 
 def measure_differences(n_exposures: int) -> None:

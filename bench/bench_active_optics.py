@@ -7,25 +7,29 @@ roles, and hardly depends on other work on the machine.
 
 import argparse
 import contextlib
+import os
+import shutil
 import statistics
 import tempfile
 import threading
 import time
 from pathlib import Path
 
+import numpy as np
 import psutil
 from lsst.daf.butler import Butler, MissingCollectionError, MissingDatasetTypeError
 
+from bench.earlier_commit import list_versions
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
 
 CORNER_DETECTORS = [191, 192, 195, 196, 199, 200, 203, 204]
-POLL_S = 0.25
+POLL_S = 0.1
 TIMEOUT_S = 1800.0
-SETTLE_S = 5.0
-"""Wait between two exposures, during which the plots of the earlier one are drawn [s]."""
+QUIET_S, MAX_QUIET_CPU_S = 3.0, 0.2
+"""An exposure is handed over once the roles have used less than this CPU time in this period, after their start or plots."""
 
 
 def simulate_raws(folder: Path, n_exposures: int, n_stars: int) -> dict[int, list[Path]]:
@@ -58,37 +62,58 @@ def wait_for_tables(butler: Butler, visit: int) -> int:
         with contextlib.suppress(MissingCollectionError, MissingDatasetTypeError):
             refs = butler.query_datasets("zernikes", CHAIN, instrument="LSSTCam", visit=visit, explain=False)
             if len(refs) == 4:
-                return sum(butler.get(ref).meta.get("n_pairs", 0) for ref in refs)
+                tables = [butler.get(ref) for ref in refs]
+                if not all(np.isfinite(table["Z4"]).all() for table in tables):
+                    raise SystemExit(f"a corner of visit {visit} has no wavefront")
+                return sum(table.meta["n_pairs"] for table in tables)
         threading.Event().wait(POLL_S)
     raise TimeoutError(f"visit {visit} has no four tables after {TIMEOUT_S:g} s")
 
 
+def wait_until_quiet() -> None:
+    """Wait until the roles have nothing to do."""
+    earlier_s = -np.inf
+    while (cpu_s := read_roles_cpu_s()) - earlier_s > MAX_QUIET_CPU_S:
+        earlier_s = cpu_s
+        threading.Event().wait(QUIET_S)
+
+
+def measure_exposures(folder: Path, raws: dict[int, list[Path]], environment: dict[str, str]) -> None:
+    """Start the system in a new folder, and print the delay and the CPU time of each exposure."""
+    for child in ("raws", "staged", "cameras", "pipelines"):
+        (folder / child).mkdir(parents=True)
+    repository, system = AosRepository(folder), Installation(folder)
+    system.environment |= {"RAPID_CAMERA": "LSSTCam", "RAPID_PUBLISH_AOS": repository.root}
+    system.source = Path(environment["PYTHONPATH"].split(os.pathsep)[0])
+    delays_s = []
+    with system.running("--wavefront-workers", "2"), Butler.from_config(repository.root) as butler:
+        for visit, paths in raws.items():
+            repository.define_visit(visit)
+            staged = [Path(shutil.copy(path, folder / "staged")) for path in paths]
+            wait_until_quiet()
+            begin_s, begin_cpu_s = time.monotonic(), read_roles_cpu_s()
+            for path in staged:
+                path.rename(folder / "raws" / path.name)
+            n_pairs = wait_for_tables(butler, visit)
+            delays_s.append(time.monotonic() - begin_s)
+            cpu_s = read_roles_cpu_s() - begin_cpu_s
+            print(f"{visit}: {delays_s[-1]:.1f} s, {cpu_s:.1f} s of CPU, {n_pairs} pairs of donuts", flush=True)
+    print(f"median delay after the first exposure: {statistics.median(delays_s[1:]):.1f} s")
+
+
 def main() -> None:
-    """Print the delay and the CPU time of each exposure."""
+    """Measure this checkout, and an earlier commit on the same raws."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--exposures", type=int, default=3, help="Number of exposures after the first, cold one.")
+    parser.add_argument("--exposures", type=int, default=3, help="Number of exposures after the first one.")
     parser.add_argument("--stars", type=int, default=3000, help="Number of stars on each CCD.")
+    parser.add_argument("--beside", metavar="COMMIT", help="Also measure this commit.")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        raws = simulate_raws(folder / "staging", 1 + arguments.exposures, arguments.stars)
-        repository, system = AosRepository(folder), Installation(folder)
-        system.environment |= {"RAPID_CAMERA": "LSSTCam", "RAPID_PUBLISH_AOS": repository.root}
-        for child in ("raws", "cameras", "pipelines"):
-            (folder / child).mkdir()
-        delays_s = []
-        with system.running("--wavefront-workers", "2"), Butler.from_config(repository.root) as butler:
-            for visit, paths in raws.items():
-                repository.define_visit(visit)
-                threading.Event().wait(SETTLE_S)
-                begin_s, begin_cpu_s = time.monotonic(), read_roles_cpu_s()
-                for path in paths:
-                    path.rename(folder / "raws" / path.name)
-                n_pairs = wait_for_tables(butler, visit)
-                delays_s.append(time.monotonic() - begin_s)
-                cpu_s = read_roles_cpu_s() - begin_cpu_s
-                print(f"{visit}: {delays_s[-1]:.1f} s, {cpu_s:.1f} s of CPU, {n_pairs} pairs of donuts", flush=True)
-    print(f"median delay after the first exposure: {statistics.median(delays_s[1:]):.1f} s")
+        raws = simulate_raws(folder / "simulated", 1 + arguments.exposures, arguments.stars)
+        for version, environment in list_versions(arguments.beside, folder / "sources").items():
+            print(f"{version}:")
+            measure_exposures(folder / version, raws, environment)
 
 
 if __name__ == "__main__":
