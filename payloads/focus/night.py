@@ -5,6 +5,7 @@ from functools import cached_property
 
 from payloads.focus.points import FocusPoint
 from payloads.focus.recognition import Sweep, find_sweeps
+from rapid.definitions.camera.readout import Optics
 
 
 class NightFocus:
@@ -12,6 +13,11 @@ class NightFocus:
 
     def __init__(self, points: Sequence[FocusPoint]) -> None:
         self.points = points
+
+    @property
+    def optics(self) -> Optics | None:
+        """The telescope of its exposures; None if it is that of the camera's definition."""
+        return Optics.from_mode_name(self.points[-1].readout_mode) if self.points else None
 
     @cached_property
     def sweeps(self) -> list[Sweep]:

@@ -33,7 +33,7 @@ from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.optics_keys import pixel_area_deg2, read_optics
+from rapid.definitions.exposure.optics_keys import pixel_area_deg2, read_optics, read_rig
 from rapid.definitions.exposure.readout_keys import read_readout
 
 MAX_NOISE_RATIO = 1.5
@@ -52,7 +52,7 @@ def make_camera_name(instrument: str) -> str:
     return re.sub(r"[^A-Za-z0-9]", "", instrument).lstrip("0123456789") or "MyCamera"
 
 
-def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str = "") -> str:
+def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str = "", has_rig: bool = True) -> str:
     """Return the definition of a camera as YAML. Values that are not from the headers are marked with `GUESS_MARKER`.
 
     Parameters
@@ -63,6 +63,8 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         Paths and scanned FITS structures of the camera's raw files, in any order.
     name
         Name of the camera; by default that of the instrument.
+    has_rig
+        Whether the definition accepts only the telescope and the individual camera that the headers name.
     """
     name = name or make_camera_name(instrument)
     files = choose_samples(files)[0]
@@ -106,6 +108,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     )
     if header_preset == "decam":
         filters = sorted({filter_name.split()[0] for filter_name in filters})
+    rig = read_rig(values).model_dump(mode="json", exclude_defaults=True)
     lines = [
         f"# Written from the header of {json.dumps(path.name)}. Lines with {GUESS_MARKER} are guesses: check them.",
         f"name: {json.dumps(name)}",
@@ -113,6 +116,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",
         *format_header_lines(files, values, header_preset, instrument_preset),
         _readout_line(files, layout, values),
+        *([f"rig: {to_flow_yaml(rig)}  # raws with other names are set aside"] if has_rig and rig else []),
         *format_optics_lines(values, instrument_preset, pixel_um),
         format_value_line(
             "parity", _read_parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.verdict.features.models import ExposureSetup, Features
 from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
+from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.models import ImageType
 
 
@@ -26,9 +27,12 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
     points: list[FocusPoint] = []
     previous: ExposureSetup | None = None
     field = 0
+    optics = Optics.from_mode_name((setup or records[-1].setup).readout_mode) if records else None
     for record in records:
         own = record.setup
         if own.focus_position_mm is None or own.is_deliberately_defocused or own.image_type == ImageType.CWFS:
+            continue
+        if Optics.from_mode_name(own.readout_mode) != optics:  # another telescope has another focuser
             continue
         field += previous is not None and not own.has_same_pointing(previous)
         previous, psf = own, None if has_trails(record) or has_doubles(record) else record.psf

@@ -18,6 +18,7 @@ from payloads.raw.segments import image_shape
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
+from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.store import list_cameras, load_camera, load_guesses
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
@@ -26,6 +27,7 @@ from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.optics_keys import read_rig
 from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import (
@@ -39,6 +41,7 @@ from rapid.errors import (
 )
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
+from rapid.outside.arrival.link_folders import is_redundant_link
 from rapid.outside.arrival.range_reader import RangedBytes, as_raw_errors
 
 MAX_SAMPLES_PER_TYPE = 3
@@ -120,8 +123,10 @@ def find_raws(
             )
             if "results.sqlite" in names:
                 subfolders[:] = [name for name in subfolders if name not in {"calibs", "products", "sky"}]
-            raws += [file for file, kind in kinds.items() if kind is FileKind.RAW]
-    return raws
+            raws += [file for file, kind in kinds.items() if kind is FileKind.RAW and not is_redundant_link(file, path)]
+    # Of several paths to one file, that of the file itself is kept. A link must never make it look like a duplicate.
+    by_file = {os.path.realpath(raw): raw for raw in sorted(raws, key=Path.is_symlink)[::-1]}
+    return [raw for raw in raws if by_file[os.path.realpath(raw)] == raw]
 
 
 def describe_other_files(others: Sequence[Path]) -> Iterator[str]:
@@ -134,7 +139,7 @@ def describe_other_files(others: Sequence[Path]) -> Iterator[str]:
         yield f"Not searched: {pluralize(len(folders), 'hidden folder')} or recycle bin, such as {folders[0]}."
 
 
-def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> InferredCamera:
+def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig: bool = True) -> InferredCamera:
     """Return the main camera of the files. Write its definition into ``folder``, unless one is already there.
 
     Parameters
@@ -145,6 +150,8 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         A definition of the same instrument in this folder is used as it is, with the user's edits.
     name
         Name of a new camera; by default that of the instrument.
+    has_rig
+        As for `infer_definition`.
 
     Raises
     ------
@@ -165,13 +172,13 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "") -> Infe
         folder.mkdir(parents=True, exist_ok=True)
         name = name or _choose_unused_name(instrument, folder)
         try:
-            path = write_new_camera(raws, folder, name=name)[0]
+            path = write_new_camera(raws, folder, name=name, has_rig=has_rig)[0]
         except (RawError, ConfigurationError):  # one damaged raw must not decide for the others
             if not (intact := [path for path, _ in samples[:MAX_SAMPLES] if _can_infer(path)]):
                 raise
             (folder / f"{name}.yaml").unlink(missing_ok=True)  # the failed attempt may have written it
             raws = choose_raws(intact)
-            path = write_new_camera(raws, folder, name=name)[0]
+            path = write_new_camera(raws, folder, name=name, has_rig=has_rig)[0]
     text = path.read_text(encoding="utf-8")
     read_error = explain_read_failure(path, raws[:1])
     question = scale_note = None
@@ -224,7 +231,7 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
     unnamed = samples_by_instrument.get(None, [])
     if len(samples_by_instrument) > 1 and not any(read_image_type(structure).is_sky for _, structure in unnamed):
         samples_by_instrument.pop(None, None)  # masters often lose the name of their instrument
-    samples = max(samples_by_instrument.values(), key=_count_pixel_seconds, default=[])
+    samples = _select_newest_rig(max(samples_by_instrument.values(), key=_count_pixel_seconds, default=[]))
     n_processing_indications = [
         count_processing_indications(merged_header(structure), str(path)) for path, structure in samples
     ]
@@ -238,6 +245,15 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
         for sample, n_indications in zip(samples, n_processing_indications, strict=True)
         if n_indications <= min(n_indications_of_sky_exposures or n_processing_indications)
     ]
+
+
+def _select_newest_rig(samples: list[SampleRaw]) -> list[SampleRaw]:
+    """Return the samples that agree with the `Rig` of the newest sky exposure. Older ones may have former names."""
+    headers = {path: HeaderValues(merged_header(structure)) for path, structure in samples}
+    ranks = {path: (read_image_type(raw).is_sky, headers[path].text("DATE-OBS") or "") for path, raw in samples}
+    named = [path for path, values in headers.items() if read_rig(values) != Rig()]
+    rig = read_rig(headers[max(named, key=ranks.__getitem__)]) if named else Rig()
+    return [(path, raw) for path, raw in samples if rig.find_difference(read_rig(headers[path])) is None]
 
 
 def _count_pixel_seconds(samples: Sequence[SampleRaw]) -> float:
@@ -318,7 +334,9 @@ def needs_camera_option(raw: Path) -> bool:
     return HeaderValues(merged_header(scan_headers(raw))).text("INSTRUME") is None
 
 
-def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str = "") -> tuple[Path, list[str]]:
+def write_new_camera(
+    raws: Sequence[Path], folder: Path = Path(), *, name: str = "", has_rig: bool = True
+) -> tuple[Path, list[str]]:
     """Write the definition of a new camera into a folder. Its name is ``name``, or else that of the instrument.
 
     Returns
@@ -343,7 +361,7 @@ def write_new_camera(raws: Sequence[Path], folder: Path = Path(), *, name: str =
     instrument = instruments.pop()
     path = folder / f"{name or make_camera_name(instrument)}.yaml"
     with as_raw_errors():
-        text = infer_definition(instrument, files, name=name)
+        text = infer_definition(instrument, files, name=name, has_rig=has_rig)
     try:
         with path.open("x", encoding="utf-8") as file:
             file.write(text)

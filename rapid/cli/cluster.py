@@ -13,6 +13,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson, CameraName
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import LiveStores, Stores
 from rapid.errors import ConfigurationError, RapidError
@@ -400,6 +401,7 @@ def monitoring(
     folder: Annotated[Path, typer.Argument(help="Folder to write alerts.yaml and dashboard.json to.")] = Path(
         "k8s/components/monitoring"
     ),
+    force: ForceOption = False,
 ) -> None:
     """Write alert rules and a Grafana dashboard for the metrics of the roles.
 
@@ -411,8 +413,11 @@ def monitoring(
 
     if not folder.is_dir():
         raise ConfigurationError("folder", f"{folder} is not a folder")
-    (folder / "alerts.yaml").write_text(alert_rules_yaml(), encoding="utf-8")
-    (folder / "dashboard.json").write_text(json.dumps(dashboard(), indent=1) + "\n", encoding="utf-8")
+    write_output(
+        folder / "alerts.yaml", alert_rules_yaml(), force=force, pattern=b"# Made by `rapid cluster monitoring`"
+    )
+    text = json.dumps(dashboard(), indent=1) + "\n"
+    write_output(folder / "dashboard.json", text, force=force, pattern=rb'{\s*"uid": "rapid-analysis"')
     print(f"{folder}/alerts.yaml, {folder}/dashboard.json")
 
 

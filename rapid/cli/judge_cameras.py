@@ -2,10 +2,11 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 from rapid.cli.camera_new import find_raws, infer_camera
-from rapid.cli.judge_setups import group_by_setup, read_setup
+from rapid.cli.judge_setups import describe_split, group_by_setup, read_setup
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError, RefusedError
 from rapid.outside.arrival.models import RawHeader
@@ -21,12 +22,15 @@ class CameraFiles:
     ----------
     scale_note
         A sentence that says why the inferred pixel scale is unknown or doubtful; None if it is neither.
+    split_note
+        Why its files are judged apart from similar ones; None if there are no such files.
     """
 
     camera: Camera
     scale_note: str | None = None
     paths: list[Path] = field(default_factory=list)
     exposures: list[FileExposure] = field(default_factory=list)
+    split_note: str | None = None
 
     @property
     def name(self) -> str:
@@ -84,11 +88,14 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
             problems.append(FileProblem.from_error(path, error))
     cameras: dict[str, CameraFiles] = {}
     definition_paths = []
-    for number, paths in enumerate(group_by_setup(setups), start=1):
+    groups = group_by_setup(setups)
+    for number, group in enumerate(groups, start=1):
+        paths = sorted(file.path for file in group)
+        infer = partial(infer_camera, paths, has_rig=False)  # the files are grouped already
         try:
-            inferred = infer_camera(paths, folder / str(number))
+            inferred = infer(folder / str(number))
             if inferred.path is not None and inferred.camera.name.lower() in map(str.lower, cameras):
-                inferred = infer_camera(paths, folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
+                inferred = infer(folder / f"{number}-renamed", name=f"{inferred.camera.name}-{number}")
         except Exception as error:  # noqa: BLE001 - after any error, still judge the other cameras
             reason = error.message if isinstance(error, RapidError) else f"{type(error).__name__}: {error}"
             problems += [
@@ -96,7 +103,8 @@ def _infer_cameras(raws: Sequence[Path], folder: Path, problems: list[FileProble
             ]
             continue
         definition_paths += [inferred.path] if inferred.path else []
-        cameras.setdefault(inferred.camera.name, CameraFiles(inferred.camera, inferred.scale_note)).paths += paths
+        camera_files = CameraFiles(inferred.camera, inferred.scale_note, split_note=describe_split(group, groups))
+        cameras.setdefault(inferred.camera.name, camera_files).paths += paths
     for definition_path in definition_paths:
         # Register them only now. An earlier registration would make a definition match the files of the same
         # instrument on another telescope.

@@ -14,7 +14,8 @@ _SOLUTION_METRICS = frozenset({"solved_ra_deg_median", "pointing_offset_ra_arcse
 
 
 def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
-    """Yield one note for each kind of missing value, however many files lack it."""
+    """Yield one note for each kind of missing value, however many files lack it, and one for each camera that is split off."""
+    yield from (camera_files.split_note for camera_files in cameras if camera_files.split_note)
     exposures = [exposure for camera_files in cameras for exposure in camera_files.exposures]
     if undated := [exposure for exposure in exposures if exposure.info.begin is None]:
         yield (

@@ -1,19 +1,21 @@
 """Group files by the combination of camera and telescope that took them.
 
-``INSTRUME`` alone is not enough: it often names a model or a driver, and one camera is used on several telescopes.
+`Rig` and `Optics` compare two files, as they compare an arriving raw with its camera in the live system.
 """
 
-import math
 import os
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import takewhile
 from pathlib import Path
 
-from payloads.raw.camera_samples import has_wcs, merged_header, read_image_type
+from payloads.raw.camera_samples import merged_header, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera_new import scan_headers
-from rapid.definitions.camera.readout import FOCAL_LENGTH_TOLERANCE, NOMINAL_FOCAL_LENGTH_TOLERANCE
+from rapid.definitions.camera.readout import Optics
+from rapid.definitions.camera.rig import Rig
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.optics_keys import read_optics, read_rig
 from rapid.errors import NotFoundError, RawError, UnreadableRawError
 
 
@@ -33,27 +35,28 @@ class FileSetup:
     is_sky: bool
     instrument: Hashable
     shape: Hashable
-    telescope: str | None
-    focal_length: float | None
-    has_wcs: bool
+    rig: Rig
+    optics: Optics | None
 
     def may_join(self, group: "FileSetup") -> bool:
         """Whether a file may belong to the group of another one. Masters often lose the name of their instrument."""
         if self.is_sky:
-            return self.instrument == group.instrument and self.has_same_optics(group)
-        return self.instrument in {group.instrument, group.shape}
+            return self.instrument == group.instrument and self.find_difference(group) is None
+        is_other_camera = group.rig.find_difference(self.rig, has_other_optics=True) is not None
+        return self.instrument in {group.instrument, group.shape} and not is_other_camera
 
-    def has_same_optics(self, other: "FileSetup") -> bool:
-        """Whether two files agree on the telescope. Within one folder, a missing value agrees with any."""
-        is_same_folder = self.path.parent == other.path.parent
-        if self.focal_length and other.focal_length:
-            is_one_nominal = is_same_folder and self.has_wcs != other.has_wcs
-            tolerance = NOMINAL_FOCAL_LENGTH_TOLERANCE if is_one_nominal else FOCAL_LENGTH_TOLERANCE
-            is_same_focal_length = math.isclose(self.focal_length, other.focal_length, rel_tol=tolerance)
-        else:
-            is_same_focal_length = is_same_folder or self.focal_length == other.focal_length
-        lacks_telescope_name = not (self.telescope and other.telescope)
-        return is_same_focal_length and (self.telescope == other.telescope or (is_same_folder and lacks_telescope_name))
+    def find_difference(self, group: "FileSetup") -> str | None:
+        """Return what shows that a file is from another rig or focal length than a group; None if nothing does."""
+        if difference := group.rig.find_difference(self.rig):
+            return difference
+        if self.optics and group.optics and self.optics.has_other_focal_length(group.optics):
+            return f"the header has {self.optics.description}, not {group.optics.description}"
+        if self.path.parent != group.path.parent and self._list_named() != group._list_named():
+            return "it is in another folder, and only one of the two has TELESCOP or a focal length"
+        return None
+
+    def _list_named(self) -> tuple[bool, bool]:
+        return bool(self.rig.telescopes), bool(self.optics and self.optics.focal_length_mm)
 
 
 def read_setup(path: Path) -> FileSetup:
@@ -78,27 +81,43 @@ def read_setup(path: Path) -> FileSetup:
         is_sky=read_image_type(structure).is_sky,
         instrument=values.text("INSTRUME") or image_shape(structure.images[0]),
         shape=image_shape(structure.images[0]),
-        telescope=values.text("TELESCOP"),
-        focal_length=values.number("FOCALLEN") or None,
-        has_wcs=has_wcs(structure),
+        rig=read_rig(values),
+        optics=read_optics(values),
     )
 
 
-def group_by_setup(files: Iterable[FileSetup]) -> list[list[Path]]:
-    """Return the files of each combination of camera and telescope.
+def group_by_setup(files: Iterable[FileSetup]) -> list[list[FileSetup]]:
+    """Return the files of each combination of camera and telescope. The first of each defines its group.
 
     Sky exposures define the groups. Calibration exposures often name no telescope, so each joins the best group of its
     instrument: one with the same telescope, and then the nearest in the folder tree.
     """
-    groups: dict[FileSetup, list[Path]] = {}
-    for file in sorted(files, key=lambda file: (not file.is_sky, not file.telescope, not file.focal_length)):
+    groups: dict[FileSetup, list[FileSetup]] = {}
+    for file in sorted(
+        files, key=lambda file: (not file.is_sky, not file.rig.telescopes, not file.rig.camera_ids, not file.optics)
+    ):
         candidates = [group_setup for group_setup in groups if file.may_join(group_setup)]
         match_scores = {
-            group_setup: (file.has_same_optics(group_setup), _count_shared_folders(file.path, group_setup.path))
+            group_setup: (file.find_difference(group_setup) is None, _count_shared_folders(file.path, group_setup.path))
             for group_setup in candidates
         }
-        groups.setdefault(max(match_scores, key=match_scores.__getitem__, default=file), []).append(file.path)
-    return sorted(sorted(paths) for paths in groups.values())
+        groups.setdefault(max(match_scores, key=match_scores.__getitem__, default=file), []).append(file)
+    return sorted(groups.values(), key=lambda group: min(file.path for file in group))
+
+
+def describe_split(group: Sequence[FileSetup], groups: Sequence[Sequence[FileSetup]]) -> str | None:
+    """Return why a group's sky exposures are judged apart from an earlier group's, if those are of its model or folder."""
+    first = group[0]
+    for other, *_ in takewhile(lambda other: other is not group, groups):
+        is_same_model = first.instrument == other.instrument
+        if first.is_sky and other.is_sky and (is_same_model or first.path.parent == other.path.parent):
+            difference = first.find_difference(other) if is_same_model else "INSTRUME differs"
+            return (
+                f"{first.path} and the files like it are judged apart from {other.path}, as another camera or telescope: "
+                f"{difference}. Cloud shows only within each part. If they are one, run `rapid camera new` on one file, "
+                "add the other name to `rig` or `aliases`, and pass the definition with --camera."
+            )
+    return None
 
 
 def _count_shared_folders(path: Path, other: Path) -> int:

@@ -68,7 +68,7 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
 from rapid.worker.preloads import PreloadedVisits
-from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
+from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput, RawUnavailableError
 from rapid.worker.verify import CalibVerifier
 
 log = structlog.get_logger()
@@ -105,30 +105,18 @@ def describe_error(error: BaseException) -> dict[str, Any]:
     }
 
 
-class RawUnavailableError(RapidError):
-    """A raw was moved or cannot be read. Its disk may come back, or the head process may find its new location."""
-
-    retry = Retry.WAIT
-
-    def __init__(self, cause: RapidError, uri: str) -> None:
-        super().__init__(cause.message, raw_uri=uri)
-        self._cause_code = cause.code
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the fields of the error, with the code of its cause."""
-        return {**super().to_dict(), "code": self._cause_code}
-
-
-def _read_raw(uri: str) -> RawInput:
+def _read_raw(uri: str, exposure_id: int) -> RawInput:
     try:
-        return RawInput(uri=uri, data=read_raw(uri))
+        return RawInput(uri=uri, data=read_raw(uri), exposure_id=exposure_id)
     except (NotFoundError, StoreError) as error:
         raise RawUnavailableError(error, uri) from error
 
 
-def _make_raw_loader(uri: str, loaded_raw: RawInput) -> Callable[[], RawInput]:
+def _make_raw_loader(exposure_id: int, uri: str, loaded_raw: RawInput) -> Callable[[], RawInput]:
     """Return a function that reads a raw, unless it is the one that is already loaded."""
-    return lambda: loaded_raw if uri == loaded_raw.uri else _read_raw(uri)
+    return lambda: (
+        loaded_raw if (uri, exposure_id) == (loaded_raw.uri, loaded_raw.exposure_id) else _read_raw(uri, exposure_id)
+    )
 
 
 def write_binned_fits(run: PipelineRun) -> bytes:
@@ -212,23 +200,17 @@ class ChildWorker:
         }
         inputs = [(exposure_id, provenance.raw) for exposure_id, provenance in input_provenances.items()]
         get_excluded_amps = self._make_excluded_amps_lookup(camera) if job.inputs else None
-        raw = _read_raw(job.raw_uri)
+        raw = _read_raw(job.raw_uri, job.batch.exposure_id)
         base_pipeline = base_pipeline_name(pipeline.name)
         run = self.runner.run(
             raw,
             pipeline=pipeline,
             camera=camera,
             run_label=job.batch.run,
-            inputs=[(exposure_id, _make_raw_loader(uri, raw)) for exposure_id, uri in inputs],
+            inputs=[(exposure_id, _make_raw_loader(exposure_id, uri, raw)) for exposure_id, uri in inputs],
             calibs=self._get_base_result_calibs(job, base_pipeline) if base_pipeline is not None else None,
             get_excluded_amps=get_excluded_amps,
         )
-        if run.result.exposure != job.batch.exposure_id:
-            # The camera has reused the file's name. The head may find where the job's raw has gone.
-            missing = NotFoundError(
-                "raw of exposure", job.batch.exposure_id, advice=f"{raw.uri} is another exposure now"
-            )
-            raise RawUnavailableError(missing, raw.uri)
         if input_provenances:
             # A build that reuses existing master calibs does not read its input raws, so take their recorded checksums.
             recorded_checksums = {
@@ -250,7 +232,7 @@ class ChildWorker:
             return ChildReply(result=run.result, joins=base_pipeline)
         certified_calib_id = None
         if pipeline.builds and pipeline.builds != GAINS.name:
-            load_newest_raw = _make_raw_loader(inputs[-1][1], raw) if inputs else None
+            load_newest_raw = _make_raw_loader(*inputs[-1], raw) if inputs else None
             certified_calib_id = self._verify_and_register_calib(
                 run,
                 pipeline,

@@ -28,7 +28,7 @@ from rapid.definitions.exposure.formats import choose_format
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry, base_pipeline_name
 from rapid.definitions.pipeline.store import choose_pipeline
-from rapid.errors import NotFoundError, PayloadError
+from rapid.errors import NotFoundError, PayloadError, RapidError, Retry
 from rapid.stores.results.models import DetectorResult, Provenance, Scalar
 from rapid.worker.registry import make_payloads, resolved_hash
 
@@ -40,12 +40,27 @@ ExcludedAmpsLookup = Callable[[ExposureInfo], Mapping[str, str]]
 """Function that returns the amps of a detector that are excluded in an exposure, with the reason."""
 
 
+class RawUnavailableError(RapidError):
+    """A raw was moved or cannot be read. Its disk may come back, or the head process may find its new location."""
+
+    retry = Retry.WAIT
+
+    def __init__(self, cause: RapidError, uri: str) -> None:
+        super().__init__(cause.message, raw_uri=uri)
+        self._cause_code = cause.code
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the fields of the error, with the code of its cause."""
+        return {**super().to_dict(), "code": self._cause_code}
+
+
 @dataclass(frozen=True)
 class RawInput:
-    """The bytes of a raw and its URI."""
+    """The bytes of a raw and its URI, and the exposure that it must be, if that is known."""
 
     uri: str
     data: bytes
+    exposure_id: int | None = None
 
     @cached_property
     def sha256(self) -> str:
@@ -170,6 +185,9 @@ def make_frame(
     """
     raw_file = choose_format(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
     info = raw_file.info
+    if raw.exposure_id not in {None, info.exposure_id}:  # the camera has reused the file's name
+        missing = NotFoundError("raw of exposure", raw.exposure_id, advice=f"{raw.uri} is another exposure now")
+        raise RawUnavailableError(missing, raw.uri)
     camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
     detector = camera.detector(info.detector, physical_type=raw_file.ccd_type if camera.variants else None)
     if detector is None:
@@ -383,10 +401,6 @@ class PipelineRunner:
             if str(exposure_id) not in checksums:  # a payload may load an input more than once
                 checksums[str(exposure_id)] = self._compute_checksum(raw)
             frame, info = make_frame(raw, camera=camera)
-            if info.exposure_id != exposure_id:
-                raise PayloadError(
-                    f"the raw of exposure {exposure_id}, {raw.uri}, has been replaced by another exposure"
-                )
             if info.readout_mode != build_frame.info.readout_mode:
                 modes = [mode or "the default" for mode in (info.readout_mode, build_frame.info.readout_mode)]
                 raise PayloadError(f"exposure {exposure_id} has the readout mode {modes[0]}, the newest one {modes[1]}")

@@ -17,6 +17,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose, KnownFault
 from rapid.definitions.camera.readout import Optics, Readout
+from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
 from rapid.documents import FiniteFrozenModel
 
@@ -217,6 +218,7 @@ class CameraDefinition(FiniteFrozenModel):
     translator: Literal["lsst", "latiss", "ts8"] = "lsst"
     headers: HeaderKeys = HeaderKeys()
     readout: Readout = Readout()
+    rig: Rig = Rig()
     raw_format: str = "fits"
     plate_scale_arcsec_per_mm: float
     has_pixel_scale: bool = True

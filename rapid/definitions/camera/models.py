@@ -20,6 +20,7 @@ from pydantic import Field
 
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.readout import Readout
+from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections
 from rapid.documents import FrozenModel
 
@@ -156,6 +157,11 @@ class Camera(FrozenModel):
     translator: str = Field(default="lsst", description="Header translator that reads its raws.")
     headers: HeaderKeys = Field(default=HeaderKeys(), description="Header keys of its raws.")
     readout: Readout = Field(default=Readout(), description="The readout mode that the definition describes.")
+    rig: Rig = Field(
+        default=Rig(),
+        description="Its names in the headers, which set it apart from others of its model.",
+        exclude_if=lambda rig: rig == Rig(),
+    )
     raw_format: str = Field(default="fits", description="Format of its raws: an entry of rapid.formats.")
     plate_scale_arcsec_per_mm: float = Field(gt=0)
     has_pixel_scale: bool = Field(

@@ -89,10 +89,14 @@ class Optics(FiniteFrozenModel):
     def difference_from(self, default: "Optics", *, is_rebinned: bool) -> "Optics | None":
         """Return the optics that name an exposure's readout mode; None if they are the default ones."""
         if is_rebinned:  # The size or scale of a pixel may or may not include the binning, so it says nothing.
-            return self if self.focal_length_mm and default.focal_length_mm and self.differs_from(default) else None
+            return self if self.has_other_focal_length(default) else None
         if self.pixel_um and default.pixel_um and abs(self.pixel_um / default.pixel_um - 1) > PIXEL_SIZE_TOLERANCE:
             return Optics(pixel_arcsec=self.scale_arcsec)  # another sensor, whose driver gives it the same name
         return self if self.differs_from(default) else None
+
+    def has_other_focal_length(self, default: "Optics") -> bool:
+        """Return whether both have a focal length, and the two differ. Unlike a scale, it does not depend on the binning."""
+        return bool(self.focal_length_mm and default.focal_length_mm) and self.differs_from(default)
 
     def differs_from(self, default: "Optics") -> bool:
         """Return whether these are other optics than the default ones."""

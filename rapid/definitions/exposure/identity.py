@@ -14,6 +14,7 @@ from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.ids import CONTROLLERS, exposure_id_for, make_exposure_id
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, make_obs_id
+from rapid.definitions.exposure.optics_keys import read_optics, read_rig
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.errors import HeaderError, NotFoundError, UndatedRawError, WrongCameraError
 
@@ -82,9 +83,26 @@ def choose_camera(header: Mapping[str, Any], *, camera: Camera | None = None, na
     Raises
     ------
     WrongCameraError
-        Raised if the header names another camera than ``camera``, or one that is not defined.
+        Raised if the header names another camera than ``camera``, or one that is not defined. Another camera of the same
+        model counts too; see `Rig`.
     """
     values = HeaderValues(header)
+    camera = _choose_model(values, camera, name)
+    if camera.rig.telescopes or camera.rig.camera_ids:
+        optics, default = read_optics(values), camera.readout.optics
+        has_other_optics = bool(optics and default and optics.has_other_focal_length(default))
+        if difference := camera.rig.find_difference(read_rig(values), has_other_optics=has_other_optics):
+            raise WrongCameraError(
+                f"this raw is from another camera or telescope than {camera.name}: {difference}. If only the name has "
+                "changed, add it to `rig` in the camera's definition and restart. A second telescope needs a `rapid up` "
+                "with its own folder and --data",
+                camera=camera.name,
+            )
+    return camera
+
+
+def _choose_model(values: HeaderValues, camera: Camera | None, name: RawName | None) -> Camera:
+    """Return the camera that a header's INSTRUME or code names. Raises like `choose_camera`."""
     code = _read_camera_code(values, name)
     instrument = values.text("INSTRUME")
     if instrument is None or _normalise(instrument) in _GENERIC_INSTRUMENTS:

@@ -3,6 +3,7 @@
 import math
 
 from rapid.definitions.camera.readout import Optics
+from rapid.definitions.camera.rig import Rig
 from rapid.definitions.exposure.header_values import HeaderValues
 
 SCALE_KEYS = (
@@ -39,6 +40,12 @@ def read_optics(values: HeaderValues) -> Optics | None:
         scale_arcsec = 3600.0 * math.sqrt(abs(pixel_area_deg2(values)))
         pixel_arcsec = round(scale_arcsec, 4) if 1e-4 < scale_arcsec < 1000.0 else None
     return Optics(pixel_arcsec=pixel_arcsec, is_solved=is_solved) if pixel_arcsec else None
+
+
+def read_rig(values: HeaderValues) -> Rig:
+    """Return the names that a header gives its telescope and its individual camera."""
+    telescope, camera_id = values.text("TELESCOP"), values.text("CAMERAID", "CAMID")
+    return Rig(telescopes=(telescope,) if telescope else (), camera_ids=(camera_id,) if camera_id else ())
 
 
 def pixel_area_deg2(values: HeaderValues) -> float:

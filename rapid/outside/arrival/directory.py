@@ -47,6 +47,7 @@ from rapid.outside.arrival.inspect_file import (
     make_raw_version,
     read_stat_signature,
 )
+from rapid.outside.arrival.link_folders import is_redundant_link
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader
 from rapid.outside.arrival.stacks import read_neighbours, skip_repeated_stack
 
@@ -350,6 +351,8 @@ class _DirectoryWatcher:
         stat_signature = read_stat_signature(path)
         if stat_signature is not None and self._finder.decided.is_unchanged(path, stat_signature):
             return None  # already handled: an event and a listing both reported this file
+        if stat_signature is not None and is_redundant_link(Path(path), self._root):
+            return None
         snapshot = inspect_file(path, kind=self.classify_file(path), camera=self._source.camera)
         if snapshot is not None:
             neighbours = read_neighbours(Path(path), self._root, self._source.camera, self.ignores)

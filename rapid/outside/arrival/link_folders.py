@@ -10,10 +10,10 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
 
+from rapid.base.runtime.atomic_files import write_atomically
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.errors import RefusedError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.stores.products.directory import write_atomically
 
 RECORD_NAME = ".rapid-links.json"
 
@@ -60,7 +60,7 @@ def update_links(files: Sequence[str], folder: Path) -> tuple[list[Path], list[P
                 (folder / subfolder).rmdir()
     # Record the links before they are made, so that none is unknown to a watcher, or after an interruption.
     record = {name: target for name, target in ours.items() if name not in stale} | new
-    write_atomically(folder / RECORD_NAME, json.dumps(record, indent=1).encode(), durable=False)
+    write_atomically(folder / RECORD_NAME, json.dumps(record, indent=1).encode())
     for name, target in new.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).symlink_to(target)

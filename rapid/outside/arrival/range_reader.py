@@ -20,7 +20,7 @@ from rapid.definitions.exposure.formats import FITS, choose_format
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processed_files import count_processing_indications
-from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, RapidError, TruncatedRawError
+from rapid.errors import BadNameError, CorruptRawError, EmptyRawError, ProcessedCopyError, RapidError, TruncatedRawError
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.products.s3 import S3_ERRORS
@@ -159,6 +159,8 @@ def _read_header(
     elif is_compressed(data):
         data.switch_to_decompressed()
     metadata = raw_format.read(content, uri=uri, camera=camera)
+    if "RAWSHA" in metadata.header and not metadata.info.is_master:
+        raise ProcessedCopyError("it is an output of Rapid Analysis")
     raw_camera = camera or load_camera(metadata.info.camera)
     if checks_segments and metadata.n_segments is not None and not metadata.parts:
         _check_segments(metadata.info, metadata.n_segments, camera)

@@ -95,7 +95,8 @@ class FocusStore(SqlStore):
         keys = [(day, count, ignored) for day, count in reversed(counts) if day != day_obs]
         earlier = {key: self._earlier_nights.get(key) or self.read_night(key[0]) for key in keys}
         self._earlier_nights, night = earlier, self.read_night(day_obs)
-        return FocusState(night, learn_focus_model([*earlier.values(), night]))
+        same_telescope = [one for one in earlier.values() if not night.points or one.optics == night.optics]
+        return FocusState(night, learn_focus_model([*same_telescope, night]))
 
     def advise(
         self, state: FocusState | None = None, *, physical_filter: str | None = None, temperature_c: float | None = None

@@ -32,6 +32,7 @@ from rapid.outside.arrival.link_folders import RECORD_NAME
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import open_results
 from rapid.system.running_system import write_running_settings
+from rapid.worker.run import RawInput, RawUnavailableError, make_frame
 from tests.support.records import make_result, make_summary
 
 DUSK = datetime.fromisoformat("2026-06-15T01:00:00")
@@ -216,3 +217,11 @@ def test_a_link_never_replaces_a_file_of_the_user(make_site):
     (site.keepers / "M92").write_text("my notes")
     assert isinstance(site.run("night", "keep", "--grade", "good,bad", "--link", site.keepers).exception, RefusedError)
     assert [path.name for path in site.keepers.iterdir()] == ["M92"]
+
+
+def test_a_worker_refuses_a_file_that_has_become_another_exposure(make_site):
+    site = make_site(0)
+    site.observe()
+    path, camera = site.raws / "M13" / "light_1.fits", load_camera(str(site.camera_file))
+    with pytest.raises(RawUnavailableError, match="another exposure"):
+        make_frame(RawInput(str(path), path.read_bytes(), exposure_id=min(site.objects)), camera=camera)
