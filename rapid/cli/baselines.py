@@ -69,7 +69,7 @@ def forget(
         try:
             entry = forget_field(field or "")
         except NotFoundError:  # A target's name comes first, because a file may be named after it.
-            entry = forget_field(resolve_exposures([field or ""], stores.settings.camera, stores.settings.data)[0])
+            entry = forget_field(resolve_exposures([field or ""], stores)[0])
     if as_json:
         print_json(entry)
         return

@@ -58,7 +58,7 @@ def _read_calib_states(stores: Stores) -> dict[str, str]:
 def _resolve_unless_calib(name: str, stores: Stores) -> list[str]:
     """Return the ids of the exposures that a name stands for, or else the name itself."""
     is_calib = "*" in name or name.startswith(f"{stores.camera.name}-")
-    return [name] if is_calib else resolve_exposures([name], stores.settings.camera, stores.settings.data)
+    return [name] if is_calib else resolve_exposures([name], stores)
 
 
 def verify(

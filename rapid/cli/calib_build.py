@@ -72,7 +72,7 @@ def build(
         "label": f"build {kind}",
     }
     if exposures:
-        request_fields["exposures"] = resolve_exposures(exposures, stores.settings.camera, stores.settings.data)
+        request_fields["exposures"] = resolve_exposures(exposures, stores)
     input_image_types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
     type_filter = {"image_type": input_image_types[0]} if len(input_image_types) == 1 else {}
     if next_n is not None:

@@ -71,9 +71,7 @@ def affected(
     if exposure is None:
         affected_items = store.affected(stores.camera.name, calib=calib_id)
     else:
-        affected_items = store.affected(
-            stores.camera.name, exposure=resolve_exposure(exposure, stores.settings.camera, stores.settings.data)
-        )
+        affected_items = store.affected(stores.camera.name, exposure=resolve_exposure(exposure, stores))
     if as_json:
         print_json(
             {
@@ -150,9 +148,7 @@ def redo(
 
     _check_calib_or_exposure(calib_id, exposure)
     bad_input: dict[str, str | int] = (
-        {"calib": calib_id}
-        if exposure is None
-        else {"exposure": resolve_exposure(exposure, stores.settings.camera, stores.settings.data)}
+        {"calib": calib_id} if exposure is None else {"exposure": resolve_exposure(exposure, stores)}
     )
     if replacement:
         bad_input["replacement"] = replacement

@@ -67,11 +67,9 @@ def start(
     """
     from rapid.client import make_spec
 
-    options["exposures"] = options["exposures"] and resolve_exposures(
-        options["exposures"], stores.settings.camera, stores.settings.data
-    )
+    options["exposures"] = options["exposures"] and resolve_exposures(options["exposures"], stores)
     options["exclude"] = [
-        *resolve_exposures(options["exclude"] or [], stores.settings.camera, stores.settings.data),
+        *resolve_exposures(options["exclude"] or [], stores),
         *_read_ids(exclude_file),
     ]
     options["label"] = options["label"] or f"campaign {run}"

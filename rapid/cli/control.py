@@ -91,7 +91,7 @@ def _print_state(document: Any, *, as_json: bool) -> None:
 
 
 def parse_assignments(
-    assignments: list[str], camera: str | None
+    assignments: list[str], stores: Stores
 ) -> tuple[dict[str, Any], dict[str, list[int]], dict[str, list[int]]]:
     """Parse FIELD=VALUE arguments. Return the values, the exposure ids to add and those to remove, each by dotted path.
 
@@ -116,7 +116,7 @@ def parse_assignments(
             )
         if name.strip().endswith(("+", "-")):
             id_changes = added_ids if name.strip().endswith("+") else removed_ids
-            id_changes[path] = _parse_exposure_ids(path, value, camera)
+            id_changes[path] = _parse_exposure_ids(path, value, stores)
         elif path in values:
             raise ConfigurationError(path, "is given twice")
         elif path.startswith(TEXT_FIELDS):
@@ -133,13 +133,13 @@ MAX_GUARANTEED_EXPOSURES = 10_000
 """Maximum number of guaranteed exposures: those that are processed completely, even under a high load."""
 
 
-def _parse_exposure_ids(path: str, text: str, camera: str | None) -> list[int]:
+def _parse_exposure_ids(path: str, text: str, stores: Stores) -> list[int]:
     from rapid.definitions.exposure.identifier_parsing import parse_exposures
 
     if path != "guaranteed":
         raise ConfigurationError(path, "+= and -= can only be used with the field `guaranteed`")
     exposure_ids: list[int] = []
-    for item in resolve_exposures(filter(None, map(str.strip, text.split(","))), camera):
+    for item in resolve_exposures(filter(None, map(str.strip, text.split(","))), stores):
         try:
             first, last = parse_exposures(item)
         except ValueError as error:
@@ -213,7 +213,7 @@ def set_(
     from rapid.board.control.models import ControlState
     from rapid.board.control.rules import as_patch, merge
 
-    values, added_ids, removed_ids = parse_assignments(assignments or [], stores.settings.camera)
+    values, added_ids, removed_ids = parse_assignments(assignments or [], stores)
     if file is None and not (values or added_ids or removed_ids):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
     if misreading := find_misreading(ControlState, as_patch(values)):

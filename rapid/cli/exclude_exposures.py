@@ -76,7 +76,7 @@ def exposure(
     from rapid.stores.exclusions.bad_exposures import BadExposureStore
     from rapid.stores.exclusions.decide import parse_targets
 
-    requested_exposures = read_exposures(resolve_exposures(exposures, stores.settings.camera, stores.settings.data))
+    requested_exposures = read_exposures(resolve_exposures(exposures, stores))
     all_exposure_ids = [exposure_id for _, exposure_ids in requested_exposures for exposure_id in exposure_ids]
     settings = stores.settings
     if not force:

@@ -3,7 +3,6 @@
 import re
 import sys
 from collections.abc import Iterable
-from pathlib import Path
 
 import typer
 
@@ -20,7 +19,7 @@ _NAME_THAT_IS_NO_ID = re.compile(r".*(?:\d:\d\d|\.(?:fit|fts|xisf)).*|0\d{5}", r
 """A time, a file name or a padded number. If no exposure has it, a message about the form of ids would not help."""
 
 
-def resolve_exposures(texts: Iterable[str], camera: str | None, data: Path | None = None) -> list[str]:
+def resolve_exposures(texts: Iterable[str], stores: Stores) -> list[str]:
     """Replace names of exposures by their ids. Ids, and texts that name no exposure, are left for the command to check.
 
     The results store is opened only if there is a name.
@@ -32,28 +31,25 @@ def resolve_exposures(texts: Iterable[str], camera: str | None, data: Path | Non
     RefusedError
         Raised for a name that fits several exposures.
     """
-    return [
-        item for text in texts for item in ([text] if _IDS.fullmatch(text.strip()) else _look_up(text, camera, data))
-    ]
+    return [item for text in texts for item in ([text] if _IDS.fullmatch(text.strip()) else _look_up(text, stores))]
 
 
-def resolve_exposure(text: str, camera: str | None, data: Path | None = None) -> int:
+def resolve_exposure(text: str, stores: Stores) -> int:
     """Return the id of the one exposure that a text names. Raises like `resolve_exposures`, or a usage error."""
-    first, *others = resolve_exposures([text], camera, data)
+    first, *others = resolve_exposures([text], stores)
     if others:
         raise typer.BadParameter(f"{text[:80]} names {len(others) + 1} exposures; give only one")
     return read_exposure(first)
 
 
-def _look_up(text: str, camera: str | None, data: Path | None) -> list[str]:
+def _look_up(text: str, stores: Stores) -> list[str]:
     from rapid.outside.arrival.raw_locator import RawLocator
     from rapid.stores.results.named_exposures import find_named_exposures
 
     is_certainly_name = _NAME_THAT_IS_NO_ID.fullmatch(text.strip()) is not None
     try:
-        with Stores(camera, data=data) as stores:
-            identify_file = RawLocator(stores.camera, stores.results).identify
-            exposure_ids = find_named_exposures(stores.results, stores.camera.name, text, identify_file)
+        identify_file = RawLocator(stores.camera, stores.results).identify
+        exposure_ids = find_named_exposures(stores.results, stores.camera.name, text, identify_file)
     except RapidError as error:
         if is_certainly_name or isinstance(error, RefusedError):
             raise

@@ -143,29 +143,25 @@ def retry(
 
 @ingest.command()
 def wait(
+    stores: LiveStores,
     exposure_id: Annotated[str, typer.Argument(metavar="EXPOSURE", help="Exposure, e.g. 2026112000123.")],
     detectors: Annotated[
         str | None, typer.Option(help="Detectors to wait for, as a CCD selection or a list; by default any one.")
     ] = None,
     timeout_s: Annotated[float, typer.Option("--timeout", min=0, help="Timeout [s].")] = 60.0,
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
 ) -> None:
     """Wait until raws of an exposure are in the repository. The exit status is 1 after a timeout.
 
     Example: rapid ingest wait 2026112000123 --detectors 94 --timeout 30 --camera LSSTCam
     """
     from rapid.definitions.patterns.pattern import parse_pattern
-    from rapid.system.camera import load_and_register_camera
     from rapid.system.ingest import wait_for_exposure
-    from rapid.system.settings import make_settings
 
-    exposure = resolve_exposure(exposure_id, camera)
-    settings = make_settings(camera=camera, redis_url=redis)
-    expected_detectors = None
-    if detectors:
-        expected_detectors = parse_pattern(detectors).detectors(load_and_register_camera(settings.camera))
-    ingested_detectors = asyncio.run(wait_for_exposure(settings, exposure, expected_detectors, timeout_s=timeout_s))
+    exposure = resolve_exposure(exposure_id, stores)
+    expected_detectors = parse_pattern(detectors).detectors(stores.camera) if detectors else None
+    ingested_detectors = asyncio.run(
+        wait_for_exposure(stores.settings, exposure, expected_detectors, timeout_s=timeout_s)
+    )
     missing_detectors = sorted(expected_detectors - ingested_detectors) if expected_detectors is not None else []
     print_json({"exposure_id": exposure, "ingested": sorted(ingested_detectors), "missing": missing_detectors})
     if missing_detectors or not ingested_detectors:

@@ -101,9 +101,9 @@ def submit(
         | ({"reuse": False} if reprocess else {})
     )
     if sequence is not None:
-        fields["sequence"] = resolve_exposure(sequence, stores.settings.camera, stores.settings.data)
+        fields["sequence"] = resolve_exposure(sequence, stores)
     if "exposures" in fields:
-        fields["exposures"] = resolve_exposures(fields["exposures"], stores.settings.camera, stores.settings.data)
+        fields["exposures"] = resolve_exposures(fields["exposures"], stores)
     if begin or end:
         fields["time"] = (begin or LAST_HALF_HOUR[0], end or LAST_HALF_HOUR[1])
     type_filter = {"image_type": image_type} if image_type else {}

@@ -227,7 +227,7 @@ def export(
     from rapid.publish.metric_stores.documents import make_documents
     from rapid.publish.metric_stores.verify_job import to_verify_text
 
-    exposure_id, documents = resolve_exposure(exposure, stores.settings.camera, stores.settings.data), []
+    exposure_id, documents = resolve_exposure(exposure, stores), []
     camera_name, results = stores.camera.name, stores.results
     for summary in results.summary_versions(camera_name, exposure_id):
         newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)

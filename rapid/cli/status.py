@@ -10,6 +10,7 @@ import typer
 
 from rapid.base.text.plain_text import get_raw_stdout, one_line
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 from rapid.cli.disk_space import describe_disk, is_nearly_full, read_disk_forecasts
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
@@ -144,16 +145,16 @@ def _format_queues_and_workers(status: Any) -> list[str]:
         f"Jobs: {status.running} running, {status.delayed} to be retried, {status.dead_letters} failed",
         f"Summaries: {status.gathers_running} being made, {status.gathers_due} waiting",
         "",
-        f"{'Pool':14}{'Queued':>9}{'Backlog':>9}{'Idle workers':>14}",
     ]
     # queue.current counts the jobs of the newest exposure, and queue.parked the idle workers.
-    lines += [f"{queue.pool:14}{queue.current:>9}{queue.backlog:>9}{queue.parked:>14}" for queue in status.queues]
-    lines += ["", f"{'Worker':28}{'State':8}{'Last heartbeat':>16}  Job"]
-    lines += [
-        f"{worker.worker_id:28}{'idle' if worker.state == 'parked' else worker.state:8}"
-        f"{(status.now_ms - worker.seen_ms) / 1000:>10.1f} s ago  {worker.job_id or '-'}"
-        for worker in status.workers
-    ]
+    queues = [(queue.pool, queue.current, queue.backlog, queue.parked) for queue in status.queues]
+    lines += format_table(("Pool", "Queued", "Backlog", "Idle workers"), queues, align="<>>>")
+    workers = []
+    for worker in status.workers:
+        state = "idle" if worker.state == "parked" else worker.state
+        heartbeat_age = f"{(status.now_ms - worker.seen_ms) / 1000:.1f} s ago"
+        workers.append((worker.worker_id, state, heartbeat_age, worker.job_id or "-"))
+    lines += ["", *format_table(("Worker", "State", "Last heartbeat", "Job"), workers, align="<<>")]
     if status.counters:
         lines += ["", "Counters: " + ", ".join(f"{name} {value}" for name, value in sorted(status.counters.items()))]
     return lines

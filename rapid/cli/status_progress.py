@@ -39,8 +39,7 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     if path is not None and path.is_dir() and not re.fullmatch(r"\d{1,7}|\d{9,}", file_or_exposure):
         return describe_folder(path, stores)
     if path is None or file_or_exposure.isdecimal():
-        camera, data = stores.settings.camera, stores.settings.data
-        texts = resolve_exposures([file_or_exposure], camera, data)
+        texts = resolve_exposures([file_or_exposure], stores)
         if not texts[0].isdecimal():
             raise NotFoundError("file", file_or_exposure, advice="Give the path of a raw, or the name of an exposure")
         return [line for text in texts for line in _describe_exposure(read_exposure(text), stores)]

@@ -79,7 +79,7 @@ def build(
     folder, camera_definition = _require_folder(stores.settings), stores.camera
     if max_exposures < min_exposures:
         raise ConfigurationError("max_exposures", f"{max_exposures} is less than the {min_exposures} of min_exposures")
-    exposure_ids = read_spec({"select": {"exposures": resolve_exposures(exposures, camera, data)}}).select.listed()
+    exposure_ids = read_spec({"select": {"exposures": resolve_exposures(exposures, stores)}}).select.listed()
     with stores:
         results = stores.results  # fails before the folder is created if there is no store
         store = make_store(folder, scale_arcsec=_choose_scale(folder, scale, camera_definition))

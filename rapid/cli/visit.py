@@ -7,23 +7,19 @@ from typing import Annotated
 
 import typer
 
-from rapid.cli.options import CameraName, RedisUrlOption
 from rapid.cli.output import print_json
+from rapid.cli.shared_options import CommandGroup
+from rapid.cli.stores import LiveStores
 
-visit = typer.Typer(
-    help="Announce exposures, so that workers load calibs early. Example: "
-    "rapid visit announce visit.json --camera LSSTCam",
-    no_args_is_help=True,
-    add_completion=False,
-    rich_markup_mode=None,
+visit = CommandGroup(
+    "Announce exposures, so that workers load calibs early. Example: rapid visit announce visit.json --camera LSSTCam"
 )
 
 
 @visit.command()
 def announce(
+    stores: LiveStores,
     file: Annotated[Path, typer.Argument(help="JSON file with a nextVisit message, or - for standard input.")],
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
 ) -> None:
     """Announce a visit.
 
@@ -37,7 +33,6 @@ def announce(
     from rapid.board.next_visit.models import NextVisit, extract_messages
     from rapid.definitions.camera.names import canonical_name
     from rapid.errors import ConfigurationError
-    from rapid.system.settings import make_settings
     from rapid.system.visits import announce_visits
 
     try:
@@ -48,7 +43,7 @@ def announce(
         raise ConfigurationError(field or "message", reason) from None
     except ValueError as error:
         raise ConfigurationError("file", f"{file} is not valid JSON: {error}") from None
-    settings = make_settings(camera=camera, redis_url=redis)
+    settings = stores.settings
     for next_visit in visits:
         if canonical_name(next_visit.instrument) != canonical_name(settings.camera):
             raise ConfigurationError(
@@ -59,32 +54,26 @@ def announce(
 
 
 @visit.command()
-def cancel(
-    group: Annotated[str, typer.Argument(help="groupId of the visit.")],
-    camera: CameraName = None,
-    redis: RedisUrlOption = None,
-) -> None:
+def cancel(stores: LiveStores, group: Annotated[str, typer.Argument(help="groupId of the visit.")]) -> None:
     """Cancel an announcement. The exit status is 1 if there is none.
 
     Example: rapid visit cancel 2026-11-20T03:04:05.678 --camera LSSTCam
     """
-    from rapid.system.settings import make_settings
     from rapid.system.visits import cancel_visit
 
-    existed = asyncio.run(cancel_visit(make_settings(camera=camera, redis_url=redis), group))
+    existed = asyncio.run(cancel_visit(stores.settings, group))
     print("canceled" if existed else "no such announcement")
     if not existed:
         raise typer.Exit(1)
 
 
 @visit.command("list")
-def list_(camera: CameraName = None, redis: RedisUrlOption = None) -> None:
+def list_(stores: LiveStores) -> None:
     """List announced visits and the exposures of their groups, as JSON.
 
     Example: rapid visit list --camera LSSTCam
     """
-    from rapid.system.settings import make_settings
     from rapid.system.visits import read_visits
 
-    visits = asyncio.run(read_visits(make_settings(camera=camera, redis_url=redis)))
+    visits = asyncio.run(read_visits(stores.settings))
     print_json(visits)
