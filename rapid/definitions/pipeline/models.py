@@ -272,9 +272,9 @@ class Rule(FrozenModel):
             return False
         if self.image_types and image_type not in self.image_types:
             return False
-        if not all(is_met(condition, header.get(key)) for key, condition in self.header.items()):
+        if not self.is_for_camera(camera):
             return False
-        return self.is_for_camera(camera)
+        return all(is_met(condition, header.get(key)) for key, condition in self.header.items())
 
 
 @lru_cache(maxsize=128)
