@@ -11,6 +11,7 @@ import time
 import warnings
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from heapq import heappop, heappush
 from pathlib import Path
@@ -55,6 +56,9 @@ log = structlog.get_logger()
 
 MAX_BATCH_SIZE = 16
 """Number of files checked per thread call, at 3 ms each. A larger batch delays its first file, a smaller adds overhead."""
+
+N_READING_THREADS = 4
+"""Number of files that are read at once. A raw takes up to forty reads, and a file server answers each after a delay."""
 
 # A folder created while its parent is being listed is watched twice. Watchdog logs that; it is harmless.
 warnings.filterwarnings("ignore", message="Callback with id", category=RuntimeWarning)
@@ -226,6 +230,7 @@ class _DirectoryWatcher:
         )
         self._batch_size = 1
         """Number of files to check next. It starts at one and doubles, so that the newest raw is delivered without delay."""
+        self._readers = ThreadPoolExecutor(N_READING_THREADS, thread_name_prefix="read")
         self._wake = asyncio.Event()
         self._has_listed = asyncio.Event()
         self._observer_task: asyncio.Task[None] | None = None
@@ -315,6 +320,7 @@ class _DirectoryWatcher:
     async def stop(self) -> None:
         """Stop the watcher and its threads."""
         self._finder.stop()
+        self._readers.shutdown(wait=False, cancel_futures=True)
         await cancel(self._observer_task)
         await self._stop_observer()
 
@@ -345,7 +351,11 @@ class _DirectoryWatcher:
         return list(dict.fromkeys(paths))
 
     def _inspect_all(self, paths: list[str]) -> list[tuple[str, FileSnapshot | None]]:
-        return [(path, self._inspect(path)) for path in paths]
+        snapshots = list(self._readers.map(self._inspect, paths))
+        for snapshot in snapshots:
+            if self._exposure_numbers is not None and snapshot is not None and snapshot.header is not None:
+                self._exposure_numbers.prepare(snapshot.header)
+        return list(zip(paths, snapshots, strict=True))
 
     def _inspect(self, path: str) -> FileSnapshot | None:
         stat_signature = read_stat_signature(path)
@@ -357,8 +367,6 @@ class _DirectoryWatcher:
         if snapshot is not None:
             neighbours = read_neighbours(Path(path), self._root, self._source.camera, self.ignores)
             snapshot = skip_repeated_stack(snapshot, neighbours)
-        if self._exposure_numbers is not None and snapshot is not None and snapshot.header is not None:
-            self._exposure_numbers.prepare(snapshot.header)
         return snapshot
 
     def _decide(self, path: str, snapshot: FileSnapshot | None) -> list[Arrival]:

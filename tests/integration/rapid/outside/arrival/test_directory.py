@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,7 +15,7 @@ import pytest
 from watchdog.observers import Observer
 
 from rapid.errors import ConfigurationError, NotFoundError, TruncatedRawError
-from rapid.outside.arrival import finder
+from rapid.outside.arrival import directory, finder
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarantined
@@ -83,6 +84,25 @@ async def test_a_raw_arrives_without_waiting_for_a_timer(root, watch, lsstcam):
     await watcher.count(1)
     (root / raw_name(2)).write_bytes(make_raw(2))
     assert [raw.exposure_id for raw in await watcher.count(2)] == [DAY + 1, DAY + 2]
+
+
+async def test_the_raws_of_a_burst_are_read_at_the_same_time_and_arrive_in_order(root, watch, lsstcam, monkeypatch):
+    inspect_file, reading, has_overlapped = directory.inspect_file, set(), threading.Event()
+
+    def inspect_slowly(path, **options):
+        reading.add(path)
+        if len(reading) > 1:
+            has_overlapped.set()
+        has_overlapped.wait(0.2)
+        reading.discard(path)
+        return inspect_file(path, **options)
+
+    monkeypatch.setattr(directory, "inspect_file", inspect_slowly)
+    for seq_num in range(1, 21):
+        (root / raw_name(seq_num)).write_bytes(make_raw(seq_num))
+    raws = await watch(DirectorySource(root, camera=lsstcam, settle_times=SHORT_SETTLE_TIMES)).count(20)
+    assert has_overlapped.is_set()
+    assert [raw.exposure_id - DAY for raw in raws] == list(range(20, 0, -1))
 
 
 def by_cp(source: Path, target: Path) -> None:
