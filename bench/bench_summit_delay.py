@@ -12,19 +12,20 @@ The verdict counts as displayed when it arrives in the stream of events that a b
 The timeline gives the median time of each stage after the last raw, and the CPU time that each role has used between
 the first raw and that stage. One more exposure comes first, which also pays for loading libraries and is shown apart. The
 stand-ins use the cores of the other roles, which real workers do not. With ``--beside``, the roles of an earlier commit
-get the same exposures.
+get the same exposures. With ``--bucket-ms``, the raws are in a bucket with that latency, which announces them to the head.
 """
 
 import argparse
 import asyncio
 import json
 import os
+import socket
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import chdir, closing
+from contextlib import ExitStack, aclosing, chdir, closing
 from datetime import UTC, datetime
 from pathlib import Path
 from unittest import mock
@@ -37,6 +38,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from earlier_commit import list_versions
 from sky_raws import CAMERA_NAME, SharedPixelRaws, make_science_block, plan_exposures
+from slow_bucket import BUCKET, make_notification, serve_bucket
 from whole_system import wait_until_idle
 
 from rapid.base.runtime.open_files import raise_file_limit
@@ -108,12 +110,12 @@ class Recording:
                 path.write_bytes(raw.replace(END_CARD, FURTHER_CARDS + END_CARD))
                 self.raws.setdefault(exposure.exposure_id, []).append(path)
 
-    def make_results(self, exposure: PlannedExposure, raws: Path, products: Path) -> Iterator[DetectorResult]:
+    def make_results(self, exposure: PlannedExposure, raws: str, products: Path) -> Iterator[DetectorResult]:
         """Store the recorded products as those of an exposure whose raws are in a folder, and yield its results."""
         identity = {"exposure": exposure.exposure_id, "seq_num": exposure.seq_num, "begin": exposure.begin}
         for number, raw in zip(exposure.detectors, self.raws[exposure.exposure_id], strict=True):
             recorded, files = self._runs[self._donors[number].id]
-            provenance = recorded.provenance.model_copy(update={"raw": str(raws / raw.name)})
+            provenance = recorded.provenance.model_copy(update={"raw": f"{raws}/{raw.name}"})
             changes = {"detector": number, "detector_name": self.camera.by_id[number].name, "products": {}}
             changes |= add_noise(recorded, np.random.default_rng((exposure.seq_num, number)))
             result = recorded.model_copy(update=identity | changes | {"provenance": provenance})
@@ -163,22 +165,35 @@ class Summit:
 
     async def _deliver(self, exposure: PlannedExposure, arrival_s: float) -> Timeline:
         settings, raws = self._supervisor.settings, self._recording.raws[exposure.exposure_id]
-        folder = Path(settings.raws) / str(exposure.day_obs) / exposure.obs_id
-        results = self._recording.make_results(exposure, folder, Path(settings.products))
+        root, key = Path(settings.data).parent, f"{exposure.day_obs}/{exposure.obs_id}"
+        folder = root / BUCKET / key
+        results = self._recording.make_results(exposure, f"{settings.raws}/{key}", Path(settings.products))
         self._unclaimed = {result.detector: result for result in results}
         await asyncio.to_thread(wait_until_idle, self._supervisor)
         self._exposure_id, self._n_unfinished, self._timeline = exposure.exposure_id, len(raws), {}
         self._has_ended.clear()
         sensors = expected_sensors(exposure, self._recording.camera)
+        head = httpx.AsyncClient(
+            base_url=f"http://127.0.0.1:{settings.metrics_port}", trust_env=False, timeout=TIMEOUT_S
+        )
+
+        async def announce(paths: list[Path]) -> None:
+            if settings.metrics_port:
+                (await head.post("/notify", json=make_notification(root, paths))).raise_for_status()
+            paths.clear()
+
         start = self._read_clocks()
         folder.mkdir(parents=True)
-        (folder / f"{exposure.obs_id}_expectedSensors.json").write_bytes(sensors)
+        new_paths = [folder / f"{exposure.obs_id}_expectedSensors.json"]
+        new_paths[0].write_bytes(sensors)
         for index, path in enumerate(raws, 1):
             if (wait_s := start[0] + arrival_s * index / len(raws) - time.monotonic()) > 0:
-                await asyncio.sleep(wait_s)
+                await asyncio.gather(announce(new_paths), asyncio.sleep(wait_s))
             (folder / path.name).hardlink_to(path)
+            new_paths.append(folder / path.name)
         self._reach("last raw")
-        async with asyncio.timeout(TIMEOUT_S):
+        async with aclosing(head), asyncio.timeout(TIMEOUT_S):
+            await announce(new_paths)
             await self._has_ended.wait()
         start[0] = self._timeline["last raw"][0]
         return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
@@ -230,21 +245,31 @@ class Summit:
 
 
 def measure(
-    folder: Path, recording: Recording, exposures: list[tuple[PlannedExposure, float]], *, ccd_s: float
+    folder: Path,
+    recording: Recording,
+    exposures: list[tuple[PlannedExposure, float]],
+    *,
+    ccd_s: float,
+    bucket_ms: float | None,
 ) -> list[Timeline]:
     """Start an installation without workers in a folder, and send the exposures through it."""
-    (folder / "raws").mkdir(parents=True)
+    (folder / BUCKET).mkdir(parents=True)
     # No timeout makes a provisional summary, so that a slow machine does the same work.
     timeouts = {"gather_timeout_s": TIMEOUT_S, "regather_timeout_s": TIMEOUT_S, "deadline_s": TIMEOUT_S}
-    settings = make_settings(camera=CAMERA_NAME, raws=str(folder / "raws"), data=folder / "data", port=0, **timeouts)
-    supervisor = Supervisor(settings, n_workers=0, pool_workers={})
-    try:
+    with ExitStack() as stack:
+        source: dict[str, object] = {"raws": str(folder / BUCKET)}
+        if bucket_ms is not None:
+            with socket.create_server(("127.0.0.1", 0)) as unused:
+                source["metrics_port"] = unused.getsockname()[1]
+            source["raws"] = stack.enter_context(serve_bucket(folder, bucket_ms / 1000))
+            stack.enter_context(mock.patch.dict(os.environ, AWS_ACCESS_KEY_ID="bench", AWS_SECRET_ACCESS_KEY="bench"))  # noqa: S106 - nothing checks it
+        settings = make_settings(camera=CAMERA_NAME, data=folder / "data", port=0, **source, **timeouts)
+        supervisor = Supervisor(settings, n_workers=0, pool_workers={})
+        stack.callback(supervisor.stop)
         with chdir(folder):  # so that the roles find the source through PYTHONPATH
             supervisor.start()
-        with closing(open_results(settings.results)) as results:
-            return asyncio.run(Summit(supervisor, recording, results, ccd_s).run(exposures))
-    finally:
-        supervisor.stop()
+        results = stack.enter_context(closing(open_results(settings.results)))
+        return asyncio.run(Summit(supervisor, recording, results, ccd_s).run(exposures))
 
 
 def print_timelines(title: str, timelines: list[Timeline], ccd_s: float) -> None:
@@ -266,6 +291,7 @@ def main() -> None:
     parser.add_argument("--arrival-s", type=float, nargs="+", default=[2.0, 0.0], help="time from first to last raw")
     parser.add_argument("--stars", type=int, default=2000, help="number of stars on a CCD")
     parser.add_argument("--beside", metavar="COMMIT", help="measure the roles of this commit too")
+    parser.add_argument("--bucket-ms", type=float, help="latency of a bucket that replaces the folder of raws")
     arguments = parser.parse_args()
     raise_file_limit()
     arrivals_s = [arguments.arrival_s[0], *arguments.arrival_s * arguments.exposures]
@@ -277,7 +303,13 @@ def main() -> None:
         recording = Recording(exposures, folder)
         for version, environment in list_versions(arguments.beside, folder).items():
             with mock.patch.dict(os.environ, environment):
-                first, *timelines = measure(folder / f"system-{version}", recording, schedule, ccd_s=arguments.ccd_s)
+                first, *timelines = measure(
+                    folder / f"system-{version}",
+                    recording,
+                    schedule,
+                    ccd_s=arguments.ccd_s,
+                    bucket_ms=arguments.bucket_ms,
+                )
             print(f"\n{version}: the first verdict was displayed after {first['verdict displayed'][0]:.2f} s")
             for index, arrival_s in enumerate(arguments.arrival_s):
                 title = f"{version}: raws arrive within {arrival_s:g} s"
