@@ -9,6 +9,7 @@ kernel's code (`payloads.kernel.digest`), so all checkouts, environments and pro
 from typing import TYPE_CHECKING, Any
 
 from payloads.kernel.progress import Compilation, watch_compilations
+from rapid.base.runtime.process_start import hide_modules
 
 if TYPE_CHECKING:
     from payloads.kernel.dispatcher import Kernel, kernel
@@ -19,7 +20,8 @@ __all__ = ["Compilation", "Kernel", "kernel", "watch_compilations"]
 def __getattr__(name: str) -> Any:
     # Importing numba takes half a second. The supervisor process only counts cached kernels, and does not need it.
     if name in {"Kernel", "kernel"}:
-        from payloads.kernel import dispatcher
+        with hide_modules("coverage"):  # numba imports it, if it is installed, for a feature that is off
+            from payloads.kernel import dispatcher
 
         return getattr(dispatcher, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
 from rapid.board.dispatch.models import BatchSpec, GatherJob, Job
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -31,6 +32,7 @@ def fork_payload_processes(n_processes: int) -> None:
     if not can_fork() or has_secrets(os.environ):
         return
     load_shared_modules(PAYLOAD_MODULES)
+    default_pipeline_registry()
     fork_standbys(n_processes)
 
 

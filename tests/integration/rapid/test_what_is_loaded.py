@@ -96,7 +96,8 @@ import sys
 import rapid.worker.child
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner
-for name in ("quicklook", "donut", "bias", "wavefront_fam", "guider", "spectrum"):
+PipelineRunner().get_payloads(load_pipeline("wavefront_fam"))  # only the workers of its pool warm it up
+for name in ("quicklook", "donut", "bias", "guider", "spectrum"):
     for payload in PipelineRunner().get_payloads(load_pipeline(name)):
         getattr(payload, "warm_up", int)()
 print(*{"astropy", "galsim", "matplotlib", "av", "scipy.ndimage", "scipy.special"} & set(sys.modules))
@@ -109,16 +110,20 @@ def test_a_payload_process_starts_without_libraries_for_files_plots_and_fits() -
     assert process.stdout.split() == []
 
 
+NUMBA = {"numba", "llvmlite", "numpy", "scipy", "cffi", "pycparser"}
+"""The packages that numba imports if they are installed."""
+JUDGE = {"sqlalchemy", "structlog", "greenlet", "cv2", "sep", "erfa", "botocore", "watchdog"}
+"""What else judging a frame may import. Each further package delays every start."""
+
+
 @pytest.mark.slow("judges in a new interpreter")
-def test_judging_a_series_loads_nothing_for_reports_terminals_or_trees(tmp_path: Path) -> None:
+def test_judging_a_series_loads_only_the_packages_that_it_is_known_to_need(tmp_path: Path) -> None:
     write_frames(tmp_path, (300, 400), 2)
     code = RUN.format(words=f"'judge', {str(tmp_path)!r}")
-    program = f"import atexit, sys; atexit.register(lambda: print(*sys.modules)); {code}"
-    process = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    assert "2 sky exposures" in process.stderr
-    assert not {"astropy", "jinja2", "matplotlib", "rich", "scipy.linalg", "scipy.spatial"} & set(
-        process.stdout.split()
-    )
+    check = "\nassert not {'scipy.linalg', 'scipy.spatial'} & set(sys.modules)"
+    loaded = list_imports(code + check)
+    assert "numba" in loaded
+    assert loaded - (TYPER | PYDANTIC | SETTINGS | NUMBA | JUDGE) == set()
 
 
 def test_a_supervisor_counts_compiled_kernels_without_their_compiler() -> None:
