@@ -29,6 +29,11 @@ class AlertFile(FrozenModel):
         default=3600.0, gt=0, description="Age from which data may count as old and notify nobody [s]; null for never."
     )
 
+    @property
+    def tell(self) -> tuple[Receiver, ...]:
+        """The former name of ``receivers``."""
+        return self.receivers
+
     @field_validator("alerts", "receivers", mode="before")
     @classmethod
     def _merge_packaged(cls, entries: Any, info: ValidationInfo) -> Any:

@@ -40,6 +40,7 @@ MODULES = {
     "rapid.results": "rapid.stores.results",
     "rapid.stores.alerts.messages": "rapid.alerts.messages",
     "rapid.stores.alerts.receivers": "rapid.alerts.receivers",
+    "rapid.stores.alerts.site_file": "rapid.alerts.site_file",
     "rapid.trends": "rapid.stores.trends",
     "rapid.trends.table": "payloads.trend.table",
     "rapid.verification": "payloads.verification",
