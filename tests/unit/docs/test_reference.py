@@ -62,7 +62,7 @@ def test_all_files_name_the_same_version():
         "CHANGELOG.md": {re.search(r"^## (\d\S+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[1]},
     }
     for path in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md"), *(ROOT / "k8s").rglob("*")):
-        text = path.read_text(encoding="utf-8") if path.is_file() else ""
+        text = path.read_text(encoding="utf-8") if path.is_file() and path.suffix != ".pyc" else ""
         if tags := re.findall(r"(?:/rapid:|rapid_analysis-|rapid-analysis/rapid\S*\s+newTag: )(\d+\.\d+\.\d+)", text):
             versions[str(path.relative_to(ROOT))] = set(tags)
     assert {name: tags for name, tags in versions.items() if tags != {rapid.__version__}} == {}
