@@ -240,15 +240,15 @@ def read_table(
     text = strip_code_fence(unicodedata.normalize("NFC", text))
     if not text.strip():
         raise _make_file_error(path, field, "is empty")
-    column_by_normalized_name = {_normalize_column(name): name for name in columns}
+    column_by_normalized_name = {normalize_column(name): name for name in columns}
     lines = io.StringIO(text, newline="").readlines()
     min_matches = min(2, len(column_by_normalized_name))
     for index, line in enumerate(lines):
         for separator in _SEPARATORS:
             cells = [cell.strip() for cell in _split_line(line, separator)]
-            spellings = {_normalize_column(name) for cell in cells for name in (cell, split_unit(cell)[0])}
+            spellings = {normalize_column(name) for cell in cells for name in (cell, split_unit(cell)[0])}
             if len(column_by_normalized_name.keys() & spellings) >= min_matches:
-                names = [column_by_normalized_name.get(_normalize_column(cell), cell.strip(' "')) for cell in cells]
+                names = [column_by_normalized_name.get(normalize_column(cell), cell.strip(' "')) for cell in cells]
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
@@ -343,7 +343,7 @@ def _is_comment(cells: list[str]) -> bool:
     return first.startswith("# ") or (first.startswith("#") and "/" not in first and not any(map(str.strip, cells[1:])))
 
 
-def _normalize_column(name: str) -> str:
+def normalize_column(name: str) -> str:
     """Normalize a column name for comparison, so that "Read Noise" matches read_noise."""
     return re.sub(r"[\W_]+", "", name).lower()
 

@@ -6,13 +6,13 @@ What is known about single programs is in the table ``other_programs.yaml``.
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, Literal
 
-import yaml
 from pydantic import Field
 
+from rapid.base.text.site_files import read_yaml
 from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -46,13 +46,21 @@ class ProductRule(FrozenModel):
     keys: dict[str, str] = Field(default={}, description="For keys that the header lacks: a text, or $ and a name.")
     is_guess: bool = Field(default=False, description="Whether a raw could match by chance. The user is then told.")
 
-    def match(self, values: HeaderValues, path: str) -> dict[str, str | None] | None:
-        """Return the groups of `path` if a file matches; otherwise None."""
-        for keys, pattern in self.header.items():
-            text = values.text(*keys.split()) or ("T" if values.is_set(keys) else "")
-            if not re.search(pattern, text, re.IGNORECASE):
+    @cached_property
+    def _patterns(self) -> tuple[list[tuple[list[str], re.Pattern[str]]], re.Pattern[str]]:
+        by_keys = [(keys.split(), re.compile(pattern, re.IGNORECASE)) for keys, pattern in self.header.items()]
+        return by_keys, re.compile(self.path, re.IGNORECASE)
+
+    def match(self, header: Mapping[str, Any], path: str) -> dict[str, str | None] | None:
+        """Return the groups of `path` if a file matches; otherwise None. It runs for every raw, so it must be quick."""
+        header_patterns, path_pattern = self._patterns
+        for keys, pattern in header_patterns:
+            text = ""
+            if not header.keys().isdisjoint(keys):
+                text = HeaderValues(header).text(*keys) or "T" * (header.get(keys[0]) is True)
+            if not pattern.search(text):
                 return None
-        match = re.search(self.path, path, re.IGNORECASE)
+        match = path_pattern.search(path)
         return match and match.groupdict()
 
 
@@ -82,9 +90,7 @@ class Origin:
 @cache
 def load_rules() -> tuple[ProductRule, ...]:
     """Return the entries of the table."""
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # the former is ten times as fast
-    rules = yaml.load(RULES_FILE.read_text(encoding="utf-8"), loader)  # noqa: S506 - both loaders are safe
-    return tuple(map(ProductRule.model_validate, rules))
+    return tuple(map(ProductRule.model_validate, read_yaml(RULES_FILE)))
 
 
 def find_origin(header: Mapping[str, Any], path: str) -> Origin:
@@ -98,7 +104,7 @@ def find_origin(header: Mapping[str, Any], path: str) -> Origin:
     """
     origin, values, path = Origin({}), HeaderValues(header), "/".join(["", *path.split("/")[-4:]])
     for rule in load_rules():
-        if (groups := rule.match(values, path)) is None:
+        if (groups := rule.match(header, path)) is None:
             continue
         named = HeaderValues({**header, **groups})
         for key, name in rule.keys.items():

@@ -66,7 +66,10 @@ class CameraChooser:
             return self._define(self._camera, quantities)
         if self._is_named or not has_rubin_headers(self._camera) or "camera" in quantities:
             return self._camera
-        if not ({"visit", "ccdvisit_id"} & {*quantities} or {"day_obs", "seq_num"} <= {*quantities}):
+        names = set(quantities)
+        # Any log may have a night and a number, but Rubin's tables have their times in TAI.
+        has_rubin_numbers = {"day_obs", "seq_num"} <= names and not {"begin_utc", "begin_mjd_utc"} & names
+        if not (has_rubin_numbers or {"visit", "ccdvisit_id"} & names):
             self.guesses[""] = (
                 f"no camera is named, so the log is that of {UNNAMED_CAMERA}; --camera gives another name"
             )

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from rapid.base.text.known_names import suggest_names
-from rapid.base.text.site_files import split_unit
+from rapid.base.text.site_files import normalize_column, split_unit
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_for
@@ -238,10 +238,6 @@ def list_quantities() -> dict[str, Quantity]:
     return QUANTITIES | {name: quantity for name, quantity in metrics.items() if name not in QUANTITIES}
 
 
-def _normalise(column: str) -> str:
-    return re.sub(r"[\W_]+", "", column).lower()
-
-
 class ColumnFinder:
     """Finds the quantities among the columns of tables. Case, spaces and underscores do not matter.
 
@@ -282,16 +278,20 @@ class ColumnFinder:
     def match(self, table: Table, account: RowAccount) -> "RowReader":
         """Return the reader for the rows of a table. A column whose unit does not fit is reported and left out."""
         units = {column: split_unit(column)[1] or table.units.get(column, "").strip("-") for column in table.columns}
-        available = {_normalise(split_unit(column)[0]): column for column in table.columns}
-        available |= {_normalise(split_unit(column)[0] + spell_unit(units[column])): column for column in table.columns}
-        available |= {_normalise(column): column for column in table.columns}
+        available = {normalize_column(split_unit(column)[0]): column for column in table.columns}
+        available |= {
+            normalize_column(split_unit(column)[0] + spell_unit(units[column])): column for column in table.columns
+        }
+        available |= {normalize_column(column): column for column in table.columns}
         chosen = {
-            name: available[key] for name, column in self._named.items() if (key := _normalise(column)) in available
+            name: available[key]
+            for name, column in self._named.items()
+            if (key := normalize_column(column)) in available
         }
         self._used |= chosen.keys()
         matches = []
         for name, quantity in self._quantities.items():
-            keys = map(_normalise, (name, *quantity.columns))
+            keys = map(normalize_column, (name, *quantity.columns))
             usual = dict.fromkeys(available[key] for key in keys if key in available)
             for column in [chosen[name]] if name in chosen else (one for one in usual if one not in chosen.values()):
                 try:
