@@ -130,8 +130,8 @@ def up(
         from rapid.gather.seeing_monitor import SeeingMonitor
 
         SeeingMonitor(settings.seeing_monitor).check()
-    for folder in folders:
-        _make_raws_folder(folder)
+    for raws_folder in folders:
+        _make_raws_folder(raws_folder)
     settings = settings.model_copy(update={"camera": camera_name, "raws": raws})
     should_start_redis = redis == "" or "redis_url" not in settings.model_fields_set
     if redis is None and not should_start_redis:

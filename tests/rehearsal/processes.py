@@ -69,6 +69,8 @@ class Processes(Deployment):
         super().__init__(observatory, folder, {"autoscaler": "none"})  # it needs Kubernetes
         observatory.name_repository(observatory.butler.root)
         self._pods: dict[str, Pod] = {}
+        self._ports: dict[str, int] = {}
+        """The port of each pod. A replacement keeps it, as it keeps the address of its Service."""
 
     def _apply(self, _arguments: list[str]) -> None:
         templates = {
@@ -90,7 +92,7 @@ class Processes(Deployment):
             wait_until(pod.is_ready, f"{name} ready", timeout_s=WAIT_S, interval_s=2.0)
 
     def _start(self, name: str, template: dict) -> Pod:
-        folder, port, spec = self.folder / name, free_port(), template["spec"]
+        folder, port, spec = self.folder / name, self._ports.setdefault(name, free_port()), template["spec"]
         folder.mkdir(exist_ok=True)
         (main,), log = spec["containers"], folder / "log"
         # The other init containers only copy the image's kernels and PostgreSQL's password file.

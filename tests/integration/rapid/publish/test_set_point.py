@@ -62,14 +62,14 @@ def test_the_calibration_is_subtracted_at_the_angle_of_the_rotator(repository, m
     design_there = intrinsic_zernikes_um(report, r04.model_copy(update={"thx_deg": -1.15}))
     departure = 0.25 * (np.array(SUMMIT_TERMS) == 7) - design_there
     assert deviation[195] == pytest.approx(r04.zernikes_um - departure, abs=1e-5)
-    assert np.isnan([deviation[199], deviation[203]]).all()
+    assert deviation[199] == deviation[203] == []
     r40_note, r44_note = repository.destination.notes
     assert ("LSSTCam/defaults has none" in r40_note, "cannot be read" in r44_note) == (True, True)
 
 
 def test_without_the_angle_only_a_calibration_that_needs_it_is_unusable(repository):
     *_, deviation = send(repository, 2)
-    assert (np.isnan(deviation[191]).all(), np.isfinite(deviation[195]).all()) == (True, True)
+    assert (len(deviation[191]), np.isfinite(deviation[195]).sum()) == (0, len(SUMMIT_TERMS))
     assert "rotator" in repository.destination.notes[0]
 
 
