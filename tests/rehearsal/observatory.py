@@ -60,7 +60,7 @@ def place_two_stars(_camera, detector, *_) -> tuple[np.ndarray, ...]:
 
 def place_one_star(_camera, detector, *_) -> tuple[np.ndarray, ...]:
     """Return x, y and the magnitude of a bright star in the middle of a science CCD's lower half."""
-    return np.array([detector.width / 2]), np.array([detector.height / 4]), np.array([15.0])
+    return np.array([detector.width / 2]), np.array([detector.height / 4]), np.array([13.0])
 
 
 @dataclass
