@@ -62,7 +62,7 @@ class Fingerprint:
             n_processing_indications,
             info.begin.isoformat() if info.begin else "",
             blake2b(info.model_dump_json(include=_RESULT_AFFECTING_FIELDS).encode(), digest_size=4).hexdigest(),
-            blake2b(end_bytes, digest_size=16).hexdigest(),
+            hash_end_bytes(end_bytes),
             n_pixels,
         )
 
@@ -126,6 +126,11 @@ def has_unwritten_pixels(samples: Sequence[bytes], image: Hdu) -> bool:
     if image.is_compressed_image or image.header.get("BZERO"):
         return any(are_zero)
     return all(are_zero[-2:])
+
+
+def hash_end_bytes(end_bytes: bytes) -> str:
+    """Return the digest of a file's first and last bytes."""
+    return blake2b(end_bytes, digest_size=16).hexdigest()
 
 
 def hash_uri(uri: str) -> str:

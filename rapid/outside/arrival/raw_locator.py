@@ -2,10 +2,13 @@
 
 A path does not identify a raw: cameras reuse their file names, and observers sort, archive and restore their files. The
 path in a result is therefore only the first place to look, and a file counts only if it has the content that was
-measured. The check reads nothing of a file that is untouched since then, and otherwise its `Fingerprint`.
+measured. The check reads nothing of a file that is untouched since then, the two ends of one that has been moved, and
+otherwise its `Fingerprint`.
 """
 
+import contextlib
 import hashlib
+import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -21,12 +24,13 @@ from rapid.errors import NotFoundError, RawError, RefusedError
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
-from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
+from rapid.outside.arrival.fingerprint import Fingerprint, hash_end_bytes, is_same_content
 from rapid.outside.arrival.inspect_file import inspect_file, read_stat_signature
 from rapid.outside.arrival.link_folders import find_link_folder
 from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
+from rapid.outside.arrival.range_reader import END_BYTES
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
@@ -190,7 +194,8 @@ class RawLocator:
             file == raw.file and result.finished_at and status.st_ctime < as_utc(result.finished_at).timestamp()
         )
         state = (status.st_size, str(status.st_mtime_ns))
-        if is_untouched and raw.version and state == (raw.version.size_bytes, raw.version.version_tag):
+        is_unchanged = raw.version and state == (raw.version.size_bytes, raw.version.version_tag)
+        if raw.version and is_unchanged and (is_untouched or _has_same_ends(file, raw.version)):
             return True
         version = (status.st_ino, status.st_ctime_ns)
         if (header := self._read_header(file, version)) is None:
@@ -235,6 +240,14 @@ def list_folders(raws: str) -> list[Path]:
     """Return the folders among the locations in the setting ``raws``."""
     locations = (location for location in split_locations(raws) if not is_s3_uri(location))
     return [url_to_path(location).absolute() for location in locations if not location.startswith("butler:")]
+
+
+def _has_same_ends(file: str, version: StoredRawVersion) -> bool:
+    """Return whether a file's first and last bytes, and thus its header, are those of a version of a raw."""
+    with contextlib.suppress(OSError), Path(file).open("rb", buffering=0) as stream:
+        ends = (os.pread(stream.fileno(), END_BYTES, start) for start in (0, max(version.size_bytes - END_BYTES, 0)))
+        return is_same_content(hash_end_bytes(b"".join(ends)), version.fingerprint)
+    return False
 
 
 def _compare_content(header: RawHeader, file: str, raw: MeasuredRaw) -> bool | None:

@@ -205,8 +205,10 @@ def test_the_user_is_told_of_a_replaced_raw(make_site):
     assert outcome.stderr.count("has been replaced by another file") == 4
 
 
-def test_untouched_raws_are_not_read_again(make_site, monkeypatch):
+@pytest.mark.parametrize("place", ["site", "moved"])
+def test_unchanged_raws_are_not_read_again(make_site, monkeypatch, place):
     site = make_site(0)
+    site.root = site.root.rename(site.root.with_name(place))
     monkeypatch.setattr(raw_locator, "inspect_file", None)
     assert len(site.run("night", "keep", "--grade", "good,bad").stdout.splitlines()) == 4
 

@@ -18,6 +18,7 @@ from rapid.errors import ConfigurationError, NotFoundError, TruncatedRawError
 from rapid.outside.arrival import directory, finder
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
+from rapid.outside.arrival.link_folders import update_links
 from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_source, read_raw
 from tests.support.raws import make_raw, raw_name
@@ -301,6 +302,15 @@ async def test_a_raw_that_cannot_be_opened_is_quarantined_not_fatal(root, watche
     (root / raw_name(3)).mkdir()
     path.write_bytes(make_raw(1))
     await watched.count(1)
+    await watched.nothing_more()
+
+
+async def test_a_raw_arrives_under_its_own_path_and_our_links_do_not_arrive(root, watched, tmp_path):
+    (elsewhere := tmp_path / raw_name(2)).write_bytes(make_raw(2))
+    update_links([str(elsewhere)], root / "keepers")
+    (root / "latest.fits").symlink_to(path := root / raw_name(1))
+    path.write_bytes(make_raw(1))
+    assert [raw.uri for raw in await watched.count(1)] == [str(path)]
     await watched.nothing_more()
 
 
