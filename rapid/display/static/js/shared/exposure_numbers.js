@@ -43,7 +43,8 @@ export async function replaceExposureNames(text, dayObs) {
     const ends = item.split("..").map((name) => {
       const fitting = rows.filter((row) => [row.name, row.short_name].includes(name));
       const ids = fitting.map((row) => row.exposure_id).join(", ");
-      if (fitting.length > 1) throw new Error(`${name} fits ${fitting.length} exposures. Give one of their ids: ${ids}`);
+      if (fitting.length > 1)
+        throw new Error(`${name} fits ${fitting.length} exposures. Give one of their ids: ${ids}`);
       return rows.indexOf(fitting[0]);
     });
     const named = ends.includes(-1) ? [] : rows.slice(ends[0], ends[ends.length - 1] + 1);
