@@ -40,13 +40,16 @@ MAX_EVALUATIONS = 30
 INITIAL_DAMPING, MAX_FINAL_DAMPING = 1e-6, 0.1
 """Levenberg-Marquardt damping of the first step, and the most with which a small step still shows a minimum."""
 FWHM_RANGE_ARCSEC = (0.2, 4.0)
-PRIOR_SIGMAS = {LENS_SHADOW: 1.0, DESIGN_FRACTION: 0.25}
-"""Widths of the priors on the pupil, around the telescope as built.
+PRIOR_SIGMAS = {LENS_SHADOW: 1.0, DESIGN_FRACTION: 0.25} | dict.fromkeys(range(ZERNIKES.stop, N_PARAMETERS), 0.003)
+"""Widths of the priors on the pupil, around the telescope as built, and on the guard terms.
 
-They decide only if the donuts cannot. A single donut near the axis cannot tell a narrower pupil from Z11 and Z22.
+They decide only if the donuts cannot. A single donut near the axis cannot tell a narrower pupil from Z11 and Z22, and a
+faint one would pass the noise of the guard terms on to the others.
 """
-MAX_CHANGE_PER_JACOBIAN = 0.5
-"""Decrease of chi-squared per pixel up to which a Jacobian is used again. The model has then moved by less than the noise."""
+RESIDUAL_PATCH_PX = 50.0
+"""Typical area of a patch that the model cannot explain, as from scintillation. Its pixels do not average out."""
+MAX_CHANGE_PER_PIXEL, MAX_CHANGE_OF_SIGNAL = 0.5, 0.004
+"""Decrease of chi-squared up to which a Jacobian is used again: per pixel, and as a fraction of that without any model."""
 
 
 @dataclass(frozen=True)
@@ -142,6 +145,8 @@ class _StampFit:
         size_px = stamp.image.shape[0]
         if stamp.image.shape != (size_px, size_px) or size_px % 2 == 0:
             raise ValueError("a donut stamp must be square, with an odd number of pixels on each side")
+        if not np.isfinite(stamp.image).all():
+            raise ValueError("a donut stamp must have finite pixels")
         self.stamp = stamp
         self.indices = np.r_[
             N_OWN_PARAMETERS * index + np.arange(N_OWN_PARAMETERS),
@@ -177,7 +182,7 @@ class _StampFit:
     def draw(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
         return self._model.draw(parameters[self.indices])
 
-    def normalise_residuals(self, model: NDArray[np.float64]) -> NDArray[np.float64]:
+    def normalise_residuals(self, model: NDArray[np.float64] | float) -> NDArray[np.float64]:
         return np.ravel((self.stamp.image - model) * self._inverse_noise)
 
     def differentiate(self, parameters: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -195,24 +200,28 @@ def _minimise_chi2(
     It solves the normal equations, to which each donut adds a small block. SciPy's solvers instead decompose the whole
     Jacobian, which takes longer than to compute it.
     """
-    prior = np.zeros(len(start))
+    base_prior = np.zeros(len(start))
     for k, sigma in PRIOR_SIGMAS.items():
-        prior[[donut.indices[k] for donut in donuts]] = sigma**-2
+        base_prior[[donut.indices[k] for donut in donuts]] = sigma**-2
 
     def evaluate(parameters: NDArray[np.float64]) -> tuple[list[NDArray[np.float64]], float]:
         residuals = [donut.normalise_residuals(donut.draw(parameters)) for donut in donuts]
-        return residuals, float(sum(values @ values for values in residuals) + prior @ parameters**2)
+        return residuals, float(sum(values @ values for values in residuals))
 
     parameters, damping, has_converged = np.clip(start, lower, upper), INITIAL_DAMPING, False
     residuals, chi2 = evaluate(parameters)
     n_pixels, chi2_at_jacobians = sum(len(values) for values in residuals), math.inf
+    signal = sum(float((donut.normalise_residuals(0.0) ** 2).sum()) for donut in donuts) - n_pixels
+    max_change = max(min(MAX_CHANGE_PER_PIXEL * n_pixels, MAX_CHANGE_OF_SIGNAL * signal), 0.0)
     for _ in range(MAX_EVALUATIONS):
-        if chi2_at_jacobians - chi2 > MAX_CHANGE_PER_JACOBIAN * n_pixels:
+        if chi2_at_jacobians - chi2 > max_change:
             jacobians, chi2_at_jacobians = [donut.differentiate(parameters) for donut in donuts], chi2
-            curvature = np.diag(prior)
+            information = np.zeros((len(start), len(start)))
             for donut, jacobian in zip(donuts, jacobians, strict=True):
-                curvature[np.ix_(donut.indices, donut.indices)] += jacobian.T @ jacobian
-        descent = -prior * parameters
+                information[np.ix_(donut.indices, donut.indices)] += jacobian.T @ jacobian
+        # What the model cannot explain counts as noise, against which the priors weigh more.
+        prior = base_prior * (1.0 + RESIDUAL_PATCH_PX * max(chi2 / n_pixels - 1.0, 0.0))
+        curvature, descent = information + np.diag(prior), -prior * parameters
         for donut, jacobian, values in zip(donuts, jacobians, residuals, strict=True):
             descent[donut.indices] += values @ jacobian
         # A parameter that presses against its bound is held, so that the steps of the others do not count on it.
@@ -222,10 +231,11 @@ def _minimise_chi2(
         step[is_free] = np.linalg.solve(damped[np.ix_(is_free, is_free)], descent[is_free])
         trial = np.clip(parameters + step, lower, upper)
         trial_residuals, trial_chi2 = evaluate(trial)
-        has_converged = damping <= MAX_FINAL_DAMPING and abs(chi2 - trial_chi2) < CHI2_TOLERANCE * max(chi2, n_pixels)
-        if trial_chi2 < chi2:
+        gain = chi2 - trial_chi2 + float(prior @ (parameters**2 - trial**2))
+        has_converged = damping <= MAX_FINAL_DAMPING and abs(gain) < CHI2_TOLERANCE * max(chi2, n_pixels)
+        if gain > 0.0:
             parameters, residuals, chi2, damping = trial, trial_residuals, trial_chi2, 0.1 * damping
-        elif chi2 < chi2_at_jacobians:
+        elif chi2 != chi2_at_jacobians:
             chi2_at_jacobians = math.inf  # the step may have failed because they are out of date
         else:
             damping = 30.0 * max(damping, INITIAL_DAMPING)
@@ -258,7 +268,7 @@ def fit_wavefront(
     PayloadError
         Raised if danish or batoid is missing, for a camera or band without optics, or for a stamp without light.
     ValueError
-        Raised if there is no stamp, or one is not square with an odd side.
+        Raised if there is no stamp, or one is not square with an odd side or has a pixel that is not finite.
     """
     if not stamps:
         raise ValueError("a wavefront fit needs a donut")

@@ -46,7 +46,7 @@ def cut_donut(
     Returns
     -------
     stamp
-        None if it would extend beyond the image.
+        None if it would extend beyond the image, or has a pixel that is not finite.
 
     Notes
     -----
@@ -58,6 +58,8 @@ def cut_donut(
     if x0 < 0 or y0 < 0 or x0 + size > image.shape[1] or y0 + size > image.shape[0]:
         return None
     cutout = image[y0 : y0 + size, x0 : x0 + size].astype(np.float64)
+    if not np.isfinite(cutout).all():
+        return None
     grid_y, grid_x = np.ogrid[:size, :size]
     background = cutout[
         (grid_x - (donut.x - x0)) ** 2 + (grid_y - (donut.y - y0)) ** 2 > (0.65 * donut.diameter_px) ** 2

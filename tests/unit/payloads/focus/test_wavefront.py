@@ -173,6 +173,8 @@ def test_unusable_stamps_are_named():
         fit_wavefront([STAMP], band="w")
     with pytest.raises(ValueError, match="odd"):
         fit_wavefront([replace(STAMP, image=np.zeros((30, 30)))])
+    with pytest.raises(ValueError, match="finite"):
+        fit_wavefront([replace(STAMP, image=np.full((31, 31), np.nan))])
     with pytest.raises(ValueError, match="needs a donut"):
         fit_wavefront([])
 
