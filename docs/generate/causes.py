@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from docs.generate.markdown import format_code, format_table, format_text, join_blocks
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.signatures import SIGNATURE_TESTS
+from payloads.verdict.rules import RULES
 
 
 def render() -> str:
@@ -18,19 +18,23 @@ def _describe(cause: CauseKind) -> Iterator[str]:
     spec = cause.spec
     yield f"## {format_code(cause.value)}"
     yield f"**{format_text(spec.title)}.** {format_text(spec.meaning)}"
-    if cause in SIGNATURE_TESTS:
-        summary = (inspect.getdoc(SIGNATURE_TESTS[cause]) or "").partition("\n\n")[0]
-        yield format_text(re.sub(r"^Find\b", "The test finds", summary))
+    if cause in RULES:
+        summary = (inspect.getdoc(RULES[cause]) or "").partition("\n\n")[0]
+        yield format_text(re.sub(r"^Find\b", "The rule finds", summary))
     sentences = ["The observer can correct it."] * spec.is_actionable
     sentences += ["It is reported however small its loss is."] * spec.is_always_reported
     if spec.explains:
         sentences.append(f"It can explain a missed limit on {', '.join(map(format_code, spec.explains))}.")
     yield " ".join(sentences)
     rows = (
-        (format_text(message.text), format_text(message.action), _format_grade(message.grade))
+        (_format_template(message.text), _format_template(message.action), _format_grade(message.grade))
         for message in spec.messages.values()
     )
     yield format_table(("Message", "Action", "Best possible grade"), rows)
+
+
+def _format_template(template: str) -> str:
+    return format_text(re.sub(r":[^{}]*\}", "}", template))
 
 
 def _format_grade(grade: str | None) -> str:

@@ -1,6 +1,6 @@
 """The table of causes: everything that a verdict can report, with its sentences, its group and its role.
 
-To add a cause, add one row to `CauseKind` and one function to `payloads.verdict.signatures`. Pages, alerts, stores and
+To add a cause, add one row to `CauseKind` and one rule to `payloads.verdict.rules`. Pages, alerts, stores and
 reports need no change.
 
 An action must be safe if a tired observer follows it literally and the diagnosis is wrong. No action opens or switches
@@ -24,7 +24,7 @@ ACTION_FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it
 ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
 ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
 ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
-ACTION_REPORT_AMPS = "Continue, and report {names} to camera support."
+ACTION_REPORT_AMPS = "Continue, and report {names:names} to camera support."
 ACTION_FOCUS_SWEEP = "Run a focus sweep."
 
 
@@ -45,7 +45,7 @@ STAR_GROUPS = frozenset({LIGHT, None})
 
 
 class Role(Enum):
-    """How a cause relates to others that show in the same exposure. `payloads.verdict.diagnose` has the rules."""
+    """How a cause relates to others that show in the same exposure. `payloads.verdict.precedence` has the rules."""
 
     NO_IMAGE = auto()
     """If its message has a grade, the exposure is no image of the sky, and nothing else is reported."""
@@ -70,7 +70,7 @@ class Role(Enum):
 
 
 class Message(NamedTuple):
-    """One variant of the text and advised action for a cause. Both are templates for `str.format`.
+    """One variant of the text and advised action for a cause. Both are templates for `payloads.verdict.sentences`.
 
     Attributes
     ----------
@@ -143,10 +143,10 @@ class CauseKind(StrEnum):
 
     OVEREXPOSED = "overexposed", CauseSpec(
         "Overexposed", "Far more light reaches the camera than it can record.",
-        {"field": Message("Overexposed: {percent} of the pixels are saturated",
+        {"field": Message("Overexposed: {fraction:percent} of the pixels are saturated",
                           "If this is a flat, shorten it. Otherwise keep the shutter closed until you have found the "
                           "source of the light.", BAD),
-         "region": Message("Saturated region: {percent} of the field is saturated{place}",
+         "region": Message("Saturated region: {lost:percent} of the field is saturated{place}",
                            "If the target is not this bright, look for a light in the dome.")},
         explains=(USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.NO_IMAGE)
     READ_OUT_FAILED = "read_out_failed", CauseSpec(
@@ -154,11 +154,11 @@ class CauseKind(StrEnum):
         {"empty": Message("Readout failure: the raws contain no signal, not even read noise", ACTION_CHECK_CAMERA, BAD),
          "repeated": Message("Readout failure: the camera sent an earlier image again", ACTION_CHECK_CAMERA, BAD),
          "swapped": Message("Readout failure: two parts of the image have changed places", ACTION_CHECK_CAMERA, BAD),
-         "region": Message("Incomplete readout: {percent} of the field is empty{place}", ACTION_CHECK_CAMERA)},
+         "region": Message("Incomplete readout: {lost:percent} of the field is empty{place}", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_actionable=True, group=CAMERA, role=Role.NO_IMAGE)
     LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
-        {"flat": Message("This looks like a flat: it is evenly lit to {level} and has no stars",
+        {"flat": Message("This looks like a flat: it is evenly lit to {level:,.0f} e⁻ and has no stars",
                          "If it is one, correct the image type in the header.", Judgement.CANNOT_TELL)},
         is_always_reported=True, role=Role.NO_IMAGE)
     COVER_CLOSED = "cover_closed", CauseSpec(
@@ -171,17 +171,17 @@ class CauseKind(StrEnum):
 
     MOVING_TARGET = "moving_target", CauseSpec(
         "Moving target", "The telescope follows a body of the solar system, so that the stars are trailed.",
-        {"trails": Message("Moving target: stars are trailed by {length}, as expected")},
+        {"trails": Message("Moving target: stars are trailed by {length:size}, as expected")},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=MOVEMENT, role=Role.DECLARED)
     ROTATOR = "rotator", CauseSpec(
         "Rotator fault", "The field turned during the exposure. Stars are arcs about its centre, and longest at its edge.",
-        {"arcs": Message("Rotator fault: the field turned by {angle}, and stars at its edge are arcs of {length}",
+        {"arcs": Message("Rotator fault: the field turned by {angle:.2g}°, and stars at its edge are arcs of {length:size}",
                          ACTION_CHECK_ROTATOR),
-         "telemetry": Message("Rotator fault: its tracking error adds {blur} of blur", ACTION_CHECK_ROTATOR)},
+         "telemetry": Message("Rotator fault: its tracking error adds {blur:size} of blur", ACTION_CHECK_ROTATOR)},
         explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
     HEXAPOD = "hexapod", CauseSpec(
         "Hexapod motion", "The hexapod of the camera or of the secondary mirror moved while the shutter was open.",
-        {"telemetry": Message("Hexapod motion: {hexapod} moved during the exposure, which adds {blur} of blur",
+        {"telemetry": Message("Hexapod motion: {hexapod} moved during the exposure, which adds {blur:size} of blur",
                               "Repeat the exposure. If it happens again, have the hexapods checked.")},
         explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
     ACTIVE_OPTICS = "active_optics", CauseSpec(
@@ -193,62 +193,62 @@ class CauseKind(StrEnum):
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH, role=Role.SUBSYSTEM)
     TRACKING = "tracking", CauseSpec(
         "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
-        {"drift": Message("Tracking error: a drift adds {blur} of blur", "Check the mount's tracking and the guider."),
-         "trails": Message("Tracking failure: stars are trails of {length}",
+        {"drift": Message("Tracking error: a drift adds {blur:size} of blur", "Check the mount's tracking and the guider."),
+         "trails": Message("Tracking failure: stars are trails of {length:size}",
                            "Check that the mount is tracking before the next long exposure.", BAD),
-         "smeared": Message("The telescope moved: {percent} of the starlight is in tails or secondary images, up to {distance} away",
+         "smeared": Message("The telescope moved: {fraction:percent} of the starlight is in tails or secondary images, up to {length:size} away",
                             "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
          "excursion": Message("The mount left its track: stars have sharp cores, and much of their light is in trails",
                               "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
          "brief": Message("The mount left its track for a moment: bright stars may have faint trails",
                           "If it happens again, check the mount and the guider."),
-         "tails": Message("Faint tails: {percent} of the starlight is up to {distance} from the stars",
+         "tails": Message("Faint tails: {fraction:percent} of the starlight is up to {length:size} from the stars",
                           "If the next exposure has them too, check the mount and the guider.", Judgement.USABLE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
-        {"jump": Message("Doubled stars: the telescope jumped by {distance}",
+        {"jump": Message("Doubled stars: the telescope jumped by {distance:size}",
                          "Repeat the exposure. If it happens again, check {parts}.", BAD)},
         is_actionable=True, group=MOVEMENT)
     WIND_SHAKE = "wind_shake", CauseSpec(
         "Wind shake", "The encoders or the guide stars show that the telescope shook.",
-        {"shake": Message("Wind shake: it adds {blur} of blur", "Point away from the wind, or close the vents on its side.")},
+        {"shake": Message("Wind shake: it adds {blur:size} of blur", "Point away from the wind, or close the vents on its side.")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     MOTION = "motion", CauseSpec(
         "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind.",
-        {"once": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+        {"once": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
                          "If the next exposure is elongated too, check guiding and wind."),
-         "persistent": Message("Elongated stars: axis ratio {ratio}, from tracking or wind",
+         "persistent": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
                                "Check guiding and wind, or take shorter exposures."),
-         "unconfirmed": Message("Elongated source: axis ratio {ratio}. With so few sources, it may be a galaxy or a cosmic "
+         "unconfirmed": Message("Elongated source: axis ratio {ratio:.2f}. With so few sources, it may be a galaxy or a cosmic "
                                 "ray rather than a trailed star")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     FOCUS = "focus", CauseSpec(
         "Defocus", "The camera is not at best focus. Stars become wider and flatter, then discs or rings.",
-        {"move": Message("Defocus: it adds {blur} of blur", "Move the camera hexapod by {move} µm."),
-         "side_unknown": Message("Defocus of {offset} µm: it adds {blur} of blur",
+        {"move": Message("Defocus: it adds {blur:size} of blur", "Move the camera hexapod by {move:+.0f} µm."),
+         "side_unknown": Message("Defocus of {offset:.0f} µm: it adds {blur:size} of blur",
                                  "Take a donut pair to find the direction."),
-         "uncertain": Message("Defocus: it adds {blur} of blur", "Take a donut pair to measure the offset."),
-         "sweep": Message("Defocus: it adds {blur} of blur", ACTION_FOCUS_SWEEP),
-         "rings": Message("Defocus: stars are discs or rings {diameter} across",
+         "uncertain": Message("Defocus: it adds {blur:size} of blur", "Take a donut pair to measure the offset."),
+         "sweep": Message("Defocus: it adds {blur:size} of blur", ACTION_FOCUS_SWEEP),
+         "rings": Message("Defocus: stars are discs or rings {diameter:size} across",
                           "Run a focus sweep, unless the defocus is deliberate.", BAD),
-         "steady": Message("Steady defocus: stars are {diameter} across in all exposures of this target",
+         "steady": Message("Steady defocus: stars are {diameter:size} across in all exposures of this target",
                            "Is it deliberate? If so, grade this exposure Good. If not, run a focus sweep.", Judgement.USABLE),
-         "focuser": Message("Defocus: the FWHM has grown by {growth} since the focuser moved to {current}",
+         "focuser": Message("Defocus: the FWHM has grown by {growth:percent} since the focuser moved to {current}",
                             "Return the focuser to {position}."),
-         "focuser_rings": Message("Defocus: stars are discs or rings {diameter} across, with the focuser at {current}",
+         "focuser_rings": Message("Defocus: stars are discs or rings {diameter:size} across, with the focuser at {current}",
                                   "Set the focuser to {position}, unless the defocus is deliberate.", BAD),
-         "expected": Message("Defocus: the FWHM has grown by {growth}, and best focus is expected at {expected}",
+         "expected": Message("Defocus: the FWHM has grown by {growth:percent}, and best focus is expected at {expected}",
                              "Set the focuser to {position}."),
-         "flatter": Message("Probably defocus: stars are {growth} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
-         "flat": Message("Probably defocus: stars have flat tops and a FWHM of {fwhm}",
+         "flatter": Message("Probably defocus: stars are {growth:percent} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
+         "flat": Message("Probably defocus: stars have flat tops and a FWHM of {fwhm:size}",
                          "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
          "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
         "Deliberate defocus", "The defocus is a part of a focus sweep, or the header, a limit on the FWHM or an observer "
         "says that it is intended.",
-        {"steady": Message("Deliberate defocus: stars are {diameter} across"),
+        {"steady": Message("Deliberate defocus: stars are {diameter:size} across"),
          "sweep": Message("Focus sweep at {current}: {result}", explains=(TIME,), role=Role.SWEEP),
          "sweep_open": Message("Focus sweep at {current}: {result}", "If the sweep has ended, extend it to {side} positions.",
                                explains=(TIME,), role=Role.SWEEP),
@@ -257,34 +257,34 @@ class CauseKind(StrEnum):
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=WIDTH, role=Role.DECLARED)
     TILT = "tilt", CauseSpec(
         "Camera tilt", "The focus changes from one side of the field to the other.",
-        {"fit": Message("Camera tilt: it adds {blur} of blur", ACTION_DONUT_PAIR)},
+        {"fit": Message("Camera tilt: it adds {blur:size} of blur", ACTION_DONUT_PAIR)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     ABERRATIONS = "aberrations", CauseSpec(
         "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
-        {"fit": Message("Optical aberrations: they add {blur} of blur", ACTION_DONUT_PAIR),
+        {"fit": Message("Optical aberrations: they add {blur:size} of blur", ACTION_DONUT_PAIR),
          "lopsided": Message("Lopsided stars: the optics are misaligned, deformed or out of focus", ACTION_DONUT_PAIR,
                              Judgement.USABLE, role=Role.GENERAL)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
-        {"night": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing",
+        {"night": Message("FWHM drift: it has grown by {growth:percent} since {since:%H:%M} UTC, from focus drift or worsening seeing",
                           "Run a focus sweep at the next break."),
-         "known": Message("FWHM drift: it has grown by {growth} since {since}, from focus drift or worsening seeing")},
+         "known": Message("FWHM drift: it has grown by {growth:percent} since {since:%H:%M} UTC, from focus drift or worsening seeing")},
         explains=(FWHM, TIME), is_actionable=True, group=WIDTH, role=Role.GENERAL)
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual or than the limit, and the measurements do not distinguish seeing from focus.",
-        {"field": Message("Wide stars: the FWHM is {growth} above {reference}, from seeing or focus", ACTION_IF_WIDE),
+        {"field": Message("Wide stars: the FWHM is {growth:percent} above {reference}, from seeing or focus", ACTION_IF_WIDE),
          "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
          "lasting": Message("Wide stars, as in the last exposures: probably poor seeing"),
-         "extreme": Message("Very wide stars: FWHM {fwhm}, from seeing or focus",
+         "extreme": Message("Very wide stars: FWHM {fwhm:size}, from seeing or focus",
                             "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
-         "region": Message("Wide, elongated or doubled stars in {percent} of the field{place}",
+         "region": Message("Wide, elongated or doubled stars in {extent:percent} of the field{place}",
                            "If the next exposure is the same, check the rotator and the focus.",
                            explains=(ELLIPTICITY, USABLE))},
         explains=(FWHM, TIME), group=WIDTH, role=Role.GENERAL)
     ATMOSPHERE = "atmosphere", CauseSpec(
         "Seeing", "The blur of the atmosphere: what remains of the FWHM after focus, optics and motion are subtracted.",
-        {"seeing": Message("Seeing: the atmosphere contributes {blur}")},
+        {"seeing": Message("Seeing: the atmosphere contributes {blur:size}")},
         explains=(FWHM, TIME), group=WIDTH)
 
     # The flux of stars.
@@ -293,7 +293,7 @@ class CauseKind(StrEnum):
         "No stars", "The sky background is present, but the stars that this exposure should show are not.",
         {"empty": Message("No stars: thick cloud, or far out of focus",
                           "Look at the image: large rings mean defocus, and an even background means cloud.", BAD),
-         "blank": Message("No stars or other sources in {time}: probably thick cloud or a closed cover",
+         "blank": Message("No stars or other sources in {time:.0f} s: probably thick cloud or a closed cover",
                           "Find out what blocks the light before anything is opened. If nothing does, check the focus and "
                           "the tracking.", BAD),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
@@ -305,56 +305,56 @@ class CauseKind(StrEnum):
                             "Check the pointing and acquire the field again.", BAD),
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
                             "If the target is not in the field, acquire it again.", Judgement.USABLE),
-         "far": Message("Pointing error: the field is offset by {offset}, {percent} of its width",
+         "far": Message("Pointing error: the field is offset by {offset:size}, {fraction:percent} of its width",
                         "Check the pointing and acquire the field again.", BAD, role=Role.SPECIFIC),
-         "offset": Message("Pointing offset: {offset}, {percent} of the field's width",
+         "offset": Message("Pointing offset: {offset:size}, {fraction:percent} of the field's width",
                            "If the target is too close to the edge, re-centre it.", role=Role.SPECIFIC)},
         is_actionable=True, role=Role.CONSEQUENCE)
     WRONG_FILTER = "wrong_filter", CauseSpec(
         "Wrong filter", "The flux of stars does not match the filter that the header names.",
-        {"bright": Message("Wrong filter or exposure time: stars are {mag} brighter than the header allows",
+        {"bright": Message("Wrong filter or exposure time: stars are {mag:mag} brighter than the header allows",
                            "Check which filter is in the beam.", BAD),
          "unchanged": Message("Wrong filter: the header says {named}, but stars and sky are exactly as in {seen}",
                               "Check which filter is in the beam.", BAD)},
         explains=(TRANSPARENCY,), is_actionable=True)
     LIGHT_MISSING = "light_missing", CauseSpec(
         "Loss of light", "Something blocks the beam, the shutter closed early, or dew scatters the light.",
-        {"obstruction": Message("Stars and sky are both fainter: {mag} lost to an obstruction or to cloud",
+        {"obstruction": Message("Stars and sky are both fainter: {mag:mag} lost to an obstruction or to cloud",
                                 "If the sky is clear, check the dome, the covers and the shutter."),
-         "vignetted": Message("Dome vignetting: the header says that the dome is in the beam, and stars are {mag} fainter",
+         "vignetted": Message("Dome vignetting: the header says that the dome is in the beam, and stars are {mag:mag} fainter",
                               ACTION_CHECK_DOME),
          "reported": Message("Dome vignetting: the header says that the dome is in the beam", ACTION_CHECK_DOME),
-         "dew": Message("Dew, frost or haze: stars have halos and are {mag} fainter",
+         "dew": Message("Dew, frost or haze: stars have halos and are {mag:mag} fainter",
                         "Check the humidity, and have the optics inspected for dew.")},
         explains=(TRANSPARENCY, TIME), is_actionable=True, group=LIGHT)
     PATCHY_CLOUDS = "patchy_clouds", CauseSpec(
         "Patchy cloud", "The extinction varies across the field, which makes the exposure hard to calibrate.",
-        {"field": Message("Patchy cloud: {low} to {high} extinction", "Continue; move to a clearer field if possible."),
-         "region": Message("Patchy cloud: it dims {percent} of the field{place}")},
+        {"field": Message("Patchy cloud: {low:.1f} to {high:.1f} mag extinction", "Continue; move to a clearer field if possible."),
+         "region": Message("Patchy cloud: it dims {extent:percent} of the field{place}")},
         explains=(TRANSPARENCY, USABLE, TIME), group=LIGHT, role=Role.GENERAL)
     CLOUDS = "clouds", CauseSpec(
         "Cloud", "Stars are fainter than under a clear sky at this airmass.",
-        {"thin": Message("Thin cloud: {mag} extinction"),
-         "thick": Message("Cloud: {mag} extinction", "Continue; move to a clearer field if possible.")},
+        {"thin": Message("Thin cloud: {mag:mag} extinction"),
+         "thick": Message("Cloud: {mag:mag} extinction", "Continue; move to a clearer field if possible.")},
         explains=(TRANSPARENCY, TIME), group=LIGHT, role=Role.GENERAL)
     THROUGHPUT_DRIFT = "throughput_drift", CauseSpec(
         "Throughput drift", "The clear-sky zero point has declined over weeks or months, as it does when mirrors age.",
-        {"months": Message("Throughput drift: the clear-sky zero point has declined by {mag} since {since}",
+        {"months": Message("Throughput drift: the clear-sky zero point has declined by {mag:mag} since {since:%Y-%m-%d}",
                            "Consider cleaning the optics.")},
         is_always_reported=True)
     DARK_PART = "dark_part", CauseSpec(
         "Shadow", "Stars and sky are both fainter in one part of the field, because something is in the beam.",
-        {"edge": Message("Shadow on {percent} of the field{place}: probably the dome", ACTION_CHECK_DOME),
-         "or_cloud": Message("Shadow or patchy cloud: stars are faint or missing in {percent} of the field{place}",
+        {"edge": Message("Shadow on {extent:percent} of the field{place}: probably the dome", ACTION_CHECK_DOME),
+         "or_cloud": Message("Shadow or patchy cloud: stars are faint or missing in {extent:percent} of the field{place}",
                              "If the next exposure is the same, check the position of the dome."),
          "background": Message("Shadow: a part of the background has become darker",
                                "If the next exposure is the same, check the position of the dome."),
-         "centre": Message("Shadow on {percent} of the field{place}: ice, dew or dirt",
+         "centre": Message("Shadow on {extent:percent} of the field{place}: ice, dew or dirt",
                            "If the next exposure is the same, have the window and the filter inspected.")},
         explains=(TRANSPARENCY, USABLE, TIME), is_actionable=True, group=LIGHT)
     STARS_MISSING = "stars_missing", CauseSpec(
         "Missing stars", "Stars that the catalogue or an earlier exposure shows are absent, though light arrives.",
-        {"region": Message("Missing stars: {percent} of the known stars are not found{place}",
+        {"region": Message("Missing stars: {lost:percent} of the known stars are not found{place}",
                            "If the next exposure is the same, look for frost on the camera window."),
          "field": Message("Missing stars: most stars of this field are not found, from cloud, frost or motion",
                           "Repeat the exposure. If it is the same, look for cloud, then for frost on the window.", BAD)},
@@ -370,24 +370,24 @@ class CauseKind(StrEnum):
 
     TWILIGHT = "twilight", CauseSpec(
         "Twilight", "The sun is not far enough below the horizon for this exposure.",
-        {"sun": Message("Twilight: the sky background is {ratio} times that of a dark sky",
+        {"sun": Message("Twilight: the sky background is {ratio:ratio} times that of a dark sky",
                         "Continue with shorter exposures or redder filters.")},
         explains=(SKY, TIME), group=BACKGROUND)
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",
-        {"gradient": Message("Stray light: the sky is uneven, and {ratio} times brighter than expected", ACTION_FIND_LIGHT),
-         "new": Message("Stray light on {percent} of the field{place}, which earlier exposures did not show", ACTION_IF_LIGHT),
-         "or_target": Message("Stray light or a very large target covers {percent} of the field{place}")},
+        {"gradient": Message("Stray light: the sky is uneven, and {ratio:ratio} times brighter than expected", ACTION_FIND_LIGHT),
+         "new": Message("Stray light on {extent:percent} of the field{place}, which earlier exposures did not show", ACTION_IF_LIGHT),
+         "or_target": Message("Stray light or a very large target covers {extent:percent} of the field{place}")},
         explains=(SKY, USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     BRIGHT_SKY = "bright_sky", CauseSpec(
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
-        {"unexplained": Message("Bright sky: the background is {ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
-         "sudden": Message("Brighter sky: the background is {ratio} times that of this night's other exposures", ACTION_IF_LIGHT),
-         "lit_cloud": Message("Brighter sky: the cloud is lit, and the background is {ratio} times what was expected")},
+        {"unexplained": Message("Bright sky: the background is {ratio:ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
+         "sudden": Message("Brighter sky: the background is {ratio:ratio} times that of this night's other exposures", ACTION_IF_LIGHT),
+         "lit_cloud": Message("Brighter sky: the cloud is lit, and the background is {ratio:ratio} times what was expected")},
         explains=(SKY, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     MOON = "moon", CauseSpec(
         "Moonlight", "The sky is as bright as the phase and distance of the moon predict.",
-        {"moon": Message("Moonlight: the sky background is {ratio} times that of a dark sky",
+        {"moon": Message("Moonlight: the sky background is {ratio:ratio} times that of a dark sky",
                          "Move farther from the moon, or use a redder filter.")},
         explains=(SKY,), group=BACKGROUND, role=Role.GENERAL)
     STREAKS = "streaks", CauseSpec(
@@ -400,27 +400,27 @@ class CauseKind(StrEnum):
 
     DEAD_AMPS = "dead_amps", CauseSpec(
         "Dead amplifier", "An amplifier gives no signal.",
-        {"one": Message("Dead amplifier: {names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} dead amplifiers: {names}", ACTION_REPORT_AMPS),
+        {"one": Message("Dead amplifier: {names:names}", ACTION_REPORT_AMPS),
+         "several": Message("{n} dead amplifiers: {names:names}", ACTION_REPORT_AMPS),
          "most": Message("Dead amplifiers: more than half of the camera gives no signal", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     NOISY_AMPS = "noisy_amps", CauseSpec(
         "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
-        {"one": Message("Noisy amplifier: {names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} noisy amplifiers: {names}", ACTION_REPORT_AMPS),
+        {"one": Message("Noisy amplifier: {names:names}", ACTION_REPORT_AMPS),
+         "several": Message("{n} noisy amplifiers: {names:names}", ACTION_REPORT_AMPS),
          "most": Message("The camera's read noise is several times its usual value", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     UNSTABLE_BIAS = "unstable_bias", CauseSpec(
         "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
-        {"one": Message("Unstable bias in amplifier {names}", ACTION_REPORT_AMPS),
-         "several": Message("Unstable bias in {n} amplifiers: {names}", ACTION_REPORT_AMPS),
+        {"one": Message("Unstable bias in amplifier {names:names}", ACTION_REPORT_AMPS),
+         "several": Message("Unstable bias in {n} amplifiers: {names:names}", ACTION_REPORT_AMPS),
          "most": Message("The camera's bias level jumps during the readout", ACTION_CHECK_CAMERA)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     EXCESS_NOISE = "excess_noise", CauseSpec(
         "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",
-        {"moderate": Message("Excess noise: {growth} more than the sky background explains",
+        {"moderate": Message("Excess noise: {growth:percent} more than the sky background explains",
                              "If it persists, check the sensor temperature."),
-         "severe": Message("Excess noise: {ratio} times what the sky background explains",
+         "severe": Message("Excess noise: {ratio:ratio} times what the sky background explains",
                            "Check the sensor temperature, and look for stripes in the image.")},
         explains=(TIME,), group=CAMERA, role=Role.CONSEQUENCE)
     UNFIT_CALIB = "unfit_calib", CauseSpec(
@@ -430,7 +430,7 @@ class CauseKind(StrEnum):
         is_always_reported=True)
     MISSING_DARK = "missing_dark", CauseSpec(
         "No dark applied", "Without a master dark, warm pixels raise the scatter of long exposures.",
-        {"long": Message("No dark is applied: warm pixels raise the background scatter by {growth}",
+        {"long": Message("No dark is applied: warm pixels raise the background scatter by {growth:percent}",
                          "Take darks with this exposure time.")},
         is_actionable=True, role=Role.CONSEQUENCE)
     MISSING_DETECTORS = "missing_detectors", CauseSpec(

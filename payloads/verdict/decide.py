@@ -4,10 +4,11 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.formatting import format_arcsec, format_percent, format_ratio
 from payloads.verdict.grades import SEVERITY, Judgement, LimitedQuantity, find_worst
-from payloads.verdict.limits import FEW_EXPOSURES_REASON, make_check, measure_miss_factor
+from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
+from payloads.verdict.precedence import rank_causes
+from payloads.verdict.sentences import describe_miss
 from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
 
 REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
@@ -53,22 +54,9 @@ def decide_verdict(
     explanations = [find_explanation(check, causes) for check in failed_checks]
 
     # The cause of a missed effective exposure time explains the grade too, also if that check is not listed.
-    deciding = [
-        find_explanation(check, causes)
-        for check in all_checks
-        if check.judgement.is_miss and check.judgement is judgement
-    ]
-
-    def rank(cause: Cause) -> tuple[bool, bool, bool, float]:
-        is_failure = cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}
-        explains_grade = (
-            cause in explanations or cause.grade is not None or (cause.is_significant and cause in deciding)
-        )
-        order = list(CauseKind).index(cause.kind) if is_failure else -(cause.cost or 0.0)
-        return not is_failure, not explains_grade, not cause.is_significant and not explains_grade, order
-
+    deciding = [check for check in all_checks if check.judgement.is_miss and check.judgement is judgement]
     verdict = Verdict(
-        judgement=judgement, causes=tuple(sorted(causes, key=rank)), checks=tuple(checks), not_measured=unmeasured
+        judgement=judgement, causes=rank_causes(causes, failed_checks, deciding), checks=checks, not_measured=unmeasured
     )
     reported_causes = verdict.causes_to_correct
     main_cause = reported_causes[0] if reported_causes else None
@@ -98,39 +86,6 @@ def _is_total(check: Check) -> bool:
 def _rank_check(check: Check) -> tuple[bool, bool, bool, float]:
     miss = 0.0 if check.value is None else measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
     return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, _is_total(check), -miss
-
-
-def describe_miss(check: Check, fwhm_arcsec: float | None) -> str:
-    """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set."""
-    quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
-    zenith_to_delivered = (
-        fwhm_arcsec / value if quantity is LimitedQuantity.IMAGE_QUALITY and fwhm_arcsec and value else 1.0
-    )
-
-    def format_value(number: float) -> str:
-        if quantity is LimitedQuantity.IMAGE_QUALITY:
-            return format_arcsec(number)
-        if quantity is LimitedQuantity.SKY:
-            return f"{format_ratio(number)} times dark"
-        # A value that misses its limit narrowly must not be shown as equal to it.
-        is_close = abs(value - check.limit) < 0.01
-        if quantity is LimitedQuantity.ELLIPTICITY:
-            return f"{number:.{3 if is_close else 2}f}"
-        return f"{100 * number:.1f} %" if is_close else format_percent(number)
-
-    if not check.is_learned:
-        at_zenith = (
-            f"{format_value(value)} at the zenith, "
-            if format_value(value) != format_value(value * zenith_to_delivered)
-            else ""
-        )
-        comparison = f"{at_zenith}limit {format_value(check.limit)}"
-    elif check.baseline is None:
-        comparison = f"general limit {format_value(check.limit)}"
-    else:
-        adverb = "otherwise" if check.source == FEW_EXPOSURES_REASON else "usually"
-        comparison = f"{adverb} {format_value(check.baseline * zenith_to_delivered)} on this telescope"
-    return f"{'FWHM' if quantity is LimitedQuantity.IMAGE_QUALITY else quantity.label} {format_value(value * zenith_to_delivered)} ({comparison})."
 
 
 def regrade_with_limits(

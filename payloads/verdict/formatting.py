@@ -6,15 +6,16 @@ from collections.abc import Sequence
 MAX_NAMES_SHOWN = 3
 
 
-def format_arcsec(value: float) -> str:
-    """Return an angle with two or three significant digits.
+def format_size(value: float, unit: str) -> str:
+    """Return a size in ``″`` or ``px``, with two or three significant digits.
 
     Examples
     --------
-    >>> format_arcsec(1.623), format_arcsec(0.934), format_arcsec(23.4)
-    ('1.62″', '0.93″', '23″')
+    >>> format_size(1.623, "″"), format_size(0.934, "″"), format_size(23.4, "px")
+    ('1.62″', '0.93″', '23 px')
     """
-    return f"{value:.0f}″" if value >= 9.95 else f"{value:.1f}″" if value >= 2.995 else f"{value:.2f}″"
+    decimals = 0 if value >= 9.95 else 1 if value >= 2.995 else 2
+    return f"{value:.{decimals}f}{unit if unit == '″' else f' {unit}'}"
 
 
 def format_mag(value: float) -> str:

@@ -1,45 +1,39 @@
-"""Judge an exposure: run the four steps that `payloads.verdict` describes."""
+"""Judge an exposure: run the steps that `payloads.verdict` describes."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.calibrations import judge_unverified, judge_verification
-from payloads.verdict.comparison import BaselineComparison
 from payloads.verdict.decide import decide_verdict
-from payloads.verdict.diagnose import diagnose, voids_measurements
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
 from payloads.verdict.limits import check_limits, list_unmeasured
-from payloads.verdict.pixel_units import express_in_pixels
+from payloads.verdict.precedence import diagnose
 from payloads.verdict.requirements import Requirements, load_requirements
-from payloads.verdict.verdict import UnmeasuredCode, Verdict
+from payloads.verdict.sentences import describe_cause
+from payloads.verdict.signals import Signals
+from payloads.verdict.verdict import NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
+
+NO_PIXEL_SCALE = NotMeasured(
+    code="pixel_scale", what="Sizes in arcsec", why="the camera's definition has no pixel scale, so sizes are in pixels"
+)
 
 
 def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
     """Return the verdict on an exposure of the sky from its features and those of other exposures."""
-    comparison = BaselineComparison(features, history, requirements or load_requirements())
-    causes, checks, unmeasured = diagnose(comparison), check_limits(comparison), list_unmeasured(comparison)
-    if any(map(voids_measurements, causes)):
+    signals = Signals(features, history, requirements or load_requirements())
+    diagnoses, checks, unmeasured = diagnose(signals), check_limits(signals), list_unmeasured(signals)
+    if any(diagnosis.voids_measurements for diagnosis in diagnoses):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
-    fwhm = None if features.psf is None else features.psf.fwhm_arcsec.value
-    verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured)
-    return verdict if features.setup.has_pixel_scale else express_in_pixels(verdict)
-
-
-def judge_records(
-    records: Sequence[Features], requirements: Requirements | None = None, *, with_hindsight: bool = False
-) -> Iterator[Verdict]:
-    """Judge stored features again. The records are of one camera, oldest first.
-
-    Each is compared with those before it, and ``with_hindsight`` also with the rest of its night.
-    """
-    for index, features in enumerate(records):
-        later = [record for record in records[index + 1 :] if with_hindsight and record.day_obs == features.day_obs]
-        yield judge_features(features, ExposureHistory.from_records([*records[:index], *later], features), requirements)
+    unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
+    causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
+    return decide_verdict(
+        checks, causes, fwhm_arcsec=features.psf.fwhm_arcsec.value if features.psf else None, not_measured=unmeasured
+    )
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:

@@ -144,6 +144,10 @@ class Thresholds(FiniteFrozenModel):
         default=3.0, ge=1, le=100, description="Minimum deviation from the baseline, in units of the normal scatter."
     )
 
+    def is_significant(self, excess: float, error: float) -> bool:
+        """Return whether an excess stands out from its uncertainty."""
+        return excess > self.significance * error
+
 
 class Requirements(FiniteFrozenModel):
     """A file of requirements, or the packaged ones and a site's together."""

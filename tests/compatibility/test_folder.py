@@ -207,10 +207,10 @@ def test_stored_features_and_baselines_are_read(folder, tmp_path):
         assert last.background.level_e == pytest.approx(summary.metrics["sky_level_e_median"], rel=0.05)
         # The night's log takes both exposures out of the baselines. Without it, the night counts.
         next_night = summary.model_copy(update={"day_obs": DAY_OBS + 1})
-        assert not store.history(next_night, last, ()).nights
+        assert not store.history(next_night, last).nights
         with results.engine.begin() as connection:
             connection.exec_driver_sql("DELETE FROM night_log")
-        history = FeatureStore(results.engine).history(next_night, last, ())
+        history = FeatureStore(results.engine).history(next_night, last)
         assert [night.day_obs for night in history.nights] == [DAY_OBS]
 
 

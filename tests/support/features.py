@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from payloads.verdict.contributions import AuxiliaryMeasurements
 from payloads.verdict.features.blur_budget import split_elongation
 from payloads.verdict.features.models import Estimate, Features
-from payloads.verdict.judge import judge_records
+from tests.support.judged_series import StoredSeries
 
 DUSK = datetime(2026, 11, 21, 1, 0, tzinfo=UTC)
 
@@ -55,7 +55,7 @@ def make_features(
 
 def judge_last(records, requirements=None):
     """Return the verdict on the last of some records."""
-    return list(judge_records(records, requirements))[-1]
+    return StoredSeries(records[:-1], requirements).judge(records[-1])
 
 
 def reported(verdict):

@@ -1,15 +1,60 @@
 """Judge stored features again, through the results store and the functions that the gather and the reports call."""
 
+import atexit
 import contextlib
-from collections.abc import Sequence
+import itertools
+from collections.abc import Iterator, Sequence
+from functools import cache
 
 from payloads.verdict.features.models import Features
+from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import open_results
+from rapid.stores.results.series import SeriesJudge
+from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.results.verdicts import judge_summary, judge_with_hindsight
 from tests.support.records import make_summary
+
+_RUNS = map("run{}".format, itertools.count())
+
+
+@cache
+def _open_shared_results() -> ResultsStore:
+    results = open_results(":memory:")
+    atexit.register(results.close)
+    return results
+
+
+class StoredSeries:
+    """Records that are stored as a series of their own, against which further ones are judged."""
+
+    def __init__(self, records=(), requirements=None, *, with_hindsight=False):
+        engine, self._run = _open_shared_results().engine, next(_RUNS)
+        self._judge = SeriesJudge(engine, requirements or load_requirements(), with_hindsight=with_hindsight)
+        for record in records:
+            self.put(record)
+
+    def _summarise(self, record):
+        return make_summary_of(record).model_copy(update={"run": self._run})
+
+    def put(self, record):
+        self._judge.store.put(self._summarise(record), record)
+
+    def read_history(self, record):
+        return self._judge.store.history(self._summarise(record), record)
+
+    def judge(self, record):
+        return self._judge.judge(self._summarise(record), record)
+
+
+def judge_records(records, requirements=None, *, with_hindsight=False) -> Iterator[Verdict]:
+    """Yield the verdicts on the records of one camera, oldest first."""
+    series = StoredSeries(records if with_hindsight else (), requirements, with_hindsight=with_hindsight)
+    for record in records:
+        yield series.judge(record)
+        if not with_hindsight:
+            series.put(record)
 
 
 def make_summary_of(record: Features) -> ExposureSummary:

@@ -13,7 +13,7 @@ def store_features(results, camera, records):
     for features in records:
         summary = make_summary(features.exposure_id % 100_000, day_obs=features.day_obs, camera=camera)
         store = FeatureStore(results.engine)
-        store.put(summary, features, store.tonight(summary))
+        store.put(summary, features)
 
 
 def store_two_nights(results, camera):

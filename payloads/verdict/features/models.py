@@ -248,6 +248,16 @@ class Electronics(StoredRecord):
         default=0.0, description="Median over the CCDs of the fraction of saturated pixels."
     )
 
+    @property
+    def has_details(self) -> bool:
+        """Whether any detector has a result, is awaited or is missing. An imported visit may have only medians."""
+        return bool(self.n_results or self.n_pending or self.missing)
+
+    @property
+    def faulty(self) -> tuple[str, ...]:
+        """The dead, the noisy and the unstable amplifiers."""
+        return self.dead + self.noisy + self.unstable
+
 
 class Units(NamedTuple):
     """The unbinned pixel scale and the gain of a readout mode, which a user may correct later. None if unknown."""
@@ -301,6 +311,11 @@ class ExposureSetup(StoredRecord):
     def is_defocused(self) -> bool:
         """Whether the image type is out of focus on purpose."""
         return self.image_type in DEFOCUSED_TYPES
+
+    @property
+    def size_unit(self) -> str:
+        """The unit of all sizes on the sky, for display."""
+        return "″" if self.has_pixel_scale else "px"
 
     @property
     def configuration(self) -> tuple[str, str]:

@@ -1,7 +1,7 @@
 """Measure how bright the stars of an exposure are, against the reference catalogue or an earlier exposure of the field.
 
 Without a catalogue, the first exposure of a field defines the zero point (a "photometric system"), and each later
-exposure is tied to it through an earlier one. `payloads.verdict.comparison` decides which exposures were clear.
+exposure is tied to it through an earlier one. `payloads.verdict.signals.light` decides which exposures were clear.
 """
 
 import math

@@ -22,6 +22,7 @@ MODULES = {
     "payloads.quality.astrometry": "payloads.astrometry.matching",
     "payloads.quality.calibration_checks": "payloads.calib_stats.payload",
     "payloads.quality.catalogue": "payloads.astrometry.catalogue",
+    "payloads.verdict.signatures": "payloads.verdict.rules",
     "rapid.butler": "rapid.outside.butler",
     "rapid.calibs": "rapid.stores.calibs",
     "rapid.camera": "rapid.definitions.camera",
@@ -52,6 +53,7 @@ MODULES = {
 FORMER_NAMES = {
     "payloads.analyses": {"entries_of": "rapid.base.runtime.plugins:list_entry_points"},
     "payloads.plugin": {"FixedDocument": "rapid.documents:FrozenModel"},
+    "payloads.verdict.rules": {"SIGNATURE_TESTS": "RULES"},
     "payloads.verdict.verdict": {"FixedDocument": "rapid.documents:FrozenModel", "Require": "LimitedQuantity"},
     "rapid.base.runtime.plugins": {"entries_of": "list_entry_points"},
     "rapid.client": {

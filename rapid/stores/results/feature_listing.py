@@ -4,8 +4,8 @@ Every verdict needs this list, and a fast camera makes it thousands long. A proc
 few nights, and asks the database only whether they are still complete.
 """
 
-from bisect import bisect, bisect_left, insort
-from collections.abc import Iterable, Mapping
+from bisect import bisect_left, insort
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
@@ -54,10 +54,20 @@ class NightListing:
             del positions[bisect_left(positions, self.entries[exposure][0])]
         return positions
 
-    def is_last(self, position: int, configuration: str) -> bool:
-        """Return whether no exposure of a configuration comes after a position."""
-        later = self.positions[bisect(self.positions, position) :]
-        return all(self.entries[other % IDS_PER_EPOCH][1] != configuration for other in later)
+    def find_last(self, positions: Sequence[int], configuration: str) -> int | None:
+        """Return the index of the last of some positions that has a configuration; None if none has."""
+        indices = reversed(range(len(positions)))
+        return next(
+            (index for index in indices if self.entries[positions[index] % IDS_PER_EPOCH][1] == configuration), None
+        )
+
+    def with_entry(self, position: int, configuration: str) -> "NightListing":
+        """Return the listing with a further exposure, or with a new entry for one."""
+        exposure = position % IDS_PER_EPOCH
+        positions = self.list_positions(without=[exposure])
+        insort(positions, position)
+        sum_of_ids = self.sum_of_ids + (0 if exposure in self.entries else exposure)
+        return NightListing({**self.entries, exposure: (position, configuration)}, positions, sum_of_ids)
 
 
 _LISTINGS: WeakKeyDictionary[sa.Engine, dict[tuple[SeriesKey, int], NightListing]] = WeakKeyDictionary()
@@ -79,21 +89,13 @@ class FeatureListing(SqlStore):
             rows = self._fetch(_DETAILS, series._asdict() | {"ids": new_ids[start : start + MAX_IDS_PER_QUERY]})
             entries |= {exposure: (epoch * IDS_PER_EPOCH + exposure, name) for epoch, exposure, name in rows}
         listing = NightListing(entries, sorted(position for position, _ in entries.values()), sum(entries))
-        self._keep(series, day_obs, listing)
+        self.keep(series, day_obs, listing)
         return listing
-
-    def add(self, series: SeriesKey, day_obs: int, position: int, configuration: str) -> None:
-        """Note an exposure that this process has stored, so that the night need not be listed again."""
-        known, exposure = self._recall(series, day_obs), position % IDS_PER_EPOCH
-        positions = known.list_positions(without=[exposure])
-        insort(positions, position)
-        sum_of_ids = known.sum_of_ids + exposure * (exposure not in known.entries)
-        entries = {**known.entries, exposure: (position, configuration)}
-        self._keep(series, day_obs, NightListing(entries, positions, sum_of_ids))
 
     def _recall(self, series: SeriesKey, day_obs: int) -> NightListing:
         return _LISTINGS.get(self.engine, {}).get((series, day_obs)) or NightListing()
 
-    def _keep(self, series: SeriesKey, day_obs: int, listing: NightListing) -> None:
+    def keep(self, series: SeriesKey, day_obs: int, listing: NightListing) -> None:
+        """Note what this process has stored, so that the night need not be listed again."""
         others = [item for item in _LISTINGS.get(self.engine, {}).items() if item[0] != (series, day_obs)]
         _LISTINGS[self.engine] = dict([*others[1 - MAX_KEPT_NIGHTS :], ((series, day_obs), listing)])

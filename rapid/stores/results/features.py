@@ -8,7 +8,7 @@ not grow with the length of a night or with the age of the installation.
 
 import math
 from bisect import bisect_left
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from functools import lru_cache
 from operator import attrgetter
 from typing import Any
@@ -19,7 +19,7 @@ from pydantic import ValidationError
 
 from payloads.verdict.baselines import BaselineQuantity, ExposureHistory, NightBaselines, summarise_night
 from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
-from payloads.verdict.expected_background import N_END_EXPOSURES
+from payloads.verdict.estimators import N_LASTING_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
 from payloads.verdict.requirements import Requirements
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
@@ -98,14 +98,14 @@ def sample_night(n_others: int, n_earlier: int) -> list[int]:
 
     Examples
     --------
-    >>> sample_night(3, 3), len(sample_night(10_000, 10_000)) <= N_NEWEST + N_SAMPLED + N_END_EXPOSURES
+    >>> sample_night(3, 3), len(sample_night(10_000, 10_000)) <= N_NEWEST + N_SAMPLED + N_LASTING_EXPOSURES
     ([0, 1, 2], True)
     """
     indices, start = range(n_others), max(min(n_earlier - N_NEWEST // 2, n_others - N_NEWEST), 0)
     # The step is a power of two, so that the same exposures stay in the sample as the night grows.
     step = 2 ** math.ceil(math.log2(max((n_others - N_NEWEST) / N_SAMPLED, 1.0)))
-    last = indices[-N_END_EXPOSURES:] if start + N_NEWEST < n_others else ()
-    return sorted({*indices[:N_END_EXPOSURES], *indices[::step], *indices[start : start + N_NEWEST], *last})
+    last = indices[-N_LASTING_EXPOSURES:] if start + N_NEWEST < n_others else ()
+    return sorted({*indices[:N_LASTING_EXPOSURES], *indices[::step], *indices[start : start + N_NEWEST], *last})
 
 
 def _select_night(exposures: Iterable[int], day_obs: int) -> tuple[int, ...]:
@@ -155,20 +155,24 @@ class FeatureStore(SqlStore):
         """Return the clock epoch of an exposure. A summary that a request has made again no longer has it."""
         return max(get_clock_epoch(summary.info), self._list_night(summary).find_epoch(summary.exposure))
 
-    def put(self, summary: ExposureSummary, features: Features, tonight: Sequence[Features]) -> None:
-        """Store the features of an exposure, and update the baselines of its night. ``tonight`` has the earlier ones."""
-        series, configuration = SeriesKey.of(summary), features.setup.configuration
+    def hold(self, summary: ExposureSummary, features: Features) -> None:
+        """Let this instance treat the features of an exposure as stored, so that the caller can write many at once."""
+        series, position = SeriesKey.of(summary), features.clock_epoch * IDS_PER_EPOCH + summary.exposure
+        listing = self._list_night(summary).with_entry(position, configuration_key(features.setup.configuration))
+        self._listings[series, summary.day_obs] = listing
+        self._records.setdefault(series, {})[summary.exposure] = features
+
+    def put(self, summary: ExposureSummary, features: Features) -> None:
+        """Store the features of an exposure, and update the baselines of its night."""
+        self.hold(summary, features)
+        series, nights = SeriesKey.of(summary), [*self._renewed, self.learn(summary, features.setup.configuration)]
         row = make_features_row(series, features) | {"exposure": summary.exposure, "day_obs": summary.day_obs}
-        position, listing = features.clock_epoch * IDS_PER_EPOCH + summary.exposure, FeatureListing(self.engine)
-        nights = self._renewed
-        if self._list_night(summary).is_last(position, row["configuration"]):
-            nights.append(self.summarise(summary.camera, summary.day_obs, configuration, [*tonight, features]))
         with self._begin("cannot write exposure_features") as connection:
             upsert(connection, exposure_features, [row], (*SERIES_KEY_COLUMNS, "exposure"))
             for night in nights:
                 keys = (*SERIES_KEY_COLUMNS, "day_obs", "configuration")
                 upsert(connection, night_baselines, [make_baselines_row(series, night)], keys)
-        listing.add(series, summary.day_obs, position, row["configuration"])
+        FeatureListing(self.engine).keep(series, summary.day_obs, self._list_night(summary))
         DeepestExposures(self.engine).notice(series, summary.exposure)
         self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
 
@@ -198,10 +202,8 @@ class FeatureStore(SqlStore):
         """Return the features of the summary's own exposure; None if there are none."""
         return next(iter(self._read_ids(summary, [summary.exposure])), None)
 
-    def history(
-        self, summary: ExposureSummary, features: Features, tonight: Sequence[Features], *, with_hindsight: bool = False
-    ) -> ExposureHistory:
-        """Return the history of an exposure, given the result of `tonight`."""
+    def history(self, summary: ExposureSummary, features: Features, *, with_hindsight: bool = False) -> ExposureHistory:
+        """Return the history of an exposure; ``with_hindsight`` it includes the rest of the night."""
         observer_input, photometry, same_field = self.observer_input(summary.camera), features.photometry, []
         if photometry is not None and photometry.system != CATALOGUE_SYSTEM:
             parameters = SeriesKey.of(summary)._asdict() | {
@@ -212,7 +214,7 @@ class FeatureStore(SqlStore):
             }
             same_field = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES)
         return ExposureHistory(
-            tonight=tonight,
+            tonight=self.tonight(summary, with_hindsight=with_hindsight),
             nights=self._read_baselines(summary, features),
             same_field=self._read_ids(summary, same_field),
             accepted=self._read_ids(summary, _select_night(observer_input.accepted, summary.day_obs)),
@@ -224,20 +226,22 @@ class FeatureStore(SqlStore):
         deepest = DeepestExposures(self.engine).find(summary, setup, epoch=epoch, ignored=ignored, limit=limit)
         return self._read_ids(summary, deepest)
 
-    def summarise(
-        self, camera: str, day_obs: int, configuration: tuple[str, str], records: Sequence[Features]
-    ) -> NightBaselines:
-        """Return the baselines of a night in the form in which they are stored, without the exposures to be ignored."""
-        ignored = self._list_ignored(camera, day_obs)
-        if kept := [record for record in records if record.exposure_id not in ignored]:
-            return summarise_night(kept, configuration).model_copy(update={"day_obs": day_obs, "ignored": ignored})
-        return NightBaselines(day_obs=day_obs, configuration=configuration, units=Units(), ignored=ignored)
+    def learn(self, summary: ExposureSummary, configuration: tuple[str, str]) -> NightBaselines:
+        """Return the baselines that the last exposure of a configuration has left in the summary's night."""
+        listing, ignored = self._list_night(summary), self._list_ignored(summary.camera, summary.day_obs)
+        kept = listing.list_positions(without=ignored)
+        if (last := listing.find_last(kept, configuration_key(configuration))) is not None:
+            ids = [kept[index] % IDS_PER_EPOCH for index in (*sample_night(last, last), last)]
+            if records := self._read_ids(summary, ids):
+                night = summarise_night(records, configuration)
+                return night.model_copy(update={"day_obs": summary.day_obs, "ignored": ignored})
+        return NightBaselines(day_obs=summary.day_obs, configuration=configuration, units=Units(), ignored=ignored)
 
     def _list_ignored(self, camera: str, day_obs: int) -> tuple[int, ...]:
         return self.observer_input(camera).ignored_by_night.get(day_obs, ())
 
-    def _list_night(self, summary: ExposureSummary, day_obs: int | None = None) -> NightListing:
-        if (key := (SeriesKey.of(summary), day_obs or summary.day_obs)) not in self._listings:
+    def _list_night(self, summary: ExposureSummary) -> NightListing:
+        if (key := (SeriesKey.of(summary), summary.day_obs)) not in self._listings:
             self._listings[key] = FeatureListing(self.engine).read(*key)
         return self._listings[key]
 
@@ -273,10 +277,10 @@ class FeatureStore(SqlStore):
         has_dark_sky = night.dark_sky_e_s is not None or _SKY_EXCESS not in night.quantities
         if night.units is not None and has_dark_sky and night.ignored == ignored:
             return night
-        source = summary.model_copy(update={"pipeline": IMPORTED_PIPELINE}) if night.is_imported else summary
-        kept = self._list_night(source, night.day_obs).list_positions(without=ignored)
-        records = self._read_ids(source, [kept[index] % IDS_PER_EPOCH for index in sample_night(len(kept), len(kept))])
-        renewed = self.summarise(summary.camera, night.day_obs, night.configuration, records)
+        pipeline = IMPORTED_PIPELINE if night.is_imported else summary.pipeline
+        renewed = self.learn(
+            summary.model_copy(update={"pipeline": pipeline, "day_obs": night.day_obs}), night.configuration
+        )
         self._renewed.append(renewed.model_copy(update={"is_imported": night.is_imported}))
         return self._renewed[-1]
 

@@ -11,15 +11,12 @@ from itertools import islice
 
 import sqlalchemy as sa
 
-from payloads.verdict.baselines import (
-    MIN_BASELINE_EXPOSURES,
-    N_RECENT_NIGHTS,
-    BaselineQuantity,
-    summarise_night,
-)
-from payloads.verdict.comparison import BaselineComparison
+from payloads.verdict.baselines import BaselineQuantity, ExposureHistory, summarise_night
+from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, Photometry
 from payloads.verdict.requirements import load_requirements
+from payloads.verdict.signals import Signals
+from payloads.verdict.signals.usual import N_RECENT_NIGHTS
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num, make_exposure_id
 from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results.feature_schema import exposure_features
@@ -117,19 +114,17 @@ class LearnedStore(SqlStore):
 
     def _describe_configuration(self, pipeline: str, features: Features, day_obs: int) -> LearnedConfiguration:
         setup, photometry = features.setup, Photometry(system=CATALOGUE_SYSTEM, dimming_mag=Estimate(value=0.0))
-        comparison = self._compare_next(pipeline, features.model_copy(update={"photometry": photometry}), day_obs)
-        history, name = comparison.history, BaselineQuantity.LOG_FWHM.name
+        signals, history = self._compare_next(pipeline, features.model_copy(update={"photometry": photometry}), day_obs)
+        name = BaselineQuantity.LOG_FWHM.name
         tonight = [summarise_night(history.tonight, setup.configuration)] if history.tonight else []
         nights = [
-            night
+            night.in_units(setup.units)
             for night in (*history.nights, *tonight)
             if night.configuration == setup.configuration and name in night.quantities
         ][-N_RECENT_NIGHTS - 1 :]
         n_exposures = sum(night.quantities[name].n for night in nights)
-        fwhm, ellipticity = map(
-            comparison.long_term_baseline, (BaselineQuantity.LOG_FWHM, BaselineQuantity.ELLIPTICITY)
-        )
-        clear = comparison.clear_sky_dimming_mag
+        fwhm, ellipticity = map(signals.usual.long_term, (BaselineQuantity.LOG_FWHM, BaselineQuantity.ELLIPTICITY))
+        clear = signals.light.clear_level
         return LearnedConfiguration(
             pipeline=pipeline,
             physical_filter=setup.physical_filter,
@@ -138,7 +133,7 @@ class LearnedStore(SqlStore):
             fwhm_unit="arcsec" if setup.has_pixel_scale else "px",
             ellipticity=ellipticity.value if ellipticity and ellipticity.n else None,
             clear_dimming_mag=clear.value if clear and clear.n else None,
-            faulty_amplifiers=sorted(comparison.known_faulty_amplifiers),
+            faulty_amplifiers=sorted(signals.field.known_faulty_amplifiers),
             n_exposures=n_exposures,
             n_nights=len(nights),
             is_pooled=fwhm is not None and fwhm.n > n_exposures and n_exposures < MIN_BASELINE_EXPOSURES,
@@ -151,7 +146,7 @@ class LearnedStore(SqlStore):
                 continue
             exposures = self._list_kept(_COLUMNS.pipeline == row.pipeline, _COLUMNS.system == row.system)
             if exposures and (features := self._features.get(self._make_key(row.pipeline, exposures[-1]))):
-                clear = self._compare_next(row.pipeline, features, features.day_obs).clear_sky_dimming_mag
+                clear = self._compare_next(row.pipeline, features, features.day_obs)[0].light.clear_level
                 yield LearnedField(
                     reference=row.system,
                     target=row.target,
@@ -183,11 +178,11 @@ class LearnedStore(SqlStore):
         )
         return list(self._fetch(query.order_by(_COLUMNS.exposure.desc())))
 
-    def _compare_next(self, pipeline: str, features: Features, day_obs: int) -> BaselineComparison:
-        """Return the baselines for an exposure like this one at the end of a night."""
+    def _compare_next(self, pipeline: str, features: Features, day_obs: int) -> tuple[Signals, ExposureHistory]:
+        """Return the signals and the history of an exposure like this one at the end of a night."""
         key = self._make_key(pipeline, max(features.exposure_id, make_exposure_id(day_obs, N_SEQ_NUMS - 1)), day_obs)
-        history = self._features.history(key, features, self._features.tonight(key))
-        return BaselineComparison(features, history, load_requirements())
+        history = self._features.history(key, features)
+        return Signals(features.model_copy(update={"exposure_id": key.exposure}), history, load_requirements()), history
 
     def _make_key(self, pipeline: str, exposure: int, day_obs: int = 0) -> ExposureSummary:
         """Return an empty summary, with the fields by which `FeatureStore` selects."""

@@ -6,7 +6,6 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime
 from itertools import chain
 from operator import attrgetter
 from pathlib import Path
@@ -15,22 +14,22 @@ import structlog
 
 from payloads.verdict.baselines import select_comparable
 from payloads.verdict.dark_sky import with_dark_sky
-from payloads.verdict.decide import add_cause_start_time
 from payloads.verdict.features.extract import extract_features, read_setup
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
-from payloads.verdict.judge import is_judged_by_features, judge, judge_features, select_science
+from payloads.verdict.judge import is_judged_by_features, select_science
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
-from rapid.definitions.exposure.times import tai_to_utc
+from rapid.errors import StoreError
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
+from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -79,11 +78,17 @@ def judge_summary(
         Raised if the requirements are not valid. The message names the file and the entry.
     """
     camera, loaded_requirements = camera or load_camera(summary.camera), load_requirements(requirements)
-    tonight: Sequence[Features] = ()
-    if is_judged_by_features(summary, camera):
-        store = FeatureStore(results.engine, loaded_requirements)
+    series = SeriesJudge(
+        results.engine,
+        loaded_requirements,
+        read_previous=lambda: next(_read_earlier_summaries(summary, store, results), None),
+    )
+    store = series.store
+    if not is_judged_by_features(summary, camera):
+        return series.judge_without_features(summary, camera)
+    if features is None:
         tonight, setup = store.tonight(summary), read_setup(summary, camera)
-        features = features or extract_features(
+        features = extract_features(
             summary,
             camera,
             select_science(summary, camera, results.results_of(summary) if found is None else found),
@@ -96,34 +101,24 @@ def judge_summary(
             },
             references=_find_references(summary, setup, tonight, results, store),
             other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
-            late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, tonight, results)),
+            late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, store, results)),
         )
-        features = with_dark_sky(features, loaded_requirements.dark_sky_e_s.get(camera.name, {}))
-        if epoch := store.find_clock_epoch(summary):
-            features = features.model_copy(update={"clock_epoch": epoch})
-        verdict: Verdict | None = judge_features(
-            features, store.history(summary, features, tonight), loaded_requirements
-        )
-        store.put(summary, features, tonight)
-        if measured is not None:
-            measured.update(_read_star_focus(features))
-    else:
-        verdict = judge(summary, camera, requirements=loaded_requirements)
-    if verdict is None or not verdict.judgement.is_miss:
-        return verdict
-    if (previous := next(_read_earlier_summaries(summary, tonight, results), None)) is None:
-        return verdict
-    return add_cause_start_time(
-        verdict, tai_to_utc(summary.metadata.begin), previous.verdict, tai_to_utc(previous.metadata.begin)
-    )
+    features = with_dark_sky(features, loaded_requirements.dark_sky_e_s.get(camera.name, {}))
+    if epoch := store.find_clock_epoch(summary):
+        features = features.model_copy(update={"clock_epoch": epoch})
+    verdict = series.judge(summary, features)
+    store.put(summary, features)
+    if measured is not None:
+        measured.update(_read_star_focus(features))
+    return verdict
 
 
 def _read_earlier_summaries(
-    summary: ExposureSummary, tonight: Sequence[Features], results: ResultsStore
+    summary: ExposureSummary, store: FeatureStore, results: ResultsStore
 ) -> Iterator[ExposureSummary]:
     """Yield a few summaries of the night's exposures before this one, newest first. Each is read when it is needed."""
     if get_clock_epoch(summary.info):  # The ids may not be in the order of arrival.
-        for record in reversed(tonight[-N_NEARBY_SUMMARIES:]):
+        for record in reversed(store.tonight(summary)[-N_NEARBY_SUMMARIES:]):
             if other := results.latest_summary(
                 summary.camera, record.exposure_id, pipeline=summary.pipeline, run=summary.run
             ):
@@ -216,23 +211,15 @@ def judge_with_hindsight(
     summaries: Iterable[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None."""
-    loaded_requirements = load_requirements(requirements)
-    store = FeatureStore(results.engine, loaded_requirements)
-    previous: Verdict | None = None
-    previous_begin: datetime | None = None
+    series = SeriesJudge(results.engine, load_requirements(requirements), with_hindsight=True)
     for summary in summaries:
-        verdict = None
-        if (features := store.get(summary)) is not None:
-            tonight = store.tonight(summary, with_hindsight=True)
-            history = store.history(summary, features, tonight, with_hindsight=True)
-            try:
-                verdict = judge_features(features, history, loaded_requirements)
-            except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.
-                log.exception("An exposure could not be judged with hindsight", exposure_id=summary.exposure)
-                yield summary, None
-                continue
-            verdict = add_cause_start_time(verdict, features.setup.begin, previous, previous_begin)
-            previous, previous_begin = verdict, features.setup.begin
+        features, verdict = series.store.get(summary), None
+        try:
+            verdict = series.judge(summary, features) if features else None
+        except StoreError:
+            raise
+        except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.
+            log.exception("An exposure could not be judged with hindsight", exposure_id=summary.exposure)
         yield summary, verdict
 
 

@@ -1,23 +1,18 @@
 """Judge the visits of a night in their order, as the gather would have, and store them."""
 
-from bisect import bisect_left, insort
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from operator import attrgetter
 
-from payloads.verdict.baselines import ExposureHistory
-from payloads.verdict.decide import add_cause_start_time
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorRow
 from payloads.verdict.features.models import Features
-from payloads.verdict.judge import is_judged_by_features, judge, judge_features
+from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.times import tai_to_utc
-from rapid.stores.results.features import FeatureStore, sample_night
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore
 from rapid.system.importing.summaries import make_summary
 from rapid.system.importing.visits import Visit
@@ -53,17 +48,15 @@ class NightImporter:
 
     def __init__(self, results: ResultsStore, camera: Camera, day_obs: int, requirements: Requirements) -> None:
         self._camera, self._day_obs, self._requirements = camera, day_obs, requirements
-        self._store = ImportedStore(results.engine, camera.name)
-        self._feature_store = FeatureStore(results.engine, requirements)
-        self._ignored = self._feature_store.observer_input(camera.name).ignored
-        self._records: list[Features] = []
+        self._store, self._series = (
+            ImportedStore(results.engine, camera.name),
+            SeriesJudge(results.engine, requirements),
+        )
 
     def run(self, visits: Mapping[int, Visit], *, with_ccds: bool, teaches: str | None) -> ImportedNight:
         """Judge and store visits, given oldest first. The options are those of `ImportPlan`."""
         processed = self._store.list_processed(self._day_obs) & visits.keys()
-        night, stale = ImportedNight(n_processed_here=len(processed)), visits.keys() | self._ignored
-        stored = self._feature_store.night(self._camera.name, self._day_obs, pipeline=self._store.series.pipeline)
-        self._records = [record for record in stored if record.exposure_id not in stale]
+        night = ImportedNight(n_processed_here=len(processed))
         batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]] = []
         for exposure in (exposure for exposure in visits if exposure not in processed):
             try:
@@ -72,11 +65,6 @@ class NightImporter:
             except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
                 night.problems.append(f"visit {exposure} cannot be judged: {' '.join(str(error).split())[:200]}")
                 continue
-            if verdict is not None and night.summaries:
-                previous = night.summaries[-1]
-                verdict = add_cause_start_time(
-                    verdict, tai_to_utc(summary.metadata.begin), previous.verdict, tai_to_utc(previous.metadata.begin)
-                )
             summary.verdict = verdict
             night.summaries.append(summary)
             batch.append((summary, results, features))
@@ -84,22 +72,18 @@ class NightImporter:
                 night.n_replaced += self._write(batch)
         night.n_replaced += self._write(batch)
         if night.summaries:
-            self._learn(teaches)
+            self._learn(night.summaries[-1], teaches)
         return night
 
     def _judge(self, summary: ExposureSummary, results: list[DetectorResult]) -> tuple[Verdict | None, Features | None]:
         if not is_judged_by_features(summary, self._camera):
-            return judge(summary, self._camera, requirements=self._requirements), None
+            return self._series.judge_without_features(summary, self._camera), None
         rows = [DetectorRow(result.detector, _add_star_counts(result)) for result in results]
         features = extract_features(
             summary, self._camera, rows, self._requirements, auxiliary={"n_psf_stars_median": ASSUMED_N_STARS}
         )
-        n_earlier = bisect_left(self._records, summary.exposure, key=attrgetter("exposure_id"))
-        tonight = [self._records[index] for index in sample_night(n_earlier, n_earlier)]
-        history: ExposureHistory = self._feature_store.history(summary, features, tonight)
-        verdict = judge_features(features, history, self._requirements)
-        if summary.exposure not in self._ignored:
-            insort(self._records, features, key=attrgetter("exposure_id"))
+        verdict = self._series.judge(summary, features)
+        self._series.store.hold(summary, features)
         return verdict, features
 
     def _write(self, batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]]) -> int:
@@ -110,18 +94,14 @@ class NightImporter:
         batch.clear()
         return self._store.put(summaries, (result for group in results for result in group), filter(None, features))
 
-    def _learn(self, teaches: str | None) -> None:
-        """Store the baselines that the last exposure of each filter would have left."""
-        last_indices = {record.setup.configuration: index for index, record in enumerate(self._records)}
-        baselines = [
-            self._feature_store.summarise(
-                self._camera.name,
-                self._day_obs,
-                configuration,
-                [self._records[index] for index in (*sample_night(last, last), last)],
-            )
-            for configuration, last in last_indices.items()
-        ]
+    def _learn(self, summary: ExposureSummary, teaches: str | None) -> None:
+        """Store the baselines of each filter in the night of a summary."""
+        store = self._series.store
+        configurations = {
+            record.setup.configuration
+            for record in store.night(summary.camera, self._day_obs, pipeline=summary.pipeline)
+        }
+        baselines = [store.learn(summary, configuration) for configuration in sorted(configurations)]
         self._store.put_baselines(self._day_obs, baselines)
         if teaches is not None:
             self._store.share_baselines(self._day_obs, baselines, pipeline=teaches)

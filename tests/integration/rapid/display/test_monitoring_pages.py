@@ -134,7 +134,7 @@ def test_a_telescope_with_a_focuser_gets_advice_and_no_wavefront_panels(open_pag
     for index, (z_mm, fwhm) in enumerate([(1.5, 2.0)] * 4 + [(1.7, 3.2)] * 2):
         summary = write_summary(stage, index + 1)
         features = make_features(index, fwhm=fwhm, setup={"focus_position_mm": z_mm, "temperature_c": 9.0 - index})
-        FeatureStore(stage.results.engine).put(summary, features, [])
+        FeatureStore(stage.results.engine).put(summary, features)
     page = open_and_wait(open_page, f"{serve(stage.settings)}/focus/{DAY_OBS}")
     expect(page.locator("main .panel:visible > header h2")).to_have_text(
         ["Set the focuser to 1.500 mm.", "FWHM by position", "FWHM by temperature"]

@@ -55,7 +55,7 @@ def test_our_own_results_are_never_replaced_or_removed(run, results):
 def test_the_roles_do_not_see_imported_nights_and_learn_only_on_request(run, results, results_url):
     def list_learned_nights():
         features = make_features(0, setup={"physical_filter": "r_03"})
-        history = FeatureStore(results.engine).history(make_summary(1, camera=CAMERA), features, [])
+        history = FeatureStore(results.engine).history(make_summary(1, camera=CAMERA), features)
         return [night.day_obs for night in history.nights]
 
     run()

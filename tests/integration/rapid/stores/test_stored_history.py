@@ -38,7 +38,7 @@ def test_after_the_clock_is_set_back_the_exposures_with_higher_ids_are_the_earli
         make_summary(2, day_obs=day_obs, camera="LATISS", info={"clock_epoch": 1}),
     )
     tonight = store.tonight(summary)
-    nights = store.history(summary, tonight[-1], tonight).nights
+    nights = store.history(summary, tonight[-1]).nights
     order = [night.day_obs for night in nights] + [record.exposure_id % 100_000 for record in tonight]
     assert order == ([500, 501, 502, 1] if day_obs == 20261120 else [20261120, 1])
 

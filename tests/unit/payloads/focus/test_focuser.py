@@ -11,8 +11,8 @@ from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.sweep import fit_focus_sweep
 from payloads.verdict.focus_points import read_focus_points
-from payloads.verdict.judge import judge_records
 from tests.support.features import judge_last, make_features
+from tests.support.judged_series import judge_records
 
 BEST, DEPTH, SEEING, SLOPE = 5000, 100.0, 2.5, -40.0
 OFFSETS = {"R": 0, "B": 150}

@@ -6,7 +6,7 @@ from string import Formatter
 import pytest
 
 from payloads.verdict.causes import CauseKind, Role
-from payloads.verdict.signatures import SIGNATURE_TESTS
+from payloads.verdict.rules import RULES
 
 DANGEROUS_ADVICE_PATTERN = re.compile(
     r"\b(power|reset|restart|reboot|switch|unplug|disable|override|force|delete|remove|open the|by hand)\b",
@@ -16,7 +16,7 @@ MESSAGES = {f"{kind}.{variant}": message for kind in CauseKind for variant, mess
 
 
 def test_every_cause_of_a_sky_exposure_has_a_function():
-    assert set(CauseKind) - set(SIGNATURE_TESTS) == {CauseKind.CALIBRATION}
+    assert set(CauseKind) - set(RULES) == {CauseKind.CALIBRATION}
 
 
 @pytest.mark.parametrize("kind", CauseKind)

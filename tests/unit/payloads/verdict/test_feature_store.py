@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.baselines import summarise_night
 from payloads.verdict.judge import judge_features
 from rapid.cli import app
 from rapid.gather.late_exposures import LaterVerdictUpdater, recompute_following_verdicts
@@ -34,7 +34,7 @@ def store_features(store, records):
     """Store records in order; return the summary of the last one."""
     for features in records:
         summary = make_summary(features.exposure_id % 100_000, day_obs=features.day_obs)
-        store.put(summary, features, store.tonight(summary))
+        store.put(summary, features)
     return summary
 
 
@@ -44,14 +44,15 @@ def add_result_and_judge(results, summary, result):
     results.put_summary(summary)
 
 
-def test_the_store_gives_the_same_verdict_as_the_records_themselves(results):
+def test_the_history_has_the_records_and_the_baselines_of_their_nights(results):
     store = stored.FeatureStore(results.engine)
     records = [make_features(index, night=night, fwhm=2.5 + 0.1 * index) for night in range(3) for index in range(6)]
     last = make_features(6, night=2, fwhm=6.0, dimming=0.5)
     summary = store_features(store, [*records, last])
-    history = store.history(summary, last, store.tonight(summary))
+    history = store.history(summary, last)
     assert [night.day_obs for night in history.nights] == [20261120, 20261121]
-    assert judge_features(last, history) == judge_features(last, ExposureHistory.from_records(records, last))
+    assert history.nights[0].quantities == summarise_night(records[:6], ("R", "")).quantities
+    assert (history.tonight, history.same_field) == (records[12:], records)
 
 
 def test_a_long_night_is_sampled_from_its_beginning_to_its_end(results, monkeypatch):
@@ -141,7 +142,7 @@ def test_excluded_exposures_leave_the_baselines_of_this_night_and_of_earlier_one
     def judge(features):
         store = stored.FeatureStore(results.engine)
         summary = make_summary(features.exposure_id % 100_000, day_obs=features.day_obs)
-        return judge_features(features, store.history(summary, features, store.tonight(summary)))
+        return judge_features(features, store.history(summary, features))
 
     assert [judge(features).judgement for features in (tonight, next_night)] == ["bad", "bad"]
     ids = [features.exposure_id for features in sharp]

@@ -2,8 +2,8 @@
 
 import pytest
 
-from payloads.verdict.judge import judge_records
 from tests.support.features import judge_last, make_features, reported
+from tests.support.judged_series import judge_records
 from tests.unit.payloads.verdict.series import (
     CALIBRATED,
     load_site_requirements,

@@ -3,8 +3,8 @@
 import pytest
 
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Region, RegionKind
-from payloads.verdict.judge import judge_records
 from tests.support.features import judge_last, make_features, reported
+from tests.support.judged_series import judge_records
 
 
 @pytest.mark.parametrize(("n_star_like", "causes"), [(300, ["stars_missing"]), (900, [])])

@@ -98,7 +98,7 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
     def fail(*_args, **_facts):
         raise ZeroDivisionError("a number nobody foresaw")
 
-    monkeypatch.setattr("rapid.stores.results.verdicts.judge_features", fail)
+    monkeypatch.setattr("rapid.stores.results.series.judge_features", fail)
     add_verdict(summary, results, rows)
     assert summary.verdict.judgement is Judgement.CANNOT_TELL
     assert "nobody foresaw" in summary.verdict.not_measured[0].why

@@ -7,11 +7,11 @@ from itertools import combinations
 import numpy as np
 import pytest
 
-from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.features.models import Region
 from payloads.verdict.grades import SEVERITY
-from payloads.verdict.judge import judge_features, judge_records
+from payloads.verdict.judge import judge_features
 from tests.support.features import make_features
+from tests.support.judged_series import StoredSeries, judge_records
 
 SKY_E, READ_VARIANCE, N_STARS = 900.0, 100.0, 150
 
@@ -102,10 +102,11 @@ def make_night(seed, scenes, **options):
 def make_judge(seed, **options):
     """Return a function that gives the verdict on a scene after a few faultless exposures."""
     clean = make_night(seed, [Scene()] * (5 + seed % 8), **options)
+    series = StoredSeries(clean)
 
     def judge(scene):
         features = scene.measure(len(clean), np.random.default_rng(seed), **options)
-        return judge_features(features, ExposureHistory.from_records(clean, features))
+        return judge_features(features, series.read_history(features))
 
     return judge
 

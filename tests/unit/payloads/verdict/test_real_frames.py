@@ -5,8 +5,8 @@ import json
 import pytest
 
 from payloads.verdict.features.models import Features
-from payloads.verdict.judge import judge_records
 from tests.support.features import reported
+from tests.support.judged_series import judge_records
 from tests.support.paths import ROOT
 
 SETS = sorted((ROOT / "tests" / "data" / "real_frames").glob("*.jsonl"))

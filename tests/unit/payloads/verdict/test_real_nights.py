@@ -6,8 +6,8 @@ import pytest
 
 from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import axis_ratio
-from payloads.verdict.judge import judge_records
 from tests.support.features import reported
+from tests.support.judged_series import judge_records
 from tests.support.paths import ROOT
 
 NIGHTS = ROOT / "tests" / "data" / "real_nights"

@@ -6,9 +6,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from payloads.verdict.baselines import ExposureHistory
-from payloads.verdict.judge import judge_features, judge_records
+from payloads.verdict.judge import judge_features
 from tests.support.features import judge_last, make_features, reported
+from tests.support.judged_series import StoredSeries, judge_records
 from tests.unit.payloads.verdict.series import (
     RING_FEATURES,
     TRAIL_FEATURES,
@@ -51,7 +51,7 @@ def test_a_steady_defocus_is_usable_and_asks_but_a_lost_focus_stays_bad():
 def test_a_defocus_is_deliberate_if_the_header_the_settings_or_an_observer_says_so(tmp_path):
     sharp, (accepted, *others, last) = make_steady_series(), make_defocused_series()
     limits = "requirements: [{require: image_quality, limit: null, targets: [WASP-*], reason: r, source: s}]"
-    history = ExposureHistory.from_records([*sharp, *others], last)
+    history = StoredSeries([*sharp, *others]).read_history(last)
     for verdict in (
         judge_last([*sharp, make_defocused_series(is_deliberately_defocused=True)[0]]),
         judge_last([*sharp, accepted], load_site_requirements(tmp_path, limits)),

@@ -1,0 +1,130 @@
+"""An exposure among the others of its history, and the groups of those with which it is compared."""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.estimators import find_best_lasting
+from payloads.verdict.features.models import Features
+from payloads.verdict.table import Array, ExposureTable, Mask
+
+MAX_RECENT_S = 1800.0
+"""Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
+EQUAL_TIME_RATIO = 1.05
+"""Maximum ratio of two exposure times that count as equal."""
+CLEARLY_FAINTER_MAG = 0.12
+"""Difference of two zero points that shows cloud in one of the exposures."""
+
+
+class Peers(NamedTuple):
+    """The peer groups of an exposure, as masks on the table. A signal combines them with ``&``.
+
+    Attributes
+    ----------
+    earlier, tonight
+        The exposures before this one, and the others of its night. With hindsight, these include later ones.
+    same_setup
+        The other exposures that really have this filter and readout mode, except focus exposures.
+    same_field
+        The exposures that overlap this one well.
+    same_system
+        The exposures from which the clear sky is learned: their fluxes have the same reference.
+    similar_length, equal_length
+        The exposures that are as long to a factor of two, and to `EQUAL_TIME_RATIO`.
+    same_calibs
+        The exposures to which the same kinds of calibs were applied.
+    undimmed
+        The exposures whose stars are not clearly fainter than those of this one.
+    repeats
+        The night's undimmed exposures with the same setup, field, length and calibs.
+    recent
+        The earlier repeats within `MAX_RECENT_S`.
+    """
+
+    earlier: Mask
+    tonight: Mask
+    same_setup: Mask
+    same_field: Mask
+    same_system: Mask
+    similar_length: Mask
+    equal_length: Mask
+    same_calibs: Mask
+    undimmed: Mask
+    repeats: Mask
+    recent: Mask
+
+    @property
+    def comparable(self) -> Mask:
+        """The night's other exposures with the same setup."""
+        return self.tonight & self.same_setup
+
+
+class Night:
+    """The table of an exposure and of its history, in the exposure's units.
+
+    Attributes
+    ----------
+    index
+        The exposure's own row.
+    accepted
+        The rows that an observer has graded Good against their verdict.
+    earlier_nights
+        The baselines of the earlier nights in all filters, oldest first.
+    """
+
+    def __init__(self, features: Features, history: ExposureHistory) -> None:
+        records = (*history.accepted, *history.same_field, *history.tonight, features)
+        self.features, self.table = (
+            features,
+            ExposureTable({r.position: r for r in records}.values(), features.setup.units),
+        )
+        self.earlier_nights = [night.in_units(features.setup.units) for night in history.nights]
+        self.nights_in_setup = [
+            night for night in self.earlier_nights if night.configuration == features.setup.configuration
+        ]
+        self._positions = [record.position for record in self.table.records]
+        self.index, self.accepted = self._positions.index(features.position), self._find_rows(history.accepted)
+        self.peers = self._find_peers(history)
+
+    def own(self, column: Array) -> float:
+        """Return the exposure's own value in a column."""
+        return float(column[self.index])
+
+    def find_best_lasting(self, column: Array, rows: Mask) -> float:
+        """Return the usual value in some rows of a quantity that faults raise."""
+        return find_best_lasting(np.where(rows, column, math.nan), self.index)
+
+    def _find_rows(self, records: Sequence[Features]) -> Mask:
+        positions = {record.position for record in records}
+        return np.array([position in positions for position in self._positions])
+
+    def _find_peers(self, history: ExposureHistory) -> Peers:
+        table, setup, order = self.table, self.features.setup, np.arange(len(self._positions))
+        earlier, tonight = order < self.index, self._find_rows(history.tonight)
+        same_setup = table.where(lambda other: other.setup.configuration == setup.configuration) & table.is_valid
+        same_setup[self.index] = False
+        same_field = table.where(lambda other: setup.has_same_pointing(other.setup))
+        equal_length = table.where(
+            lambda other: setup.has_similar_exposure_time(other.setup, max_ratio=EQUAL_TIME_RATIO)
+        )
+        same_calibs = table.where(lambda other: other.setup.corrections == setup.corrections)
+        same_system = table.system == self.own(table.system)
+        undimmed = ~(same_system & (table.dimming_mag > self.own(table.dimming_mag) + CLEARLY_FAINTER_MAG))
+        repeats = tonight & same_setup & same_field & equal_length & same_calibs & undimmed
+        self.field_history = self._find_rows(history.same_field)
+        return Peers(
+            earlier=earlier,
+            tonight=tonight,
+            same_setup=same_setup,
+            same_field=same_field,
+            same_system=same_system,
+            similar_length=table.where(lambda other: setup.has_similar_exposure_time(other.setup)),
+            equal_length=equal_length,
+            same_calibs=same_calibs,
+            undimmed=undimmed,
+            repeats=repeats,
+            recent=repeats & earlier & ~(np.abs(table.begin_s - self.own(table.begin_s)) > MAX_RECENT_S),
+        )

@@ -1,0 +1,115 @@
+"""Decide which findings are reported, and which of them leads. No other module weighs one cause against another.
+
+Precedence chooses the words and the action. It cannot improve the grade: a cause that gives way to another hands its
+grade on, and the measured losses are graded without it. Only a declared reason, such as a moving target, excuses a cause.
+"""
+
+import math
+from collections.abc import Sequence
+
+from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseGroup, CauseKind, Role
+from payloads.verdict.grades import Judgement, find_worst
+from payloads.verdict.models import Cause
+from payloads.verdict.rules import RULES, Finding
+from payloads.verdict.signals import Signals
+from payloads.verdict.verdict import Check, find_explanation
+
+MIN_EXPLAINED_FRACTION = 0.5
+"""Fraction of a general cause's loss that more specific causes must have together, in order to replace it."""
+
+
+class Diagnosis:
+    """A finding, with the ``grade`` and the ``loss`` that it has together with those that it replaces."""
+
+    def __init__(self, kind: CauseKind, finding: Finding, *, min_loss: float) -> None:
+        self.kind, self.finding, self.message = kind, finding, kind.spec.messages[finding.variant]
+        self.group, self.role, self.grade = kind.spec.group, self.message.role or kind.spec.role, self.message.grade
+        self.is_failure = self.grade is Judgement.BAD
+        loss = 1.0 if self.is_failure and finding.loss is None else finding.loss
+        self.loss = None if loss is None else round(min(max(loss, 0.0), 1.0), 3)
+        has_reportable_loss = kind.spec.is_always_reported or self.loss is None or self.loss >= min_loss
+        self.is_significant = self.grade is not None or (finding.is_significant and has_reportable_loss)
+
+    @property
+    def voids_measurements(self) -> bool:
+        """Whether it says that the exposure is no image of the sky, so that none of its measurements is valid."""
+        return self.role is Role.NO_IMAGE and self.grade is not None
+
+    def rank_specificity(self) -> tuple[int, bool]:
+        """Return a key that sorts the more specific findings first."""
+        ranks = {Role.DECLARED: 1, Role.SUBSYSTEM: 2}
+        # Noise hides stars, and not the reverse.
+        ranks[Role.CONSEQUENCE] = 5 if self.group is CauseGroup.TRANSPARENCY else 4
+        return 0 if self.voids_measurements else ranks.get(self.role, 3), not self.is_failure
+
+    def hides(self, other: "Diagnosis") -> bool:
+        """Return whether it replaces a less specific finding of any size, because it excuses it or disturbs its test."""
+        is_unspecific, is_shape = (
+            other.role in {Role.GENERAL, Role.CONSEQUENCE},
+            {self.group, other.group} <= SHAPE_GROUPS,
+        )
+        if self.role is Role.DECLARED:
+            hides_stars = other.role is Role.CONSEQUENCE and other.group in STAR_GROUPS
+            return other.group is self.group or hides_stars or (is_shape and is_unspecific)
+        has_failed = self.is_failure or (self.role is Role.SUBSYSTEM and self.grade is Judgement.BAD)
+        is_disturbing = has_failed and self.role is not Role.CONSEQUENCE
+        return self.voids_measurements or (is_disturbing and (is_shape or is_unspecific))
+
+    def can_account_for(self, other: "Diagnosis") -> bool:
+        """Return whether its loss counts towards explaining a less specific finding."""
+        if other.role is Role.CONSEQUENCE:  # What blurs or dims stars can hide them, but cannot add noise.
+            return other.group in STAR_GROUPS or self.group not in {*SHAPE_GROUPS, CauseGroup.TRANSPARENCY}
+        if self.role is Role.SUBSYSTEM:  # The fit of the optics can take any motion for a blur.
+            return other.group in {self.group, CauseGroup.IMAGE_QUALITY}
+        return other.role is Role.GENERAL and other.group is self.group
+
+
+def diagnose(signals: Signals) -> list[Diagnosis]:
+    """Apply the rules, and return the findings that no more specific one replaces."""
+    findings = ((kind, RULES[kind](signals)) for kind in CauseKind if kind in RULES)
+    candidates = [
+        Diagnosis(kind, finding, min_loss=signals.thresholds.min_loss) for kind, finding in findings if finding
+    ]
+    sweep = next((candidate for candidate in candidates if candidate.role is Role.SWEEP), None)
+    kept: list[Diagnosis] = []
+    for candidate in sorted(candidates, key=Diagnosis.rank_specificity):
+        if candidate is sweep:
+            continue
+        if (replacement := _find_replacement(candidate, kept)) is None:
+            kept.append(candidate)
+        elif replacement.role is not Role.DECLARED and not replacement.voids_measurements:
+            replacement.grade = find_worst((replacement.grade, candidate.grade))
+    if sweep is None or any(other.voids_measurements for other in kept):
+        return kept
+    # Astigmatism elongates defocused stars, so an elongation without further evidence belongs to the sweep too.
+    replaced = [other for other in kept if other.group is sweep.group or other.kind is CauseKind.MOTION]
+    sweep.grade = find_worst(other.grade for other in replaced)
+    sweep.loss = max((other.loss for other in replaced if other.loss is not None), default=None)
+    return [sweep, *(other for other in kept if other not in replaced)]
+
+
+def _find_replacement(candidate: Diagnosis, kept: list[Diagnosis]) -> Diagnosis | None:
+    """Return the finding that is reported instead of a less specific one; None if there is none."""
+    if hiding := next((other for other in kept if other.hides(candidate)), None):
+        return hiding
+    accounting = (other for other in kept if other.is_significant and other.can_account_for(candidate))
+    losses = {other: other.loss or float(other.grade is not None) for other in accounting}
+    total_loss = 1.0 - math.prod(1.0 - loss for loss in losses.values())
+    return (
+        max(losses, key=losses.__getitem__) if total_loss >= MIN_EXPLAINED_FRACTION * (candidate.loss or 1.0) else None
+    )
+
+
+def rank_causes(causes: Sequence[Cause], missed: Sequence[Check], deciding: Sequence[Check]) -> list[Cause]:
+    """Return the causes in the order in which they are reported: failures, then those that explain the grade."""
+    explanations = [find_explanation(check, causes) for check in missed]
+    deciding_causes = [find_explanation(check, causes) for check in deciding]
+
+    def rank(cause: Cause) -> tuple[int, float]:
+        if cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}:
+            return 0, list(CauseKind).index(cause.kind)
+        if cause in explanations or cause.grade is not None or (cause.is_significant and cause in deciding_causes):
+            return 1, -(cause.cost or 0.0)
+        return 2 if cause.is_significant else 3, -(cause.cost or 0.0)
+
+    return sorted(causes, key=rank)

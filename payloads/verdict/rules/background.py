@@ -1,0 +1,131 @@
+"""The rules for causes that raise the sky background or its noise."""
+
+import math
+from dataclasses import replace
+
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.models import Evidence
+from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
+from payloads.verdict.signals import Signals
+from payloads.verdict.star_shapes import has_trails
+
+MIN_TWILIGHT_RATIO, MIN_MOONLIGHT_RATIO = 3.0, 1.5
+"""Background, relative to a dark sky, above which twilight is reported, and above which the moon can be a cause."""
+MIN_GRADIENT = 0.25
+"""Minimum change of the background across a mosaic, as a fraction of its level, for stray light. Moonlight gives less."""
+MAX_LIT_CLOUD_RATIO = 4.0
+"""Maximum factor by which cloud that is lit by the moon or a town brightens the sky."""
+BACKGROUND_SCATTER = 0.07
+"""Scatter of the log level and of the log variance of the background about their predictions."""
+MIN_DARK_NOISE_RATIO = 1.4
+"""Ratio of measured to expected noise at which darks are advised."""
+
+
+def _describe_brightness(variant: str, ratio: float, *evidence: Evidence) -> Finding:
+    evidence = (make_evidence("Background relative to the expected one", ratio), *evidence)
+    return Finding(
+        variant, evidence, {"ratio": ratio}, loss=1.0 - 1.0 / max(ratio, 1.0), size=Estimate(value=ratio), unit="×"
+    )
+
+
+@rule(CauseKind.TWILIGHT)
+def find_twilight(signals: Signals) -> Finding | None:
+    """Find a bright background while the sun is high enough to cause it."""
+    if not (sky := signals.sky).is_twilight:
+        return None
+    finding = _describe_brightness(
+        "sun", sky.ratio, make_evidence("Altitude of the sun", sky.sun_altitude_deg, unit="°", digits=1)
+    )
+    loss = finding.loss if sky.is_dark_sky_known else 1.0 - signals.factors.sky
+    return replace(finding, loss=loss, is_significant=sky.ratio / sky.moonlit >= MIN_TWILIGHT_RATIO)
+
+
+@rule(CauseKind.MOON)
+def find_moonlight(signals: Signals) -> Finding | None:
+    """Find a background that the moon explains. Observers expect moonlight, so it is reported only for a missed limit."""
+    if signals.sky.moonlit >= MIN_MOONLIGHT_RATIO and signals.sky.ratio >= MIN_MOONLIGHT_RATIO:
+        evidence = make_evidence("Prediction for this moon", signals.sky.moonlit, digits=1)
+        return replace(_describe_brightness("moon", signals.sky.ratio, evidence), is_significant=False)
+    return None
+
+
+def _is_cloudy(signals: Signals) -> bool:
+    extinction = signals.light.extinction
+    return extinction is not None and extinction.value > 2 * extinction.error
+
+
+def _find_unexplained_light(signals: Signals) -> Finding | None:
+    """Find a background above the prediction for a dark sky and the moon, for a camera whose dark sky is known."""
+    excess, unexplained, error = signals.sky.unexplained
+    if not unexplained > 0 or (_is_cloudy(signals) and math.exp(unexplained) < MAX_LIT_CLOUD_RATIO):
+        return None
+    is_significant = signals.thresholds.is_significant(unexplained, error)
+    return replace(_describe_brightness("unexplained", math.exp(excess)), is_significant=is_significant)
+
+
+def _find_sudden_light(signals: Signals) -> Finding | None:
+    """Find a background that is higher than this night's other exposures predict, and whose noise confirms that."""
+    if not (loss := 1.0 - signals.factors.sky) or signals.sky.is_twilight:
+        return None
+    # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
+    level_ratio = max(signals.sky.level_ratio, 1.0)
+    ratio, is_cloudy = max(level_ratio, 1.0 / signals.factors.sky), _is_cloudy(signals)
+    stands_out = signals.thresholds.is_significant(math.log(level_ratio), BACKGROUND_SCATTER) or loss > 0.5
+    is_significant = stands_out and not (is_cloudy and ratio < MAX_LIT_CLOUD_RATIO)
+    return replace(
+        _describe_brightness("lit_cloud" if is_cloudy else "sudden", ratio), loss=loss, is_significant=is_significant
+    )
+
+
+@rule(CauseKind.BRIGHT_SKY)
+def find_bright_sky(signals: Signals) -> Finding | None:
+    """Find an even background that neither the sun nor the moon explains."""
+    findings = filter(None, (_find_unexplained_light(signals), _find_sudden_light(signals)))
+    return max(findings, key=lambda finding: finding.is_significant, default=None)
+
+
+@rule(CauseKind.STRAY_LIGHT)
+def find_stray_light(signals: Signals) -> Finding | None:
+    """Find unexplained light that is uneven across a mosaic, or extra light in a part of the field."""
+    gradient = signals.features.background and signals.features.background.gradient
+    is_uneven = gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
+    if gradient and is_uneven and (light := _find_unexplained_light(signals)) and light.is_significant:
+        evidence = make_evidence("Change across the field", 100 * gradient.value, 100 * gradient.error, "%", digits=0)
+        return light.as_variant("gradient", evidence)
+    if (finding := find_region(signals, RegionKind.GLOW, "new")) is None:
+        return None
+    # Uneven light raises the scatter more than the median level explains.
+    added_loss = 1.0 - signals.factors.sky * signals.factors.noise if signals.sky.has_added_light else 0.0
+    variant = "or_target" if signals.sky.uneven_change is None else "new"
+    return replace(finding, variant=variant, loss=max(finding.loss or 0.0, added_loss))
+
+
+@rule(CauseKind.STREAKS)
+def find_streak(signals: Signals) -> Finding | None:
+    """Find the track of a satellite, aircraft or meteor."""
+    finding = find_region(signals, RegionKind.STREAK, "streak")
+    return None if finding is None or has_trails(signals.features) else replace(finding, place="")
+
+
+def _describe_noise(variant: str, ratio: float) -> Finding:
+    evidence = make_evidence("Background scatter relative to the expected one", ratio)
+    return Finding(variant, [evidence], {"ratio": ratio, "growth": ratio - 1.0}, loss=1.0 - 1.0 / ratio**2)
+
+
+@rule(CauseKind.EXCESS_NOISE)
+def find_excess_noise(signals: Signals) -> Finding | None:
+    """Find more noise than the sky level and the night's other exposures explain, such as stripes or a warm sensor."""
+    if (ratio := signals.factors.noise**-0.5) <= 1.0:
+        return None
+    is_significant = signals.thresholds.is_significant(2.0 * math.log(ratio), BACKGROUND_SCATTER)
+    return replace(_describe_noise("severe" if ratio > 2.0 else "moderate", ratio), is_significant=is_significant)
+
+
+@rule(CauseKind.MISSING_DARK)
+def find_missing_dark(signals: Signals) -> Finding | None:
+    """Find that the first long exposure without a dark is noisier than shorter ones of the same field predict."""
+    corrections = signals.setup.corrections
+    if corrections is None or "dark" in corrections or signals.setup.calib_problem:
+        return None
+    return _describe_noise("long", ratio) if (ratio := signals.sky.noise_over_shorter) > MIN_DARK_NOISE_RATIO else None

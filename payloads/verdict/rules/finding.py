@@ -1,0 +1,85 @@
+"""What a rule returns, and the registry of the rules."""
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field, replace
+
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.formatting import format_names
+from payloads.verdict.models import Evidence
+from payloads.verdict.signals import Signals
+
+
+@dataclass(frozen=True)
+class Finding:
+    """The symptoms of a cause in one exposure, as data.
+
+    Attributes
+    ----------
+    variant, values
+        Which message of the cause applies, and the values for its placeholders.
+    loss, loss_error
+        The fraction of the effective exposure time that is lost; None if there is no loss or it is unknown.
+    is_significant
+        Whether it stands out from the normal scatter. If not, it is only reported to explain a missed limit.
+    size, unit
+        The size of the effect on the image.
+    place, components
+        The affected part of the field, such as "on the left", and the names of the affected CCDs or amplifiers.
+    """
+
+    variant: str
+    evidence: Sequence[Evidence]
+    values: Mapping[str, object] = field(default_factory=dict)
+    _: KW_ONLY
+    loss: float | None = None
+    loss_error: float = 0.0
+    is_significant: bool = True
+    size: Estimate | None = None
+    unit: str = ""
+    place: str = ""
+    components: Sequence[str] = ()
+
+    def as_variant(self, variant: str, *evidence: Evidence, **values: object) -> "Finding":
+        """Return the finding with another message, and with further evidence and values."""
+        return replace(self, variant=variant, evidence=(*self.evidence, *evidence), values={**self.values, **values})
+
+
+Rule = Callable[[Signals], Finding | None]
+
+RULES: dict[CauseKind, Rule] = {}
+
+
+def rule(kind: CauseKind) -> Callable[[Rule], Rule]:
+    """Return a decorator that registers the rule for a cause."""
+    return lambda function: RULES.setdefault(kind, function)
+
+
+def make_evidence(what: str, value: float, error: float | None = None, unit: str = "", *, digits: int = 2) -> Evidence:
+    """Return a number as evidence, rounded so that its error keeps two digits."""
+    if error:
+        digits = max(digits, 1 - math.floor(math.log10(error)))
+    return Evidence(what=what, value=round(value, digits), error=round(error, digits) if error else None, unit=unit)
+
+
+def make_percentage(what: str, fraction: float) -> Evidence:
+    """Return a fraction as evidence, in whole percent."""
+    return make_evidence(what, 100 * fraction, unit="%", digits=0)
+
+
+def find_region(signals: Signals, kind: RegionKind, variant: str) -> Finding | None:
+    """Return the finding for a significant loss in a part of the field, with the values ``extent`` and ``lost``."""
+    if (region := signals.field.regions.get(kind)) is None:
+        return None
+    ccds = Evidence(what="CCDs", value=format_names(region.detectors))
+    return Finding(
+        variant,
+        [make_percentage("Affected fraction of the field", region.extent), ccds],
+        {"extent": region.extent, "lost": region.loss.value},
+        loss=region.loss.value,
+        loss_error=region.loss.error,
+        size=Estimate(value=region.extent),
+        place=region.place,
+        components=region.detectors,
+    )

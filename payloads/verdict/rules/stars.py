@@ -1,0 +1,94 @@
+"""The rules for stars that are missing, or that are not the known ones."""
+
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.models import RegionKind
+from payloads.verdict.models import Evidence
+from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
+from payloads.verdict.signals import Signals
+
+CLOSED_SKY_RATIO = 0.2
+"""Background, relative to a dark sky, below which no sky light arrives."""
+FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE = 4000.0, 20.0
+"""Minimum level of a flat, absolute and relative to the scatter of its pixels."""
+MAX_FLAT_DETECTIONS = 30
+"""Number of detections per CCD above which an image shows more than the dust and defects of a flat."""
+MIN_SHAPELESS_SOURCE_RATIO = 0.8
+"""Fraction of the usual detections that shows that the stars are there, although none can be measured."""
+MIN_OFFSET_ARCSEC, OFFSET_FRACTION, FAR_OFFSET_FRACTION = 30.0, 0.1, 0.3
+"""Minimum pointing offset that is reported, absolute and as a fraction of the field, and the fraction that is a failure."""
+
+
+def _count_stars(signals: Signals, variant: str, **values: object) -> Finding:
+    sources, sky = signals.features.sources, signals.features.background
+    evidence = [
+        Evidence(what="Stars with a measured PSF", value=sources.n_stars if sources else 0),
+        Evidence(what="All detections", value=sources.n_sources if sources else 0),
+    ]
+    evidence += [make_evidence("Background per pixel", sky.level_e, unit="e⁻", digits=1)] if sky else []
+    return Finding(variant, evidence, values)
+
+
+@rule(CauseKind.STARS_MISSING)
+def find_missing_stars(signals: Signals) -> Finding | None:
+    """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
+    sources, counts = signals.features.sources, signals.counts
+    if counts.has_lost_most_stars:
+        return _count_stars(signals, "field")
+    if sources is None or sources.is_recognised or signals.light.extinction or not counts.has_enough_ccds:
+        return find_region(signals, RegionKind.STARLESS, "region")
+    return _count_stars(signals, "field") if counts.has_too_few_to_recognise else None
+
+
+@rule(CauseKind.LOOKS_LIKE_FLAT)
+def find_flat(signals: Signals) -> Finding | None:
+    """Find a bright, smooth image without stars, at a pointing where none were seen before."""
+    sky, sources, counts = signals.features.background, signals.features.sources, signals.counts
+    if sky is None or sources is None or sources.n_stars or counts.n_usual or sources.n_known:
+        return None
+    is_bright = sky.level_e >= max(FLAT_LEVEL_E, FLAT_SIGNAL_TO_NOISE * (sky.noise_e or 0.0))
+    has_shapes = max(sources.ring_fraction, sources.trail_fraction, sources.displaced_fraction) > 0
+    is_smooth = not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * signals.features.electronics.n_results
+    is_flat = is_bright and is_smooth and counts.has_enough_ccds and not counts.continues_series
+    return _count_stars(signals, "flat", level=sky.level_e) if is_flat else None
+
+
+@rule(CauseKind.COVER_CLOSED)
+def find_closed_cover(signals: Signals) -> Finding | None:
+    """Find an exposure without stars whose background is far below that of a dark sky, or of the last exposures."""
+    is_dark = signals.counts.is_starless and signals.sky.ratio < CLOSED_SKY_RATIO
+    is_camera_working = signals.field.working_fraction >= 0.5  # Dead amplifiers show no sky either.
+    is_closed = is_dark and is_camera_working and (signals.counts.are_stars_expected or signals.setup.is_defocused)
+    return _count_stars(signals, "dark") if is_closed else None
+
+
+@rule(CauseKind.NO_STARS)
+def find_no_stars(signals: Signals) -> Finding | None:
+    """Find an exposure without stars although it must show some."""
+    sources, counts, setup = signals.features.sources, signals.counts, signals.setup
+    if sources is None or not (counts.is_starless and counts.has_enough_ccds):
+        return None
+    if counts.are_stars_expected:
+        return _count_stars(signals, "shapeless" if counts.source_ratio >= MIN_SHAPELESS_SOURCE_RATIO else "empty")
+    may_be_blank = setup.is_defocused or setup.image_type == "unknown"  # The latter may be a dark.
+    return (
+        _count_stars(signals, "blank", time=setup.exposure_time_s or 0.0)
+        if sources.is_blank and not may_be_blank
+        else None
+    )
+
+
+@rule(CauseKind.WRONG_FIELD)
+def find_pointing_error(signals: Signals) -> Finding | None:
+    """Find stars that are not the known ones, or that are offset by a large fraction of the field."""
+    if (sources := signals.features.sources) is None:
+        return None
+    if sources.is_recognised is False:
+        # Without a catalogue, an unrecognised exposure starts a new photometric system.
+        variant = "changed" if signals.features.photometry and not signals.light.has_catalogue else "unknown"
+        return Finding(variant, [Evidence(what="Known stars that are not found", value=sources.n_known)])
+    offset = sources.pointing_offset_arcsec or 0.0
+    if offset < MIN_OFFSET_ARCSEC or (fraction := offset / signals.setup.field_arcsec) < OFFSET_FRACTION:
+        return None
+    evidence = make_evidence("Offset from the header's coordinates", offset, unit="″", digits=1)
+    variant = "far" if fraction > FAR_OFFSET_FRACTION else "offset"
+    return Finding(variant, [evidence], {"offset": offset, "fraction": fraction}, loss=fraction)

@@ -1,0 +1,91 @@
+"""Write the sentences of a verdict from its data. This is the last step, and no code reads what it writes."""
+
+from collections.abc import Callable
+from string import Formatter
+from typing import Any
+
+from payloads.verdict.features.models import Features
+from payloads.verdict.formatting import format_mag, format_names, format_percent, format_ratio, format_size
+from payloads.verdict.grades import LimitedQuantity
+from payloads.verdict.limits import FEW_EXPOSURES_REASON
+from payloads.verdict.models import Cause, Evidence
+from payloads.verdict.precedence import Diagnosis
+from payloads.verdict.verdict import Check
+
+FORMATS: dict[str, Callable[[Any], str]] = {
+    "mag": format_mag,
+    "names": format_names,
+    "percent": format_percent,
+    "ratio": format_ratio,
+}
+"""The formats that a placeholder can have besides Python's own, and besides ``size``, which adds the camera's unit."""
+
+
+class _MessageFormatter(Formatter):
+    def __init__(self, size_unit: str) -> None:
+        self._size_unit = size_unit
+
+    def format_field(self, value: Any, format_spec: str) -> str:
+        if format_spec == "size":
+            return format_size(value, self._size_unit)
+        if format_spec in FORMATS:
+            return FORMATS[format_spec](value)
+        return format(value, format_spec).replace("-", "−") if isinstance(value, float) else format(value, format_spec)
+
+
+def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
+    """Return a diagnosis with its sentences. Sizes are in pixels for a camera whose pixel scale is unknown."""
+    finding, loss, size_unit = diagnosis.finding, diagnosis.loss, features.setup.size_unit
+    evidence = [item.model_copy(update={"unit": size_unit}) if item.unit == "″" else item for item in finding.evidence]
+    if loss is not None and diagnosis.role.name != "SWEEP":
+        error = round(100 * finding.loss_error, 1) or None
+        evidence.append(Evidence(what="Effective exposure time lost", value=round(100 * loss), error=error, unit="%"))
+    formatter, values = _MessageFormatter(size_unit), {"place": finding.place and f" {finding.place}", **finding.values}
+    return Cause(
+        kind=diagnosis.kind,
+        variant=finding.variant,
+        size=finding.size and round(finding.size.value, 3),
+        error=finding.size and round(finding.size.error, 3),
+        unit=size_unit if finding.unit == "″" else finding.unit,
+        text=formatter.format(diagnosis.message.text, **values),
+        advice=formatter.format(diagnosis.message.action, **values),
+        evidence=evidence,
+        cost=loss,
+        cost_error=round(finding.loss_error, 3),
+        place=finding.place,
+        components=finding.components,
+        is_significant=diagnosis.is_significant,
+        grade=diagnosis.grade,
+    )
+
+
+def describe_miss(check: Check, fwhm: float | None) -> str:
+    """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set.
+
+    ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith.
+    """
+    quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
+    is_fwhm = quantity is LimitedQuantity.IMAGE_QUALITY
+    to_delivered = fwhm / value if is_fwhm and fwhm and value else 1.0
+
+    def show(number: float) -> str:
+        if is_fwhm:
+            return format_size(number, check.unit)
+        if quantity is LimitedQuantity.SKY:
+            return f"{format_ratio(number)} times dark"
+        # A value that misses its limit narrowly must not be shown as equal to it.
+        is_close = abs(value - check.limit) < 0.01
+        if quantity is LimitedQuantity.ELLIPTICITY:
+            return f"{number:.{3 if is_close else 2}f}"
+        return f"{100 * number:.1f} %" if is_close else format_percent(number)
+
+    delivered = show(value * to_delivered)
+    if not check.is_learned:
+        at_zenith = "" if show(value) == delivered else f"{show(value)} at the zenith, "
+        comparison = f"{at_zenith}limit {show(check.limit)}"
+    elif check.baseline is None:
+        comparison = f"general limit {show(check.limit)}"
+    else:
+        adverb = "otherwise" if check.source == FEW_EXPOSURES_REASON else "usually"
+        comparison = f"{adverb} {show(check.baseline * to_delivered)} on this telescope"
+    return f"{'FWHM' if is_fwhm else quantity.label} {delivered} ({comparison})."

@@ -1,0 +1,227 @@
+"""The signals of blur: the usual FWHM, its growth, and the contributions to it that stand out."""
+
+import math
+from functools import cached_property
+from operator import attrgetter
+from typing import NamedTuple
+
+import numpy as np
+
+from payloads.gaussian import MAD_TO_SIGMA
+from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.contributions import MONITOR_ERROR
+from payloads.verdict.estimators import (
+    MAX_GOOD_FWHM_RATIO,
+    MIN_BASELINE_EXPOSURES,
+    N_LASTING_EXPOSURES,
+    Baseline,
+    find_median,
+    find_quantile,
+    list_measured,
+)
+from payloads.verdict.features.models import BlurBudget, Estimate, RegionKind
+from payloads.verdict.peers import Night
+from payloads.verdict.requirements import Requirement
+from payloads.verdict.signals.field import FieldSignals
+from payloads.verdict.signals.focus import FocusSignals
+from payloads.verdict.signals.usual import Deviation, UsualValues, inflate_scatter
+from payloads.verdict.star_shapes import is_out_of_focus, read_round_kurtosis
+
+ORDINARY_CHANGE_FACTOR, MAX_ORDINARY_CHANGE = 2.5, 0.3
+"""Largest ordinary growth of one fitted contribution: relative to the usual sum of all of them, and to the PSF's area."""
+MIN_EXPOSURES_FOR_RESIDUALS = 6
+"""Number of exposures that show what active optics ordinarily leave. It changes only within minutes."""
+MIN_JUMP_SCATTER = 0.125
+"""Minimum scatter of the log FWHM about the median of the last exposures: that of a seeing which changes by 10 % each."""
+SERIES_ERROR_FRACTION = 0.3
+"""Fraction of the kurtosis error that remains between exposures of one field, because they measure the same stars."""
+KURTOSIS_SEEING_ERROR = 0.12
+"""Change of the kurtosis that the seeing can cause, per unit change of the log FWHM. Its sign depends on the telescope."""
+EXTREME_FWHMS = ((6.0, 12.0), (12.0, 6.0))
+"""Pairs of a FWHM in arcsec and in pixels. One above both values of a pair is unusual for any telescope."""
+N_RECENT_EXPOSURES, SEEING_STEP = 10, 0.15
+"""Number of exposures among which one with about this FWHM shows that a blur lasts, and the relative tolerance."""
+TYPICAL_FRACTION_OF_LIMIT = 0.75
+"""Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
+
+
+class Widening(NamedTuple):
+    """A growth of the FWHM as observers see it: the ratio of the whole FWHM, and the added blur and area of the PSF."""
+
+    ratio: float
+    blur: float
+    area_fraction: float
+    is_within_night: bool
+
+
+class BlurSignals:
+    """The width of an exposure's stars.
+
+    Attributes
+    ----------
+    budget
+        The contributions to the FWHM; without those of the optics if a blurred region has misled their fit.
+    is_fitted
+        Whether the optics were fitted, which needs their design.
+    has_limit, limit
+        Whether a requirement is set on the FWHM, and its limit on the delivered FWHM; infinite without one.
+    """
+
+    def __init__(
+        self,
+        night: Night,
+        usual: UsualValues,
+        field: FieldSignals,
+        focus: FocusSignals,
+        requirement: Requirement | None,
+    ) -> None:
+        self._night, self._usual, self._focus, self._psf = night, usual, focus, night.features.psf
+        self._setup, self.fwhm = night.features.setup, night.own(night.table.fwhm)
+        self.has_limit = requirement is not None
+        self.limit = ((requirement and requirement.limit) or math.inf) / self._setup.zenith_factor
+        self.budget: BlurBudget | None = self._psf.budget if self._psf else None
+        if self.budget and self.budget.is_fit_suspect and RegionKind.BLURRED in field.regions:
+            has_donuts = self.budget.focus_offset is not None and self.budget.focus_offset.is_from_donuts
+            misled = ("tilt", "aberrations") if has_donuts else ("tilt", "aberrations", "focus")
+            self.budget = self.budget.model_copy(update=dict.fromkeys(misled))
+        self.is_fitted = self.budget is not None and self.budget.is_fitted
+
+    def _read_usual(self, quantity: BaselineQuantity) -> float:
+        return math.exp(usual.value) if (usual := self._usual.long_term(quantity)) else math.nan
+
+    @cached_property
+    def expected_fwhm(self) -> Baseline | None:
+        """The usual FWHM, raised for the airmass and the wavelength; for a steady defocus, that of its series."""
+        if self._focus.n_steady:
+            return Baseline(value=self._focus.steady_fwhm, scatter=0.0, n=self._focus.n_steady)
+        delivered = self._usual.long_term(BaselineQuantity.LOG_FWHM)
+        if delivered is None or (self._focus.is_declared and is_out_of_focus(self._night.features)):
+            return None
+        value = max(
+            math.exp(delivered.value), self._read_usual(BaselineQuantity.LOG_ZENITH_FWHM) / self._setup.zenith_factor
+        )
+        return Baseline(value=value, scatter=value * delivered.scatter, n=delivered.n)
+
+    @property
+    def has_usual_size(self) -> bool:
+        """Whether the FWHM is close to that of exposures in focus. Some telescopes often have flat-topped stars."""
+        return self.fwhm < MAX_GOOD_FWHM_RATIO * self._read_usual(BaselineQuantity.LOG_FWHM)
+
+    @property
+    def usual_seeing(self) -> float:
+        """The usual FWHM without its diagnosed contributions; infinite without a baseline and a limit."""
+        return min(TYPICAL_FRACTION_OF_LIMIT * self.limit, self._read_usual(BaselineQuantity.LOG_REMAINDER))
+
+    @property
+    def is_extreme(self) -> bool:
+        """Whether the FWHM is unusual for any telescope, and neither a limit nor an earlier night says that it is not."""
+        if self._psf is None or self.is_fitted or self.has_limit or self._night.earlier_nights:
+            return False
+        ratio = min(self.expected_fwhm.value / self.fwhm, 1.0) if self.expected_fwhm else 1.0
+        return any(ratio * self.fwhm > arcsec and ratio * self._psf.fwhm_px > px for arcsec, px in EXTREME_FWHMS)
+
+    @cached_property
+    def ordinary_change(self) -> float:
+        """The fraction of the PSF's area by which a fitted contribution can grow without any fault.
+
+        What active optics and mount leave differs in every exposure, and a fit divides it differently among its terms.
+        Each term can therefore take more than their usual sum, although it is mostly too small to be detected.
+        """
+        if not self.is_fitted:
+            return 0.0
+        deviations = list(
+            map(self._usual.deviation, (BaselineQuantity.MOTION, BaselineQuantity.TILT, BaselineQuantity.ABERRATIONS))
+        )
+        if any(deviation.n < MIN_EXPOSURES_FOR_RESIDUALS for deviation in deviations):
+            return MAX_ORDINARY_CHANGE
+        return min(
+            ORDINARY_CHANGE_FACTOR * sum(max(deviation.usual, 0.0) for deviation in deviations), MAX_ORDINARY_CHANGE
+        )
+
+    def measure_excess(self, quantity: BaselineQuantity, blur: Estimate) -> float | None:
+        """Return the fraction of the PSF's area that a contribution has added to the usual one; None if it is ordinary."""
+        # The fit has already tested its contributions against their errors.
+        fraction = self.budget.fraction(blur) if self.budget and not self.is_fitted else 0.0
+        deviation = self._usual.deviation(quantity, error=2 * fraction * blur.error / max(blur.value, 1e-6))
+        is_unusual = deviation.is_significant and deviation.excess > self.ordinary_change
+        return deviation.excess / (1.0 - deviation.usual) if is_unusual else None
+
+    def is_elongation_persistent(self, *, is_significant: bool) -> bool:
+        """Return whether the last two exposures were elongated too, in any filter."""
+        table, peers, motion = self._night.table, self._night.peers, self._usual.deviation(BaselineQuantity.MOTION)
+        previous = table.motion_fraction[peers.tonight & peers.earlier & table.is_valid][-2:]
+        is_notable = is_significant or motion.value > BaselineQuantity.MOTION.value.maximum
+        return is_notable and int(np.count_nonzero(np.nan_to_num(previous) > motion.usual + motion.excess / 2)) == 2
+
+    @property
+    def is_lasting_with_active_optics(self) -> bool:
+        """Whether recent stars were about as wide, although a hexapod keeps the focus."""
+        table, peers = self._night.table, self._night.peers
+        recent = table.fwhm[peers.tonight & peers.earlier & table.is_valid][-N_RECENT_EXPOSURES:]
+        return self._setup.has_hexapod and find_quantile(recent, 1.0) > (1.0 - SEEING_STEP) * self.fwhm
+
+    @cached_property
+    def growth(self) -> Deviation:
+        """The growth of the unexplained log FWHM over the night's usual value or the last exposures, whichever is clearer.
+
+        The growth over the night counts as delivered or at the zenith, whichever is less significant. The seeing drifts
+        over minutes, so its scatter over a night overstates its change between two exposures.
+        """
+        if self._psf is None or self.budget is None:
+            return Deviation()
+        quantities, error = (
+            (BaselineQuantity.LOG_REMAINDER, BaselineQuantity.LOG_ZENITH_REMAINDER),
+            self._psf.fwhm_arcsec.error / self.fwhm,
+        )
+        growth = min((self._usual.deviation(quantity, error=error) for quantity in quantities), key=attrgetter("sigma"))
+        series = np.log(list_measured(self._night.table.remainder[self._night.peers.recent]))
+        if self.is_fitted or len(series) < 2:
+            return growth
+        predictions = np.array(
+            [find_median(series[:end], n_last=MIN_BASELINE_EXPOSURES) for end in range(1, len(series) + 1)]
+        )
+        scatter = max(MAD_TO_SIGMA * find_median(np.abs(series[1:] - predictions[:-1])), MIN_JUMP_SCATTER)
+        jump = self._usual.compare(math.log(self._night.own(self._night.table.remainder)), predictions[-1], scatter)
+        return max(growth, jump._replace(is_from_series=True), key=attrgetter("sigma"))
+
+    @property
+    def widening(self) -> Widening:
+        """What the `growth` means for the whole FWHM, which other contributions may have raised too."""
+        remainder, total = (self.budget.undiagnosed_fwhm, self.budget.total) if self.budget else (1.0, 1.0)
+        added = remainder**2 * (1.0 - math.exp(-2.0 * self.growth.excess))
+        ratio = math.exp(self._usual.deviation(BaselineQuantity.LOG_FWHM).excess)
+        if self.growth.is_from_series:
+            ratio = self.fwhm / find_median(
+                self._night.table.fwhm[self._night.peers.recent], n_last=MIN_BASELINE_EXPOSURES
+            )
+        tonight = self._usual.tonight(BaselineQuantity.LOG_REMAINDER)
+        is_within_night = tonight is not None and tonight.n >= MIN_BASELINE_EXPOSURES and not self.growth.is_from_series
+        ratio, added = max(total / math.sqrt(total**2 - added), ratio), max(added, 0.0)
+        return Widening(ratio, math.sqrt(added), added / total**2, is_within_night)
+
+    @cached_property
+    def is_seeing_confirmed(self) -> bool:
+        """Whether a seeing monitor accounts for the unexplained FWHM, or for its growth."""
+        if (monitor := self._setup.monitor_arcsec) is None or self.budget is None:
+            return False
+        monitor_growth = math.log(monitor / find_median(self._night.table.monitor[self._night.peers.comparable]))
+        return monitor_growth > self.growth.excess / 2 or monitor > (1.0 - MONITOR_ERROR) * self.budget.remainder.value
+
+    @property
+    def flattening(self) -> Deviation:
+        """The change of the round stars' kurtosis over the night or within the field's series, whichever falls more clearly.
+
+        Exposures of one field have the same stars and the same background, so their kurtosis scatters less.
+        """
+        if (kurtosis := read_round_kurtosis(self._psf)) is None:
+            return Deviation()
+        table, over_night = self._night.table, self._usual.deviation(BaselineQuantity.KURTOSIS, error=kurtosis.error)
+        rows = self._night.peers.recent & (table.round_kurtosis > 0)
+        if len(values := table.round_kurtosis[rows]) < N_LASTING_EXPOSURES:
+            return over_night
+        usual = find_median(values)
+        scatter = inflate_scatter(MAD_TO_SIGMA * find_median(np.abs(values - usual)), len(values))
+        scatter = max(scatter, BaselineQuantity.KURTOSIS.value.min_scatter)
+        seeing_error = KURTOSIS_SEEING_ERROR * math.log(self.fwhm / find_median(table.fwhm[rows]))
+        error = math.hypot(scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
+        return min(over_night, self._usual.compare(kurtosis.value, usual, error), key=attrgetter("sigma"))

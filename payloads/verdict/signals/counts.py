@@ -1,0 +1,120 @@
+"""The signals of the number of stars: whether an exposure must show some, and whether it has lost them."""
+
+import math
+from functools import cached_property
+
+import numpy as np
+
+from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, find_median, find_quantile, list_measured
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Sources
+from payloads.verdict.peers import Night
+from payloads.verdict.signals.expected_background import predict_from_rows
+from payloads.verdict.star_shapes import has_rings
+
+MIN_EXPECTED_STARS = 8
+"""Number of stars that an exposure must be expected to show before their absence is a fault."""
+LOST_STAR_FRACTION, MAX_REMAINING_STARS = 0.4, 12
+"""Stars count as missing from an unrecognised field if fewer than this fraction of the expected ones, and fewer than
+this number, are found."""
+MIN_LOST_STAR_SIGMA = 2.4
+"""Minimum number of stars that are missing from a recognised field, in units of the counting error of the expected ones."""
+UNMATCHED_STAR_FRACTION = 0.5
+"""Stars count as missing from a field that does not match the catalogue if fewer than this fraction of the usual number
+are found."""
+MIN_RESULT_FRACTION = 1 / 3
+"""Minimum fraction of the CCDs that must have a result before missing stars count."""
+MIN_DEEP_SKY_E = 30.0
+"""Level of a dark sky above which an exposure is long enough to show stars in any field [electron]."""
+
+
+class CountSignals:
+    """The number of an exposure's stars.
+
+    Attributes
+    ----------
+    has_enough_ccds
+        Whether enough CCDs have a result to tell that stars are missing.
+    is_starless
+        Whether stars were looked for, and neither they nor rings were found.
+    n_usual
+        The number of stars in this night's better exposures of the same field, filter and depth; 0 without any.
+    """
+
+    def __init__(self, night: Night, *, excused_factor: float) -> None:
+        self._night, self._excused_factor, features, peers = night, excused_factor, night.features, night.peers
+        self._sources, electronics = features.sources or Sources(n_sources=0, n_stars=0), features.electronics
+        n_ccds = electronics.n_results + electronics.n_pending + len(electronics.missing)
+        self.has_enough_ccds = electronics.n_results >= MIN_RESULT_FRACTION * n_ccds
+        self.is_starless = night.own(night.table.n_stars) < max(1.0, electronics.n_results / 10) and not has_rings(
+            features
+        )
+        self._similar = peers.comparable & peers.similar_length
+        self.n_usual = max(0.0, find_quantile(night.table.n_stars[self._similar & peers.same_field], 0.75))
+
+    @cached_property
+    def are_stars_expected(self) -> bool:
+        """Whether the exposure must show stars: they are known here, or every recent field of this depth had many."""
+        night, table = self._night, self._night.table
+        # However few they are, stars that were found again and again are real.
+        n_recognised = np.count_nonzero(self._similar & night.peers.same_field & (table.is_recognised == 1))
+        return not night.features.setup.is_defocused and (
+            self._sources.n_known >= MIN_EXPECTED_STARS
+            or self.n_usual >= MIN_EXPECTED_STARS / 2
+            or night.own(table.dark_level_e) > MIN_DEEP_SKY_E
+            or bool(n_recognised >= MIN_BASELINE_EXPOSURES)
+            or find_median(np.nan_to_num(table.n_stars[self._similar])) >= 3 * MIN_EXPECTED_STARS
+        )
+
+    @property
+    def continues_series(self) -> bool:
+        """Whether an earlier exposure of the night had stars, this filter and this length. Flats are timed otherwise."""
+        peers = self._night.peers
+        return bool((self._night.table.fwhm[peers.comparable & peers.earlier & peers.equal_length] > 0).any())
+
+    @property
+    def source_ratio(self) -> float:
+        """The number of all detections, relative to the recent exposures that had stars."""
+        table = self._night.table
+        return self._sources.n_sources / (
+            find_median(table.n_sources[self._night.peers.recent & (table.n_stars > 0)]) or math.nan
+        )
+
+    @property
+    def has_lost_most_stars(self) -> bool:
+        """Whether most stars of the field are gone, beyond those that the expected and the excused losses hide."""
+        night, table, sources = self._night, self._night.table, self._sources
+        is_same_field = sources.is_recognised or night.features.setup.ra_deg is not None
+        n_ccds, rows = (
+            night.own(table.n_ccds),
+            night.peers.repeats & (table.fwhm * night.own(table.fwhm * table.noise_e) > 0),
+        )
+        if not (
+            is_same_field
+            and sources.n_star_like < LOST_STAR_FRACTION * n_ccds * find_quantile(table.n_star_like[rows], 1.0)
+        ):
+            return False
+        n_per_ccd = (
+            table.n_star_like / table.n_ccds * np.minimum(table.noise_e / np.sqrt(predict_from_rows(night)[1]), 1.0)
+        )
+        if night.features.sources is None or len(list_measured(n_per_ccd[rows])) < MIN_BASELINE_EXPOSURES:
+            return False
+        # The number of stars grows roughly with the square root of the effective exposure time.
+        n_expected = -night.find_best_lasting(-n_per_ccd, rows) * n_ccds * math.sqrt(self._excused_factor)
+        return sources.n_star_like < min(
+            LOST_STAR_FRACTION * n_expected, n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
+        )
+
+    @property
+    def has_too_few_to_recognise(self) -> bool:
+        """Whether far fewer stars are left than earlier exposures had, or than in those that matched the catalogue."""
+        table, sources = self._night.table, self._sources
+        n_expected = min(sources.n_known, self.n_usual)
+        if n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
+            MAX_REMAINING_STARS, LOST_STAR_FRACTION * n_expected
+        ):
+            return True
+        fractions = (table.n_star_like / table.n_known)[self._similar & (table.system == CATALOGUE_SYSTEM)]
+        if self._night.features.photometry is not None or len(list_measured(fractions)) < MIN_BASELINE_EXPOSURES:
+            return False
+        n_expected = find_median(fractions) * sources.n_known
+        return n_expected >= 3 * MIN_EXPECTED_STARS and sources.n_star_like < UNMATCHED_STAR_FRACTION * n_expected

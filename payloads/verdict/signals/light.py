@@ -1,0 +1,188 @@
+"""The signals of starlight: how much fainter the stars are than under a clear sky, which is learned from other exposures."""
+
+import math
+from datetime import UTC, datetime
+from functools import cached_property
+
+import numpy as np
+
+from payloads.verdict.estimators import (
+    MIN_BASELINE_EXPOSURES,
+    N_LASTING_EXPOSURES,
+    Baseline,
+    find_clear_level,
+    find_median,
+    find_quantile,
+)
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, RegionKind
+from payloads.verdict.peers import CLEARLY_FAINTER_MAG, Night
+from payloads.verdict.requirements import Thresholds
+from payloads.verdict.signals.expected_background import find_growth
+from payloads.verdict.signals.field import FieldSignals
+from payloads.verdict.signals.sky import SkySignals
+from payloads.verdict.sky_model import EXTINCTION_ERROR, predict_extinction_mag
+from payloads.verdict.star_shapes import measure_displaced_fraction
+from payloads.verdict.table import Mask
+
+THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
+"""Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
+N_THROUGHPUT_NIGHTS = 4
+"""Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
+N_DRIFT_NIGHTS = 5
+"""Number of successive nights that are compared for a decline of the throughput."""
+CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
+"""Scatter of the zero point under a clear sky: the prior before it is measured, and its lower limit."""
+MAX_DIMMING_ERROR_MAG = 0.12
+"""Maximum error of an insignificant extinction. With a larger error, the extinction counts as not measured."""
+SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
+"""Error of an extinction per unit change of the log FWHM since the clear exposures.
+
+The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
+"""
+MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
+"""Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
+
+
+class LightSignals:
+    """The flux of an exposure's stars.
+
+    Attributes
+    ----------
+    clear_level
+        The value of `Photometry.dimming_mag` that it would have under a clear sky; None if that is unknown.
+    extinction
+        The dimming of the median star relative to that [mag], without the light that a motion has displaced; None if it
+        is too uncertain.
+    uniform_extinction
+        The same in the unaffected part of the field, to which the losses of regions are relative.
+    """
+
+    def __init__(self, night: Night, sky: SkySignals, field: FieldSignals, thresholds: Thresholds) -> None:
+        self._night, self._sky, self._field, self._thresholds = night, sky, field, thresholds
+        photometry, peers = night.features.photometry, night.peers
+        self.has_catalogue = photometry is not None and photometry.system == CATALOGUE_SYSTEM
+        self._rows = (
+            (peers.tonight if self.has_catalogue else night.field_history) & peers.same_setup & peers.same_system
+        )
+        self.clear_level = self._find_clear_level() if photometry else None
+        self.extinction = self.uniform_extinction = (
+            self._measure_extinction(self.clear_level) if self.clear_level else None
+        )
+        if photometry and self.extinction and not field.is_even:
+            self.uniform_extinction = Estimate(
+                value=self.extinction.value + photometry.best_region_mag, error=self.extinction.error
+            )
+
+    def _find_clear_level(self) -> Baseline | None:
+        table = self._night.table
+        values, errors = (
+            column[self._rows & (table.is_damaged == 0)] for column in (table.dimming_mag, table.dimming_error_mag)
+        )
+        if not self.has_catalogue:
+            level = find_clear_level(values, errors, latest_mag=self._night.own(table.dimming_mag))
+            return level and _with_clear_scatter(level)
+        # The offset from the predicted zero point is learned from the recent nights and this one.
+        nights = [night.clear_dimming for night in self._night.nights_in_setup if night.clear_dimming][
+            -N_THROUGHPUT_NIGHTS:
+        ]
+        levels = np.array([night.value for night in nights])
+        established = find_clear_level(levels, np.zeros(len(levels)))
+        centre = established.value if established and established.n > 1 else 0.0
+        earlier = np.repeat(levels, [min(night.n, MIN_BASELINE_EXPOSURES) for night in nights])
+        values, errors = np.append(earlier, values), np.append(np.zeros(len(earlier)), errors)
+        is_plausible = np.abs(values - centre) <= MAX_THROUGHPUT_OFFSET_MAG
+        level = find_clear_level(values[is_plausible], errors[is_plausible])
+        return _with_clear_scatter(level) if level else Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG)
+
+    def _measure_extinction(self, level: Baseline) -> Estimate | None:
+        table, own = self._night.table, self._night.own
+        clear = self._rows & (np.abs(table.dimming_mag - level.value) <= 2 * level.scatter)
+        value = own(table.dimming_mag) - level.value
+        # With a catalogue, the scatter of the clear level is that of many fields and FWHMs, and includes the seeing's error.
+        widening = 0.0 if self.has_catalogue else math.log(own(table.fwhm) / find_median(table.fwhm[clear]))
+        seeing_error = max(0.0, -widening * SHARPER_ERROR_MAG, widening * WIDER_ERROR_MAG)
+        error = math.hypot(
+            own(table.dimming_error_mag), level.scatter, self._estimate_airmass_error(clear), seeing_error
+        )
+        is_new_clearest = not self.has_catalogue and value < -CLEARLY_FAINTER_MAG  # The others were cloudy.
+        if is_new_clearest or (
+            error > MAX_DIMMING_ERROR_MAG and not self._thresholds.is_significant(abs(value), error)
+        ):
+            return None
+        moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self._night.features), 0.01))
+        return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
+
+    def _estimate_airmass_error(self, clear: Mask) -> float:
+        """Return the error from assuming a typical extinction between the exposure and the clear ones."""
+        table, setup = self._night.table, self._night.features.setup
+        per_airmass = predict_extinction_mag(setup.wavelength_nm)
+        if setup.airmass is not None:
+            return EXTINCTION_ERROR * per_airmass * abs(setup.airmass - find_median(table.airmass[clear], default=1.2))
+        # Without an airmass, assume that it changes by up to a third per hour from the nearest clear exposure.
+        hours = find_quantile(np.abs(table.begin_s[clear] - self._night.own(table.begin_s)), 0.0) / 3600.0
+        return per_airmass * (1.0 if math.isnan(hours) else min(hours, 1.5)) / 3.0
+
+    @property
+    def transparency(self) -> float | None:
+        """The flux of the median star relative to a clear sky."""
+        return None if self.extinction is None else 10.0 ** (-0.4 * self.extinction.value)
+
+    @property
+    def patchy_range(self) -> tuple[float, float] | None:
+        """The range of a significant extinction [mag], if it varies across the field and no shadow explains that."""
+        extinction, photometry = self.extinction, self._night.features.photometry
+        if extinction is None or photometry is None or RegionKind.SHADOW in self._field.regions:
+            return None
+        low, high = photometry.range_mag
+        if high - low <= max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value):
+            return None
+        is_dimmed = self._thresholds.is_significant(extinction.value, extinction.error)
+        return (max(extinction.value + low, 0.0), max(extinction.value + high, 0.0)) if is_dimmed else None
+
+    @cached_property
+    def sky_over_clear_sky(self) -> float:
+        """An upper limit on the background relative to that of the clear exposures, or else to a dark sky and the moon.
+
+        The clear exposures of the same field count if there are any, and otherwise those that are nearest in time.
+        """
+        night, table, peers, own = self._night, self._night.table, self._night.peers, self._night.own
+        max_clear_mag = self.clear_level.value + 3 * self.clear_level.scatter if self.clear_level else math.nan
+        rows = (peers.comparable | night.field_history) & peers.same_system & peers.same_calibs & peers.equal_length
+        rows &= (table.dimming_mag < max_clear_mag) & np.isfinite(table.level_e + own(table.level_e))
+        # The bias brings the ratio of the levels closer to 1, and the read noise that of the variances.
+        variance_ratio = np.where(table.includes_offset == 1, (own(table.noise_e) / table.noise_e) ** 2, math.nan)
+        ratios = np.fmin(np.nan_to_num(own(table.level_e) / table.sky_e, nan=1.0), variance_ratio)
+        ratios *= find_growth(table.moon_ratio, own(table.moon_ratio)) * np.sqrt(
+            find_growth(table.airmass, own(table.airmass))
+        )
+        if (rows & peers.same_field).any():
+            return find_quantile(ratios[rows & peers.same_field], 1.0)
+        if rows.any():
+            nearest = np.argsort(np.abs(np.flatnonzero(rows) - night.index), kind="stable")[:N_LASTING_EXPOSURES]
+            return find_quantile(ratios[rows][nearest], 0.5)
+        return self._sky.over_dark_sky / math.sqrt(self._sky.moonlit)  # The moon's model may be far too high.
+
+    @property
+    def throughput_decline(self) -> tuple[float, datetime] | None:
+        """The decline of the clear-sky zero point [mag] and its start, for the night's first exposure in a filter.
+
+        The run of nights with the highest throughput is taken as the state after the last cleaning of the mirrors. It is
+        compared with the clearest of the recent nights, so that cloudy nights do not look like a decline.
+        """
+        table, peers, n = self._night.table, self._night.peers, N_DRIFT_NIGHTS
+        if not self.has_catalogue or np.isfinite(table.dimming_mag[peers.comparable & peers.earlier]).any():
+            return None
+        levels = {
+            night.day_obs: night.clear_dimming.value for night in self._night.nights_in_setup if night.clear_dimming
+        }
+        if len(values := np.array(list(levels.values()))) < 2 * n:
+            return None
+        best, first = min((find_median(values[first : first + n]), first) for first in range(len(values) - n + 1))
+        return float(values[-n:].min()) - best, datetime.strptime(str(list(levels)[first + n // 2]), "%Y%m%d").replace(
+            tzinfo=UTC
+        )
+
+
+def _with_clear_scatter(level: Baseline) -> Baseline:
+    scatter = max(math.hypot(1.3 * level.scatter, CLEAR_PRIOR_MAG / level.n), MIN_CLEAR_SCATTER_MAG)
+    return Baseline(value=level.value, scatter=scatter, n=level.n)

@@ -1,0 +1,149 @@
+"""The signals of the sky background: its level, its noise and its unevenness."""
+
+import math
+from functools import cached_property
+
+import numpy as np
+
+from payloads.verdict.baselines import BaselineQuantity
+from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, find_median, find_quantile, list_measured
+from payloads.verdict.features.models import Background
+from payloads.verdict.peers import Night
+from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level
+from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS, UsualValues
+from payloads.verdict.sky_model import predict_twilight_ratio
+
+MIN_NEW_DEFICIT, MIN_UNEVENNESS_GROWTH = 0.005, 2.5
+"""How much the background must differ from earlier exposures of the field: the increase of its deficit that shows a
+shadow, and the growth factor of its excess that shows stray light."""
+MIN_UNEVENNESS, DEFICIT_MARGIN = 0.01, 1.3
+"""Minimum unevenness that is assumed for any background, as a fraction of its level; and the factor by which a pointing
+drift or a darker sky can raise the deficit that an extended target causes."""
+MAX_SHADOWED_SKY_RATIO = 2.0
+"""Maximum level of the darker areas, relative to the brighter ones before, for a shadow. Above it, light was added."""
+STEADY_SKY_TOLERANCE = 0.04
+"""Maximum rise of the unshadowed background, for a shadow that is found from the background alone."""
+MOON_MODEL_ERROR = 0.2
+"""Relative error of the predicted moonlight. Haze scatters more of it."""
+
+
+class SkySignals:
+    """The background of an exposure, compared with a dark sky and with its peers. An unknown number is NaN.
+
+    Attributes
+    ----------
+    moonlit, twilight
+        The predicted background with the moon, and the most that twilight adds, relative to a dark sky.
+    level_ratio
+        The level relative to the highest one that is no fault.
+    sky_factor, noise_factor
+        The fractions of the effective exposure time that remain after the loss to a brighter background, and to a
+        variance beyond what its level explains.
+    """
+
+    def __init__(self, night: Night, usual: UsualValues) -> None:
+        self._night, self._usual, table = night, usual, night.table
+        sky = night.features.background or Background(level_e=0.0)
+        self.moonlit, self.twilight = sky.moon_ratio or 1.0, predict_twilight_ratio(sky.sun_altitude_deg)
+        self.sun_altitude_deg = night.own(table.sun_altitude_deg)
+        self.level_e, variance = night.own(table.level_e), night.own(table.noise_e) ** 2
+        expected_level_e, expected_variance, variance_at_level = predict_background(night)
+        self.level_ratio = self.level_e / expected_level_e
+        self.sky_factor = min(1.0, expected_variance / min(variance, variance_at_level))
+        self.noise_factor = min(1.0, variance_at_level / variance)
+        self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
+
+    @cached_property
+    def over_dark_sky(self) -> float:
+        """The level relative to a dark sky. After several nights, the darker of them replace the configured level."""
+        quantity, nights = BaselineQuantity.LOG_SKY_EXCESS, self._night.nights_in_setup
+        excesses = np.array([usual.value for night in nights if (usual := night.quantities.get(quantity.name))])
+        excess = (
+            min(find_quantile(excesses, 0.25), quantity.value.maximum) if len(excesses) >= MIN_ESTABLISHED_NIGHTS else 0
+        )
+        return self.level_e / self._night.own(self._night.table.dark_level_e) / math.exp(excess)
+
+    @property
+    def is_dark_sky_known(self) -> bool:
+        """Whether the level of a dark sky is known for this camera and filter."""
+        return not math.isnan(self.over_dark_sky)
+
+    @cached_property
+    def ratio(self) -> float:
+        """The level relative to a dark sky, or else to the lower quartile of this night's equally long exposures."""
+        if self.is_dark_sky_known:
+            return self.over_dark_sky
+        table, peers = self._night.table, self._night.peers
+        rows = peers.comparable & peers.same_calibs & peers.undimmed & peers.equal_length & (table.fwhm > 0)
+        lower_quartile = find_quantile(table.level_e[rows], 0.25)
+        return self.level_e / lower_quartile if lower_quartile in table.sky_e[rows] else math.nan
+
+    @property
+    def is_twilight(self) -> bool:
+        """Whether the sky is brighter than the moon explains, and the sun is high enough to cause that."""
+        return self.twilight > 0 and self.moonlit < self.ratio <= 2.0 * self.moonlit + self.twilight
+
+    @cached_property
+    def unexplained(self) -> tuple[float, float, float]:
+        """The log level above the usual one for this moon; the same without airglow and twilight; and its error."""
+        deviation = self._usual.deviation(BaselineQuantity.LOG_SKY_EXCESS)
+        allowance = math.sqrt(self._night.features.setup.airmass or 1.0) + self.twilight / self.moonlit
+        error = math.hypot(deviation.error, MOON_MODEL_ERROR * (1.0 - 1.0 / self.moonlit))
+        return deviation.excess, deviation.excess - math.log(allowance), error
+
+    @cached_property
+    def noise_over_shorter(self) -> float:
+        """The noise of the first long exposure of a field, relative to what its last shorter exposures predict."""
+        night, table = self._night, self._night.table
+        series = night.peers.comparable & night.peers.earlier & night.peers.same_field
+        if (np.nan_to_num(table.exposure_time_s[series]) > 0.8 * np.nan_to_num(night.own(table.exposure_time_s))).any():
+            return math.nan
+        variance = find_quantile(predict_variance_at_level(night)[series][-MIN_BASELINE_EXPOSURES:], 1.0)
+        return night.own(table.noise_e) / math.sqrt(variance)
+
+    @cached_property
+    def has_added_light(self) -> bool:
+        """Whether an uneven background has more light than the recent exposures. Stripes are uneven too, but add none."""
+        table, own = self._night.table, self._night.own
+        recent = list_measured(table.level_e[self._night.peers.recent])[-MIN_BASELINE_EXPOSURES:]
+        return own(table.floor_e) + own(table.excess_e) / 2 > min(recent, default=math.inf)
+
+    @cached_property
+    def uneven_change(self) -> tuple[bool, bool] | None:
+        """Whether a part of the background has become brighter, and darker; None without other exposures of the field.
+
+        The unevenness of those is attributed to an extended target, which scales with the exposure time, or to
+        vignetting, which scales with the background. The larger of the two predictions is used.
+        """
+        night, table, peers, own = self._night, self._night.table, self._night.peers, self._night.own
+        rows = (peers.comparable | night.field_history) & peers.same_field & peers.undimmed
+        if not (rows := rows & (table.fwhm * table.floor_e * own(table.floor_e) > 0)).any():
+            return None
+        time_s = np.nan_to_num(table.exposure_time_s, nan=1.0)
+        scale = np.maximum(own(time_s) / time_s, own(table.floor_e) / table.floor_e)
+        expected_e = night.find_best_lasting(np.maximum(table.excess_e, MIN_UNEVENNESS * table.floor_e) * scale, rows)
+        is_less_even = (
+            own(table.deficit) > DEFICIT_MARGIN * night.find_best_lasting(table.deficit, rows) + MIN_NEW_DEFICIT
+        )
+        ceiling_e = find_quantile((table.ceiling_e * find_growth(own(time_s), time_s))[rows], 1.0)
+        is_darker = is_less_even and own(table.floor_e) < MAX_SHADOWED_SKY_RATIO * ceiling_e
+        return own(table.excess_e) > MIN_UNEVENNESS_GROWTH * expected_e, is_darker
+
+    @cached_property
+    def shadow(self) -> tuple[float, float]:
+        """The fractions of the background, and of the usable field, that a new shadow has taken. It needs no stars."""
+        night, table, own = self._night, self._night.table, self._night.own
+        rows = night.peers.repeats & (table.floor_e > 0)
+        if (
+            not (own(table.sky_e) > 0 and self.uneven_change and self.uneven_change[1])
+            or rows.sum() < MIN_BASELINE_EXPOSURES
+        ):
+            return 0.0, 0.0
+        ceiling_e = find_median(table.ceiling_e[rows], n_last=MIN_BASELINE_EXPOSURES)
+        if own(table.ceiling_e) > (1.0 + STEADY_SKY_TOLERANCE) * ceiling_e:
+            return 0.0, 0.0
+        deficit, dark_fraction = (
+            max(own(column) - night.find_best_lasting(column, rows), 0.0)
+            for column in (table.deficit, table.dark_fraction)
+        )
+        return deficit, dark_fraction

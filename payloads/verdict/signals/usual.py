@@ -1,0 +1,142 @@
+"""What is usual for an exposure's telescope and filter, tonight and over several nights, and how far it is from that."""
+
+import math
+import statistics
+from collections.abc import Callable
+from functools import cache
+from typing import NamedTuple
+
+from payloads.verdict.baselines import BaselineQuantity, QuantitySpec, summarise_quantity
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline, measure_scatter
+from payloads.verdict.peers import Night
+from payloads.verdict.requirements import Thresholds
+from rapid.definitions.camera.readout import Optics
+
+PRIOR_DECAY = 2.0
+"""Number of exposures over which the weight of the prior scatter falls by a factor of e."""
+SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0
+"""The scatter of n values is multiplied by 1 + inflation / (n + 2). The seeing needs more, because it varies slowly."""
+MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
+"""Maximum weight of an earlier night, in exposures, and the number of earlier nights that are used."""
+MIN_ESTABLISHED_NIGHTS = 5
+"""Number of earlier nights after which packaged limits and sky levels yield to the usual values."""
+
+
+class Deviation(NamedTuple):
+    """How far a quantity is from its usual value. If either is unknown, the numbers are NaN, and no comparison holds.
+
+    Attributes
+    ----------
+    error
+        The larger of the baseline's scatter and the error of the measurement, which that scatter usually includes.
+    is_significant
+        Whether the value is significantly above the usual one.
+    n
+        The number of exposures behind the usual value.
+    is_from_series
+        Whether those are the recent exposures of the field, instead of the whole night.
+    """
+
+    value: float = math.nan
+    usual: float = math.nan
+    error: float = math.nan
+    is_significant: bool = False
+    n: int = 0
+    is_from_series: bool = False
+
+    @property
+    def excess(self) -> float:
+        """The value minus the usual value."""
+        return self.value - self.usual
+
+    @property
+    def sigma(self) -> float:
+        """The excess in units of its error."""
+        return self.excess / self.error
+
+
+class UsualValues:
+    """The baselines that apply to one exposure."""
+
+    def __init__(self, night: Night, thresholds: Thresholds) -> None:
+        self._night, self._thresholds = night, thresholds
+        self._valid_tonight = night.peers.tonight & night.table.is_valid
+        self._configurations = {other.configuration for other in night.earlier_nights}
+        self._configurations |= {other.setup.configuration for other in night.table.select(self._valid_tonight)}
+        self.long_term, self.tonight = cache(self._learn_long_term), cache(self._summarise_tonight)
+        self.is_established = len({other.day_obs for other in night.earlier_nights}) >= MIN_ESTABLISHED_NIGHTS
+
+    def deviation(self, quantity: BaselineQuantity, *, error: float = 0.0) -> Deviation:
+        """Return how a quantity differs from this night's baseline, or for its first exposures from the long-term one."""
+        spec, tonight = quantity.value, self.tonight(quantity)
+        if tonight and tonight.n >= MIN_BASELINE_EXPOSURES:
+            baseline: Baseline | None = _blend_with_prior(spec, tonight, tonight.n, spec.prior_scatter)
+        else:
+            baseline = self.long_term(quantity)
+        if baseline is None:
+            return Deviation()
+        value = self._night.own(spec.read(self._night.table))
+        return self.compare(value, baseline.value, max(error, baseline.scatter))._replace(n=baseline.n)
+
+    def compare(self, value: float, usual: float, error: float) -> Deviation:
+        """Return how a value differs from a usual one."""
+        return Deviation(value, usual, error, self._thresholds.is_significant(value - usual, error))
+
+    def _summarise_tonight(self, quantity: BaselineQuantity) -> Baseline | None:
+        return summarise_quantity(quantity, self._night.table, self._night.peers.comparable)
+
+    def _learn_long_term(self, quantity: BaselineQuantity) -> Baseline | None:
+        """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
+        spec, setup = quantity.value, self._night.features.setup
+        own = self._combine_nights(quantity, lambda configuration: configuration == setup.configuration)
+        if own is not None and own.n >= MIN_BASELINE_EXPOSURES:
+            # A filter in which the telescope has never been in focus must not have a usual FWHM of its own.
+            if spec.is_log_fwhm and (
+                mode := self._combine_nights(quantity, lambda other: other[1] == setup.readout_mode)
+            ):
+                spec = spec._replace(maximum=mode.value + math.log(MAX_GOOD_FWHM_RATIO))
+            return _blend_with_prior(spec, own, own.n, spec.prior_scatter)
+        optics = Optics.from_mode_name(setup.readout_mode)  # On another telescope, nothing is usual yet.
+        if (pooled := self._combine_nights(quantity, lambda other: Optics.from_mode_name(other[1]) == optics)) is None:
+            return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
+        # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
+        prior_scatter = spec.filter_scatter if pooled.n >= MIN_BASELINE_EXPOSURES else None
+        return _blend_with_prior(spec, pooled, 1, prior_scatter or spec.prior_scatter)
+
+    def _combine_nights(
+        self, quantity: BaselineQuantity, is_selected: Callable[[tuple[str, str]], bool]
+    ) -> Baseline | None:
+        """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
+        table, selected = self._night.table, set(filter(is_selected, self._configurations))
+        tonight = self.tonight(quantity)
+        if selected - {self._night.features.setup.configuration}:
+            rows = self._valid_tonight & table.where(lambda other: other.setup.configuration in selected)
+            tonight = summarise_quantity(quantity, table, rows)
+        earlier = [
+            other.quantities.get(quantity.name)
+            for other in self._night.earlier_nights
+            if other.configuration in selected
+        ]
+        nights = list(filter(None, (*earlier, tonight)))[-N_RECENT_NIGHTS - 1 :]
+        if not (weighted := [night for night in nights for _ in range(min(night.n, MAX_NIGHT_WEIGHT))]):
+            return None
+        values, variance = (
+            [night.value for night in weighted],
+            statistics.fmean([night.scatter**2 for night in weighted]),
+        )
+        scatter = math.hypot(measure_scatter(values), math.sqrt(variance))
+        return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
+
+
+def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFLATION) -> float:
+    """Return a scatter with an allowance for the small number of values from which it was measured."""
+    return scatter * (1.0 + inflation / (n + 2))
+
+
+def _blend_with_prior(spec: QuantitySpec, measured: Baseline, n_effective: int, prior_scatter: float) -> Baseline:
+    """Return a baseline whose scatter moves from the prior to the measured one as exposures accumulate."""
+    scatter = inflate_scatter(
+        measured.scatter, measured.n, SEEING_INFLATION if spec.is_log_fwhm else SMALL_SAMPLE_INFLATION
+    )
+    scatter = math.sqrt(scatter**2 + prior_scatter**2 * math.exp(-(n_effective - 1) / PRIOR_DECAY))
+    return Baseline(value=min(measured.value, spec.maximum), scatter=max(scatter, spec.min_scatter), n=measured.n)
