@@ -25,7 +25,7 @@ def find_known(rows: Mapping[int, Interval], stored: Sequence[Interval]) -> set[
     """Return the keys of the rows that are stored exposures.
 
     A camera takes one exposure at a time, so a row is a stored exposure if the two overlap. It also is if the whole log
-    repeats the stored series with a constant delay.
+    repeats the stored series with a constant delay, unless it begins with a later stored exposure and so continues them.
 
     Examples
     --------
@@ -46,7 +46,8 @@ def find_known(rows: Mapping[int, Interval], stored: Sequence[Interval]) -> set[
             known.add(key)
     row_starts_s = sorted(row.begin_s for row in rows.values())
     delay_s, max_delay_s = row_starts_s[0] - starts_s[0], stored[0].length_s + MAX_DELAY_S
-    if len(rows) == len(stored) > 1 and abs(delay_s) <= max_delay_s and (known or len(rows) > 3):
+    continues = any(abs(row_starts_s[0] - start_s) <= JITTER_S for start_s in starts_s[1:])
+    if not continues and len(rows) == len(stored) > 1 and abs(delay_s) <= max_delay_s and (known or len(rows) > 3):
         delays_s = [row_s - start_s for row_s, start_s in zip(row_starts_s, starts_s, strict=True)]
         return set(rows) if max(delays_s) - min(delays_s) <= JITTER_S else known
     return known
