@@ -19,8 +19,8 @@ from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
 from rapid.outside.arrival.inspect_file import inspect_file
+from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.stores.results.models import DetectorStatus
 
 
@@ -31,6 +31,8 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
     ------
     NotFoundError
         Raised if there is no such file.
+    RefusedError
+        Raised if another file was measured under the file's exposure id.
     """
     folders = [Path(location).absolute() for location in stores.settings.raw_locations]
     candidates = (Path(os.path.normpath(folder / file_or_exposure)) for folder in (Path.cwd(), *folders))
@@ -52,15 +54,13 @@ def describe_progress(file_or_exposure: str, stores: Stores) -> list[str]:
             f"{path.name} cannot be read: {reason}",
             "If it is replaced by a valid file with the same name, that file is processed immediately.",
         ]
-    exposure_info = (
-        SequenceNumberAssigner(stores.camera, make_enqueued_raws_reader(stores.results, stores.camera))
-        .assign(inspection.header)
-        .info
-    )
+    locator = RawLocator(stores.camera, stores.results)
+    exposure_info = locator.assign_id(inspection.header)
     for raw in stores.results.quarantined(stores.camera.name, limit=None):
         if split_uri(raw.uri)[0] == str(path) and raw.exposure != exposure_info.exposure_id:
             # Its exposure id belongs to another file, so the verdict on that exposure says nothing about this one.
             return [f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"]
+    locator.check_is_measured(path, exposure_info)
     lines = [*_describe_exposure(exposure_info.exposure_id, stores), *filter(None, [exposure_info.assumption])]
     if folders and not any(
         path.is_relative_to(folder) or path.resolve().is_relative_to(folder.resolve()) for folder in folders

@@ -18,6 +18,7 @@ from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, RawError, RefusedError
@@ -222,18 +223,25 @@ class RawLocator:
         RefusedError
             Raised if another file was measured under that id.
         """
-        file = str(path.absolute())
-        if (header := self._read_header_of_version(file, None)) is None:
+        if (header := self._read_header_of_version(str(path.absolute()), None)) is None:
             return None
+        info = self.assign_id(header)
+        self.check_is_measured(path, info)
+        return info.exposure_id
+
+    def assign_id(self, header: RawHeader) -> ExposureInfo:
+        """Return the metadata of a raw, with the id that the head gives it."""
         numbers = SequenceNumberAssigner(self._camera, make_enqueued_raws_reader(self._results, self._camera))
-        info = numbers.assign(header).info
+        return numbers.assign(header).info
+
+    def check_is_measured(self, path: Path, info: ExposureInfo) -> None:
+        """Raise `RefusedError` if the results under a file's id were made from another raw."""
         measured = self.list_measured(info.exposure_id, detector=info.detector)
-        if measured and not any(self.is_in(raw, file) for raw in measured):
+        if measured and not any(self.is_in(raw, str(path.absolute())) for raw in measured):
             raise RefusedError(
                 f"{path} is not the raw that was measured as exposure {info.exposure_id}, {measured[0].file}. "
                 "If you mean that exposure, give its id"
             )
-        return info.exposure_id
 
 
 def list_folders(raws: str) -> list[Path]:

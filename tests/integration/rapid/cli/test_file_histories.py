@@ -197,6 +197,14 @@ def test_a_name_of_several_nights_or_folders_is_refused_with_the_candidates(make
         assert "fits 2 exposures" in error.message
 
 
+def test_a_file_does_not_get_the_verdict_of_another_with_its_start(make_site):
+    site = make_site(0)
+    pixels, header = fits.getdata(site.list_files()[0], header=True)
+    fits.writeto(other := site.archive / "other.fits", pixels[::-1], header)
+    for command in (["status"], ["calib", "affected", "-e"]):
+        assert "is not the raw that was measured" in site.run(*command, other).exception.message
+
+
 def test_the_user_is_told_of_a_replaced_raw(make_site):
     site = make_site(0)
     site.observe()
