@@ -19,10 +19,12 @@ from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import RawWcs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.display.images.models import MissingRawError
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
+from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.outside.arrival.source import open_source
@@ -51,7 +53,7 @@ class DetectorInput:
     Attributes
     ----------
     uri
-        The URI of its raw; None if the file at the recorded place is another one, and the raw has not been found.
+        The URI of its raw; None if the raw is no longer at the recorded place, and has not been found elsewhere.
     version
         A string that changes when the detector is reprocessed or its raw is replaced.
     result
@@ -74,9 +76,9 @@ class DetectorInput:
 
     @property
     def raw_uri(self) -> str:
-        """The URI of its raw. Raises `NotFoundError` if the raw has been replaced by another file."""
+        """The URI of its raw. Raises `NotFoundError` if the raw is missing or has been replaced by another file."""
         if self.uri is None:
-            raise NotFoundError("raw of exposure", self.exposure, advice="Its file has been replaced by another one")
+            raise MissingRawError
         return self.uri
 
     @property
@@ -200,13 +202,12 @@ class DetectorInputFinder:
         if (result := detector_input.result) is None:
             return detector_input
         (raw,) = await self._reader.query_results(lambda: self._locator.describe([result]))
-        if await asyncio.to_thread(self._locator.is_in, raw, raw.file):
-            return detector_input
+        for file in (raw.file, *compressed_uris(raw.file)):
+            if await asyncio.to_thread(self._locator.is_in, raw, file):
+                return replace(detector_input, uri=raw.uri_in(file))
         uri = (await self._get_listed_uris(detector_input.exposure) or {}).get(detector_input.detector)
-        if uri is not None and await asyncio.to_thread(self._locator.is_in, raw, split_uri(uri)[0]):
-            return replace(detector_input, uri=uri)
-        is_replaced = await asyncio.to_thread(_get_raw_version, raw.file) is not None
-        return replace(detector_input, uri=None) if is_replaced else detector_input
+        is_found = uri is not None and await asyncio.to_thread(self._locator.is_in, raw, split_uri(uri)[0])
+        return replace(detector_input, uri=uri if is_found else None)
 
     async def _read_results(self, exposure_id: int, detector: int | None = None) -> list[DetectorResult]:
         camera = self._camera

@@ -19,7 +19,7 @@ from pydantic import ValidationError
 
 from rapid.base.http.fair_queue import release_slot
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
-from rapid.display.images.models import MASK_FILE, PIXELS_FILE, ImageResponse, ImageTask
+from rapid.display.images.models import MASK_FILE, PIXELS_FILE, ImageResponse, ImageTask, MissingRawError
 from rapid.errors import RapidError, StoreError
 
 log = structlog.get_logger()
@@ -91,11 +91,15 @@ class ImageCache:
 
         Raises
         ------
+        MissingRawError
+            Raised if the raw is missing, or has been replaced.
         ImageNotMadeError
-            Raised if it cannot be made, for example because the raw is missing.
+            Raised if it cannot be made for another reason.
         StoreError
             Raised if too many images are in progress.
         """
+        if task.raw_uri is None:
+            raise MissingRawError
         if task in self._entries:
             self._entries.move_to_end(task)
             try:
@@ -143,6 +147,8 @@ class ImageCache:
             response = await self._run_task(task.model_copy(update={"target": image_folder}).model_dump_json())
             if response.error is not None:
                 await asyncio.to_thread(shutil.rmtree, image_folder, ignore_errors=True)
+                if response.error.get("kind") == "raw":
+                    raise MissingRawError
                 raise ImageNotMadeError(f"cannot make the image: {response.error.get('message', 'no reason given')}")
             self._entries[task] = _CacheEntry(image_folder, n_bytes, response)
             return self._entries[task].open()

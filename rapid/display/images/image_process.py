@@ -42,10 +42,11 @@ from rapid.display.images.models import (
     VIEWER_MASK_PLANES,
     ImageResponse,
     ImageTask,
+    MissingRawError,
     ProcessingStage,
 )
 from rapid.display.images.raw_counts import read_raw_image, read_segment_areas
-from rapid.errors import NotFoundError, PayloadError, RapidError
+from rapid.errors import PayloadError, RapidError
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.results.store import open_results
@@ -85,7 +86,7 @@ class ImageMaker:
         start = time.perf_counter()
         camera = load_camera(task.camera)
         if task.raw_uri is None:
-            raise NotFoundError("raw", "as measured", advice="Its file has been replaced by another one")
+            raise MissingRawError
         raw = RawInput(uri=task.raw_uri, data=read_raw(task.raw_uri))
         frame, exposure_info = make_frame(raw, camera=camera)
         if not task.has_pixels:

@@ -11,6 +11,7 @@ from payloads.focal_plane.stretch import Curve, Stretch
 from rapid.definitions.camera.models import AimPoint, Box, Detector
 from rapid.display.images.wcs import TangentPlaneWcs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
+from rapid.errors import NotFoundError, RapidError
 from rapid.stores.results.models import Scalar
 
 PIXELS_FILE, MASK_FILE = "pixels.npy", "mask.npy"
@@ -51,13 +52,20 @@ class ProcessingStage(StrEnum):
         return self in {ProcessingStage.POST_ISR, ProcessingStage.CALIBRATED}
 
 
+class MissingRawError(NotFoundError):
+    """The raw of an image is no longer available."""
+
+    def __init__(self) -> None:
+        RapidError.__init__(self, "cannot make the image: its raw is missing, or has been replaced by another file")
+
+
 class ImageTask(FrozenModel):
     """A request for an image of one detector. It is also the image's cache key."""
 
     results_url: str
     calibs_path: Path
     templates: Path | None = Field(description="Folder of the template images for image subtraction.")
-    raw_uri: str | None = Field(description="None if the raw has been replaced by another file.")
+    raw_uri: str | None = Field(description="None if the raw is missing or has been replaced by another file.")
     raw_sha256: str | None = Field(description="Checksum of the raw that was processed; None if it was not processed.")
     version: str = Field(description="Changes when the detector is processed again or its raw is replaced.")
     camera: str

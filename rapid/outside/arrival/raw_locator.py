@@ -261,9 +261,10 @@ def _has_same_ends(file: str, version: StoredRawVersion) -> bool:
 def _compare_content(header: RawHeader, file: str, raw: MeasuredRaw) -> bool | None:
     """Return whether a file has the pixels and the start of a measured raw; None if only its checksum can tell."""
     result, found = raw.result, header.fingerprint
-    if found is None or result.detector not in {part.info.detector for part in header.parts or (header,)}:
-        return False
     stored_text = raw.version.fingerprint if raw.version else ""
+    has_detector = result.detector in {part.info.detector for part in header.parts or (header,)}
+    if found is None or (stored_text and not has_detector):
+        return False
     stored, is_same_start = Fingerprint.from_text(stored_text), header.info.begin == result.begin
     if stored is not None and found.pixel_digest == stored.pixel_digest:
         # Blank frames have equal pixels. The same bytes give another start after the camera's time zone is corrected.

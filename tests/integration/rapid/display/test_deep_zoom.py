@@ -111,10 +111,13 @@ def test_pixels_over_http_match_the_pipeline_and_a_missing_raw_is_reported(expos
         assert response.status_code == status, path
         assert response.json()["error"]["message"]
     detector = min(exposure.raws)
-    Path(exposure.raws[detector]).unlink()
-    response = get(address, f"/api/exposures/{exposure.exposure_id}/detectors/{detector}/image")
-    assert response.status_code >= 400
-    assert "cannot make the image" in response.json()["error"]["message"]
+    raw = Path(exposure.raws[detector])
+    for change in (lambda: raw.write_bytes(Path(exposure.raws[max(exposure.raws)]).read_bytes()), raw.unlink):
+        change()
+        for route in ("image", "image.fits", "segments", "values/1/0/0"):
+            response = get(address, f"/api/exposures/{exposure.exposure_id}/detectors/{detector}/{route}")
+            assert response.status_code == 404
+            assert "its raw is missing, or has been replaced" in response.json()["error"]["message"]
     other = max(exposure.raws)
     assert get(address, f"/api/exposures/{exposure.exposure_id}/detectors/{other}/image").status_code == 200
 
