@@ -17,6 +17,7 @@ from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, IMAGE_TYP
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.exposure.target_names import normalise_target
 from rapid.documents import FrozenModel
 
 RULES_FILE = Path(__file__).with_name("other_programs.yaml")
@@ -128,7 +129,7 @@ def find_origin(header: Mapping[str, Any], path: str) -> Origin:
 
 def is_sub_frame(frame: ExposureInfo | StoredMetadata, stack: ExposureInfo | StoredMetadata) -> bool:
     """Return whether an exposure is a single one of a stack's target and night. What a header lacks fits anything."""
-    targets = {re.sub(r"[\W_]", "", one.object_name).lower() for one in (frame, stack) if one.object_name}
+    targets = {normalise_target(one.object_name) for one in (frame, stack) if one.object_name}
     is_same_night = stack.begin is None or frame.begin is None or frame.day_obs == stack.day_obs
     is_single = frame.n_stacked is None and ImageType(frame.image_type or "unknown").is_sky
     return is_single and is_same_night and len(targets) < 2
