@@ -1,16 +1,18 @@
 """The tables of the exposures' features and of the nights' baselines, and their rows."""
 
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy import JSON, BigInteger, Column, Float, Index, Integer, String, Table
 
-from payloads.verdict.baselines import NightBaselines
-from payloads.verdict.features.models import Features
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.schema import metadata
 from rapid.stores.results.sql import JsonText
+
+if TYPE_CHECKING:  # every role defines these tables, but only some need the verdict and numpy
+    from payloads.verdict.baselines import NightBaselines
+    from payloads.verdict.features.models import Features
 
 
 class SeriesKey(NamedTuple):
@@ -82,7 +84,7 @@ def configuration_key(configuration: tuple[str, str]) -> str:
     return "|".join(configuration)[:160]
 
 
-def make_features_row(series: SeriesKey, features: Features) -> dict[str, Any]:
+def make_features_row(series: SeriesKey, features: "Features") -> dict[str, Any]:
     """Return the row of ``exposure_features``."""
     photometry = features.photometry
     return series._asdict() | {
@@ -98,7 +100,7 @@ def make_features_row(series: SeriesKey, features: Features) -> dict[str, Any]:
     }
 
 
-def make_baselines_row(series: SeriesKey, night: NightBaselines) -> dict[str, Any]:
+def make_baselines_row(series: SeriesKey, night: "NightBaselines") -> dict[str, Any]:
     """Return the row of ``night_baselines``."""
     key = {"day_obs": night.day_obs, "configuration": configuration_key(night.configuration)}
     return series._asdict() | key | {"document": JsonText.of(night)}

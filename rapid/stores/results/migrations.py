@@ -11,7 +11,15 @@ import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.stores.results import alert_schema, changes_schema, features, file_schema, log_schema, schema, trend_schema
+from rapid.stores.results import (
+    alert_schema,
+    changes_schema,
+    feature_schema,
+    file_schema,
+    log_schema,
+    schema,
+    trend_schema,
+)
 from rapid.stores.results.calib_uses import record_calib_origin, record_result_uses
 from rapid.stores.results.changes_schema import NIGHT_KEY_COLUMNS, SUMMARY_KEY_COLUMNS, night_change, summary_change
 from rapid.stores.results.damaged_rows import read_results
@@ -25,7 +33,7 @@ roles can share a store during an upgrade, and an upgrade can be rolled back."""
 
 KNOWN_REVISIONS = frozenset(f"{number:04}" for number in range(1, int(NEWEST_REVISION) + 1))
 
-SCHEMAS = (schema, file_schema, alert_schema, changes_schema, features, log_schema, trend_schema)
+SCHEMAS = (schema, file_schema, alert_schema, changes_schema, feature_schema, log_schema, trend_schema)
 """The modules that define tables. Only those that are imported here are sure to be created."""
 
 METADATA = schema.metadata
