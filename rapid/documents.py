@@ -1,4 +1,4 @@
-"""Base classes for the pydantic models of stored, sent and configured data. All of them reject unknown fields."""
+"""Base classes for the pydantic models of stored, sent and configured data."""
 
 import os
 
@@ -9,10 +9,16 @@ DEFERS_BUILD = "_RAPID_DEFER_BUILD" in os.environ and tuple(map(int, VERSION.spl
 versions of pydantic cannot be trusted to build one that several threads need at once."""
 
 
-class NoExtraFieldsModel(BaseModel):
+class Model(BaseModel):
+    """A model that ignores unknown fields."""
+
+    model_config = ConfigDict(defer_build=DEFERS_BUILD)
+
+
+class NoExtraFieldsModel(Model):
     """A model that rejects unknown fields."""
 
-    model_config = ConfigDict(extra="forbid", defer_build=DEFERS_BUILD)
+    model_config = ConfigDict(extra="forbid")
 
 
 class FrozenModel(NoExtraFieldsModel):

@@ -13,12 +13,13 @@ from datetime import datetime
 
 import numpy as np
 from numpy.typing import NDArray
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import ConfigDict, Field, ValidationError
 
 from payloads.focal_plane.mosaic import BINNING, MAX_UNTILED_SIDE_PX, downsample_by_two, to_jpeg
 from payloads.focal_plane.stretch import BACKGROUND_GREY, Stretch
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
+from rapid.documents import Model
 from rapid.errors import NotFoundError, StoreError
 
 TILE_PX = 512
@@ -27,7 +28,7 @@ TILE_JPEG_QUALITY = 82
 INFO_FILE = "info.json"
 
 
-class PyramidLevel(BaseModel):
+class PyramidLevel(Model):
     """One scale of a pyramid."""
 
     model_config = ConfigDict(frozen=True)
@@ -45,7 +46,7 @@ class PyramidLevel(BaseModel):
         return cls(scale=scale, width=width, height=height, columns=-(-width // TILE_PX), rows=-(-height // TILE_PX))
 
 
-class PyramidInfo(BaseModel):
+class PyramidInfo(Model):
     """The metadata of a pyramid, for a viewer."""
 
     model_config = ConfigDict(frozen=True)

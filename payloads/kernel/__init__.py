@@ -20,7 +20,8 @@ __all__ = ["Compilation", "Kernel", "kernel", "watch_compilations"]
 def __getattr__(name: str) -> Any:
     # Importing numba takes half a second. The supervisor process only counts cached kernels, and does not need it.
     if name in {"Kernel", "kernel"}:
-        with hide_modules("coverage"):  # numba imports it, if it is installed, for a feature that is off
+        # If they are installed, numba imports coverage for a feature that is off, and scipy to check its version.
+        with hide_modules("coverage", "scipy"):
             from payloads.kernel import dispatcher
 
         return getattr(dispatcher, name)

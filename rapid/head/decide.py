@@ -1,28 +1,24 @@
 """Decide what the head enqueues for an exposure. This module has no I/O or clock; `chooser` and `fan_out` call it.
 
 `LoadShedder` chooses the level of load shedding: how much of an exposure can be processed before the next one arrives.
-`make_choice` selects the detectors from that level and from the control state (the operator's settings), and
-`plan_batches` groups the raws into batches. A *pattern* is a named CCD selection, such as a checkerboard, whose *phases*
-can alternate between exposures. The *backlog* is the low-priority jobs, which run when workers are idle.
+`make_choice` selects the detectors from that level and from the control state (the operator's settings).
+A *pattern* is a named CCD selection, such as a checkerboard, whose *phases* can alternate between exposures. The *backlog*
+is the low-priority jobs, which run when workers are idle.
 """
 
 import statistics
 from collections import deque
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
 from rapid.board.dispatch.models import PoolLoad
-from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, parse_pattern
-from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
-from rapid.definitions.pipeline.store import choose_pipelines, load_pipeline
-from rapid.outside.arrival.models import RawHeader
-
-WAVEFRONT_PIPELINE_KEY = "wavefront sensors"
-"""Key of the wavefront sensors' pipeline among the pipelines by image type."""
+from rapid.definitions.pipeline.models import Pipeline
+from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY
 
 N_CADENCE_INTERVALS = 9
 """Number of intervals between exposures whose median is the cadence."""
@@ -315,134 +311,3 @@ def make_choice(
         timeouts=timeouts.with_overrides(state.timeouts),
         control=control,
     )
-
-
-# Batches
-
-
-@dataclass(frozen=True)
-class BatchPlan:
-    """A batch to enqueue for an exposure: one pipeline and its detectors.
-
-    Attributes
-    ----------
-    expected
-        Detectors whose results the summary waits for.
-    superseded
-        Detectors left for the backlog, with the reason. The summary does not wait for them, but they are not lost.
-    excluded
-        Detectors that are excluded, with the reason.
-    """
-
-    pipeline: str
-    pool: str
-    time_limit_ms: int
-    expected: frozenset[int]
-    raws: dict[int, str]
-    superseded: dict[int, str] = field(default_factory=dict)
-    excluded: dict[int, str] = field(default_factory=dict)
-
-
-def expected_detectors(
-    camera: Camera, *, read_out_names: frozenset[str] | None = None, selected: frozenset[int] | None = None
-) -> frozenset[int]:
-    """Return the science detectors from which results of an exposure are expected.
-
-    Parameters
-    ----------
-    read_out_names
-        Names of the detectors that were read out; None if the camera has not announced them. All that are not known to
-        be dead are then expected.
-    selected
-        Detectors that the control state selects; None for all.
-    """
-    expected = camera.science_ids - camera.known_dead_ids
-    if read_out_names is not None:
-        expected = camera.science_ids & {camera.by_name[name].id for name in read_out_names if name in camera.by_name}
-    if selected is not None:
-        expected &= selected
-    return frozenset(expected)
-
-
-def plan_batches(
-    arrived_raws: Collection[RawHeader],
-    *,
-    camera: Camera,
-    registry: PipelineRegistry,
-    expected: frozenset[int],
-    backlog_reasons: Mapping[int, str] | None = None,
-    excluded: Mapping[int, str] | None = None,
-    pipelines: Mapping[str, str] | None = None,
-) -> list[BatchPlan]:
-    """Return the batches of one exposure.
-
-    Science detectors make one batch per pipeline (the chosen one and additional ones). The batch has the full expected
-    set from the start, so that a gather knows the missing detectors. Wavefront sensors, guiders and guider files have
-    separate batches, which expect only the arrived raws because these are not announced.
-
-    Parameters
-    ----------
-    arrived_raws
-        Raws of one exposure, at least one.
-    expected
-        Expected science detectors, from `expected_detectors`.
-    backlog_reasons
-        Science detectors left for the backlog, with the reason.
-    excluded
-        Detectors that are excluded, with the reason.
-    pipelines
-        The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_PIPELINE_KEY`
-        replaces the pipeline that runs on wavefront sensors in addition to their quick look.
-    """
-    backlog_reasons, excluded, pipelines = backlog_reasons or {}, excluded or {}, pipelines or {}
-    raws_by_pipeline: dict[tuple[str, bool], list[RawHeader]] = {}
-    for raw in arrived_raws:
-        detector = camera.by_id[raw.info.detector]
-        is_science = detector.purpose is DetectorPurpose.SCIENCE and not raw.info.is_guider
-        chosen_pipeline, *additional = choose_pipelines(raw.info, dict(raw.header), registry, purpose=detector.purpose)
-        pipeline_names = [chosen_pipeline.name, *(pipeline.name for pipeline in additional)]
-        if is_science:
-            pipeline_names[0] = pipelines.get(raw.info.image_type.value, pipeline_names[0])
-        elif detector.purpose is DetectorPurpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in pipelines:
-            pipeline_names = (
-                [*pipeline_names[:1], pipelines[WAVEFRONT_PIPELINE_KEY]]
-                if additional
-                else [pipelines[WAVEFRONT_PIPELINE_KEY]]
-            )
-        for name in dict.fromkeys(pipeline_names):
-            raws_by_pipeline.setdefault((name, is_science), []).append(raw)
-    plans = []
-    for (name, is_science), raws in raws_by_pipeline.items():
-        pipeline = load_pipeline(name, registry)
-        uris = {raw.info.detector: raw.uri for raw in raws}
-        # An excluded CCD is often not read out either. Without an explicit state it would count as missing.
-        batch_detectors = expected | (camera.science_ids & excluded.keys()) if is_science else frozenset(uris)
-        batch_detectors |= camera.known_dead_ids & uris.keys()  # a CCD that has come back is used
-        unannounced = dict.fromkeys(frozenset(uris) - batch_detectors, "arrived but was not announced")
-        deferred = (
-            {detector: reason for detector, reason in backlog_reasons.items() if detector in batch_detectors}
-            if is_science and not pipeline.urgent
-            else {}
-        )
-        batch_excluded = {
-            detector: reason
-            for detector, reason in excluded.items()
-            if detector in batch_detectors or detector in unannounced
-        }
-        plans.append(
-            BatchPlan(
-                pipeline=name,
-                pool=pipeline.pool,
-                time_limit_ms=int(pipeline.time_limit_s * 1000),
-                expected=batch_detectors | unannounced.keys(),
-                raws=uris,
-                superseded={**unannounced, **deferred},
-                excluded=batch_excluded,
-            )
-        )
-    return plans
-
-
-def info_to_json(info: ExposureInfo) -> dict[str, object]:
-    """Return an exposure's metadata for the gather and the display, without the detector's fields."""
-    return info.to_stored()

@@ -1,6 +1,6 @@
 """Add each arriving raw to its exposure, and enqueue the exposures' jobs, newest exposure first.
 
-`rapid.head.decide` makes the decisions, and `rapid.head.exposures` holds the state. An unusable raw, message or exposure
+`decide` and `batch_plans` make the decisions, and `exposures` holds the state. An unusable raw, message or exposure
 is quarantined with the reason, and all others continue. While a store is unavailable, exposures wait. The work ends only
 when another head has become the leader (`RefusedError`).
 """
@@ -22,15 +22,11 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError
 from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, RawSource
+from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.batch_tracker import BatchTracker
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
-from rapid.head.decide import (
-    ProcessingChoice,
-    expected_detectors,
-    info_to_json,
-    plan_batches,
-)
+from rapid.head.decide import ProcessingChoice
 from rapid.head.exposures import ArrivingExposure, EnqueuedRawsRecord, EnqueuedRawsStore, RawKey, RecentExposures
 from rapid.head.metrics import HeadMetrics
 from rapid.head.quarantine import Quarantine
@@ -224,7 +220,7 @@ class FanOut:
                     continue  # finished before this head became the leader
                 finished = stored_batch.select_metrics(stored_batch.results.keys() - replacements.keys())
             metadata = {
-                **info_to_json(info),
+                **info.to_stored(),
                 "file_name": exposure.name_files(self._camera),
                 "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
                 **stamp.to_info(),

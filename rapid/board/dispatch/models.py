@@ -18,11 +18,14 @@ from rapid.stores.results.models import DetectorStatus, GatherReason, Scalar
 
 NAME_PATTERN = r"^[A-Za-z0-9_-]+$"
 
+PROMPT = "prompt"
+"""The name of the run in which the night's exposures are regularly processed."""
+
 
 class BatchKey(FrozenModel):
     """Identity of a batch."""
 
-    run: str = Field(default="prompt", pattern=NAME_PATTERN)
+    run: str = Field(default=PROMPT, pattern=NAME_PATTERN)
     exposure_id: int = Field(gt=0)
     pipeline: str = Field(pattern=NAME_PATTERN)
 

@@ -14,6 +14,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, model_validator
 
 from payloads.verdict.verdict import LimitedQuantity
+from rapid.board.dispatch.models import PROMPT as PROMPT
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
@@ -28,9 +29,6 @@ DEFAULT_DEADLINE_S = 3600.0
 CLIENT_KEY_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$"
 RUN_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$"
 REQUEST_ID_PATTERN = r"^[0-9]{1,20}-[0-9]{1,20}$"
-
-PROMPT = "prompt"
-"""The name of the run in which the night's exposures are regularly processed."""
 
 SERIES_CONFIG_KEY = "series"
 """Key in an analysis's ``config`` for the telemetry series of the alert rule that started it."""

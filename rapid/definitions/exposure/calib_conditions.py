@@ -4,13 +4,14 @@
 chosen only by their key and their validity.
 """
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import ConfigDict, Field
 
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.calib_keys import join_key, select_mode
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.readout_keys import TEMPERATURE_STEP_C
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.documents import Model
 
 TIME_TOLERANCE = 0.1
 """Relative difference up to which two exposure times count as equal."""
@@ -25,7 +26,7 @@ ROTATOR_TOLERANCE_DEG = 5.0
 """Difference up to which two rotator angles count as equal."""
 
 
-class CalibConditions(BaseModel):
+class CalibConditions(Model):
     """The conditions of a calib's exposures. A value that the headers do not give is None, and matches any."""
 
     model_config = ConfigDict(frozen=True)

@@ -9,8 +9,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec
-from rapid.board.requests.models import PROMPT
+from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.calib_keys import calib_key

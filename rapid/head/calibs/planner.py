@@ -8,8 +8,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Priority
-from rapid.board.requests.models import PROMPT
+from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec, Priority
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry

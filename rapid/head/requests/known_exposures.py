@@ -11,7 +11,6 @@ from rapid.board.requests.decide import ExposureMetadata
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.head.decide import info_to_json
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import ExposureSummary
@@ -179,7 +178,7 @@ def _from_arrivals(exposure: ArrivingExposure, first_raw: RawHeader) -> LocatedE
     return LocatedExposure(
         exposure.exposure_id,
         first_raw.info.image_type.value,
-        info=info_to_json(first_raw.info),
+        info=first_raw.info.to_stored(),
         header=first_raw.header,
         raws={detector: uri for (detector, is_guider), uri in exposure.uris.items() if not is_guider},
         guiders={detector: uri for (detector, is_guider), uri in exposure.uris.items() if is_guider},

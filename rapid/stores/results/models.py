@@ -10,14 +10,14 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.documents import NoExtraFieldsModel
+from rapid.documents import Model, NoExtraFieldsModel
 
 __all__ = [
     "AfterburnerProvenance",
@@ -173,7 +173,7 @@ UNSETTLED = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorStat
 SETTLED = frozenset(DetectorState) - UNSETTLED
 
 
-class DetectorStatus(BaseModel):
+class DetectorStatus(Model):
     """State of one expected detector in a summary, with the reason if it is not finished."""
 
     model_config = ConfigDict(frozen=True)
@@ -285,7 +285,7 @@ MAX_REASON_LENGTH = 2000
 """Maximum stored length of the reason for a quarantine."""
 
 
-class QuarantineRecord(BaseModel):
+class QuarantineRecord(Model):
     """A raw that could not be read, with the reason."""
 
     camera: str
@@ -309,7 +309,7 @@ class CalibState(StrEnum):
     """It was certified, but found to be bad later."""
 
 
-class CalibRecord(BaseModel):
+class CalibRecord(Model):
     """One calib of one detector."""
 
     calib_id: str
@@ -345,7 +345,7 @@ class CalibRecord(BaseModel):
     )
 
 
-class CalibEvent(BaseModel):
+class CalibEvent(Model):
     """One change of a calib's state; the registry keeps all changes."""
 
     calib_id: str

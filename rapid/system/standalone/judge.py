@@ -16,8 +16,7 @@ from pathlib import Path
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
-from rapid.board.dispatch.models import BatchKey, BatchSpec
-from rapid.board.requests.models import PROMPT
+from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.models import ImageType
@@ -30,10 +29,10 @@ from rapid.gather.summary_maker import SummaryMaker, SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
 from rapid.gather.wavefront import WavefrontStep
+from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
-from rapid.head.decide import expected_detectors, info_to_json, plan_batches
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.products.store import open_products
@@ -210,7 +209,7 @@ class _CameraProcessor:
                 image_type=info.image_type.value,
                 expected=frozenset(detector for plan in pipeline_plans for detector in plan.expected),
                 raws={detector: uri for plan in pipeline_plans for detector, uri in plan.raws.items()},
-                info=info_to_json(info),
+                info=info.to_stored(),
                 time_limit_ms=pipeline_plans[0].time_limit_ms,
             )
             for pipeline in pipelines

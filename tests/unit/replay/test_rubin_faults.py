@@ -6,8 +6,7 @@ import pytest
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.translate import TRANSLATORS
-from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.head.decide import choose_pipelines
+from rapid.definitions.pipeline.store import choose_pipelines, default_pipeline_registry
 from replay.simulated.causes import InjectedCauses
 from replay.simulated.moving_stars import move_stars
 from replay.simulated.night import primary_header

@@ -7,8 +7,8 @@ import pytest
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY, expected_detectors, plan_batches
 from rapid.head.calibs.decide import CalibSequence, choose_builds, find_grouped_sequences
-from rapid.head.decide import WAVEFRONT_PIPELINE_KEY, expected_detectors, plan_batches
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
 

@@ -19,7 +19,6 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.head.batch_tracker import BatchTracker
-from rapid.head.decide import info_to_json
 from rapid.head.exposures import RecentExposures
 from rapid.head.requests.request_server import MAX_OPEN, RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
@@ -136,7 +135,7 @@ class RequestHarness:
                     expected=self.camera.science_ids,
                     raws=raws,
                     superseded=dict.fromkeys(later, "not in pattern"),
-                    info=info_to_json(info),
+                    info=info.to_stored(),
                     gather_timeout_ms=600_000,
                     deadline_ms=900_000,
                 ),
