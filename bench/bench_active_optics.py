@@ -63,7 +63,8 @@ def wait_for_tables(butler: Butler, visit: int) -> int:
             refs = butler.query_datasets("zernikes", CHAIN, instrument="LSSTCam", visit=visit, explain=False)
             if len(refs) == 4:
                 tables = [butler.get(ref) for ref in refs]
-                if not all(np.isfinite(table["Z4"]).all() for table in tables):
+                columns = [table[name] for table in tables for name in table.meta["opd_columns"]]
+                if not all(len(column) and np.isfinite(column).all() for column in columns):
                     raise SystemExit(f"a corner of visit {visit} has no wavefront")
                 return sum(table.meta["n_pairs"] for table in tables)
         threading.Event().wait(POLL_S)

@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.kernel import kernel
+from payloads.quantiles import median, medians
 
 N_SECTORS = 36
 """Number of angular sectors. Sectors of 10 degrees resolve the ring's ellipticity and still have enough signal."""
@@ -15,6 +16,9 @@ N_ITERATIONS, MIN_SHIFT_PX = 4, 0.1
 """Maximum number of recentrings, and the shift below which they end. The first moves the centre by pixels."""
 MIN_SECTORS = 18
 """With fewer than half of the sectors, centre, radius and ellipticity cannot be separated."""
+
+_ANGLES = (np.arange(N_SECTORS) + 0.5) / N_SECTORS * 2.0 * math.pi - math.pi
+_EDGE_TERMS = np.column_stack([np.ones(N_SECTORS), *(wave(n * _ANGLES) for n in (1, 2) for wave in (np.cos, np.sin))])
 
 
 @dataclass(frozen=True)
@@ -107,34 +111,23 @@ def _smooth(profiles: NDArray[np.float64]) -> NDArray[np.float64]:
     return smooth
 
 
-def _fit_edge(
-    angle: NDArray[np.float64], radius: NDArray[np.float64]
-) -> tuple[NDArray[np.float64], float, NDArray[np.bool_]] | None:
+def _fit_edge(radius: NDArray[np.float64]) -> tuple[NDArray[np.float64], float, NDArray[np.bool_]] | None:
     """Fit r(t) = R + dx cos(t) + dy sin(t) + c cos(2t) + s sin(2t) to an edge, clipping sectors beyond 4 robust sigmas."""
-    terms = np.column_stack(
-        (
-            np.ones_like(angle),
-            np.cos(angle),
-            np.sin(angle),
-            np.cos(2.0 * angle),
-            np.sin(2.0 * angle),
-        )
-    )
     keep = np.isfinite(radius)
     if np.count_nonzero(keep) < MIN_SECTORS:
         return None
     # Start from the median, so that a neighbour's ring in some sectors does not bias the first fit.
-    median = np.median(radius[keep])
-    keep &= np.abs(np.where(keep, radius, median) - median) < 0.3 * median
+    typical = median(radius[keep])
+    keep &= np.abs(radius - typical) < 0.3 * typical
     coefficients = np.zeros(5)
     rms = 0.0
     for _ in range(4):
         if np.count_nonzero(keep) < MIN_SECTORS:
             return None
-        coefficients, *_ = np.linalg.lstsq(terms[keep], radius[keep], rcond=None)
-        residual = radius - terms @ coefficients
-        rms = max(MAD_TO_SIGMA * float(np.median(np.abs(residual[keep]))), 0.02)
-        inliers = np.isfinite(residual) & (np.abs(np.nan_to_num(residual, nan=np.inf)) < 4.0 * rms)
+        coefficients, *_ = np.linalg.lstsq(_EDGE_TERMS[keep], radius[keep], rcond=None)
+        residual = radius - _EDGE_TERMS @ coefficients
+        rms = max(MAD_TO_SIGMA * median(np.abs(residual[keep])), 0.02)
+        inliers = np.abs(residual) < 4.0 * rms
         if (inliers == keep).all():
             break
         keep = inliers
@@ -176,18 +169,17 @@ def measure_annulus(
     fit to the 36 radii, with repeated recentring.
     """
     n_radii = math.ceil(1.5 * radius_px) + 2
-    middle_angles = (np.arange(N_SECTORS) + 0.5) / N_SECTORS * 2.0 * math.pi - math.pi
     for _ in range(N_ITERATIONS):
         mean, count = _sector_profiles(stamp, x, y, n_radii)
         low, high = int(0.68 * radius_px), max(int(0.92 * radius_px), int(0.68 * radius_px) + 1)
-        ring_level = np.median(mean[:, low:high], axis=1)
+        ring_level = medians(mean[:, low:high])
         n_ring_pixels = count[:, low:high].sum(axis=1)
         is_detected = (ring_level > 0.0) & (
             (n_ring_pixels == 0) | (ring_level * np.sqrt(n_ring_pixels) >= min_edge_snr * noise)
         )
         peak_radii = low + np.argmax(mean[:, low:high], axis=1)
         profiles, levels = _smooth(mean), np.where(is_detected, 0.5 * ring_level, np.nan)
-        fit = _fit_edge(middle_angles, _find_crossings(profiles, levels, peak_radii))
+        fit = _fit_edge(_find_crossings(profiles, levels, peak_radii))
         if fit is None:
             return None
         coefficients, rms, keep = fit
@@ -204,7 +196,7 @@ def measure_annulus(
         y=float(y),
         outer_radius_px=radius_px,
         outer_radius_error_px=rms / math.sqrt(n_good),
-        inner_radius_px=float(np.median(inner_radii)) if len(inner_radii) >= MIN_SECTORS else None,
+        inner_radius_px=median(inner_radii) if len(inner_radii) >= MIN_SECTORS else None,
         e1=2.0 * float(coefficients[3]) / radius_px,
         e2=2.0 * float(coefficients[4]) / radius_px,
         n_sectors=n_good,

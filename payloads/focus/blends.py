@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus.annulus import Annulus
+from payloads.quantiles import median
 from rapid.base.runtime.lazy_modules import lazy_module
 
 if TYPE_CHECKING:
@@ -64,7 +65,7 @@ def is_blended(stamp: NDArray[np.float64], annulus: Annulus, *, noise: float) ->
     dx, dy = (grid_x - annulus.x).astype(np.float32), (grid_y - annulus.y).astype(np.float32)
     squared_px = np.maximum(dx**2 + dy**2, 1e-6)
     radii = np.sqrt(squared_px) / radius_px
-    ring_level = float(np.median(image[(radii > 0.68) & (radii < 0.92)]))
+    ring_level = median(image[(radii > 0.68) & (radii < 0.92)])
     # An astigmatic donut is elliptical. Use elliptical radii, so that its long axis is not mistaken for a neighbour.
     elliptical_radii = radii / (1.0 + (0.5 * annulus.e1 * (dx**2 - dy**2) + annulus.e2 * dx * dy) / squared_px)
     is_in_donut = (elliptical_radii < 0.9) | (

@@ -13,6 +13,7 @@ import sep
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads import quantiles
 from payloads.focus.annulus import Annulus, measure_annulus
 from payloads.focus.blends import is_blended
 from payloads.focus.defocus import beam_slope, defocus_from_diameter_um
@@ -194,8 +195,9 @@ def _measure_donut(
         return None
     grid_y, grid_x = np.ogrid[: stamp.shape[0], : stamp.shape[1]]
     outside = ((grid_x - (x - x0)) ** 2 + (grid_y - (y - y0)) ** 2 > (1.3 * radius) ** 2) & ~bad
-    level = float(np.median(stamp[outside])) if np.count_nonzero(outside) > 100 else float(sky.level or 0.0)
-    stamp = np.where(bad, np.nan, stamp - level)
+    level = quantiles.median(stamp[outside]) if np.count_nonzero(outside) > 100 else float(sky.level or 0.0)
+    stamp -= level
+    stamp[bad] = np.nan
     annulus = measure_annulus(stamp, x - x0, y - y0, radius, noise=sky.noise or 0.0, min_edge_snr=settings.min_edge_snr)
     if annulus is None or not settings.min_diameter_px <= 2.0 * annulus.outer_radius_px <= 3.0 * radius:
         return None
@@ -205,7 +207,7 @@ def _measure_donut(
     return Donut(
         x=annulus.x + x0,
         y=annulus.y + y0,
-        flux_e=float(np.nansum(stamp[inside])) * gain,
+        flux_e=float(stamp[inside & ~bad].sum()) * gain,
         annulus=annulus,
         defocus_um=defocus_from_diameter_um(2.0 * annulus.outer_radius_px, f_ratio=camera.f_ratio, pixel_mm=pixel_mm),
     )

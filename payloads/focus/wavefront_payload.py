@@ -15,6 +15,7 @@ from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wa
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
+from payloads.quantiles import median
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -64,8 +65,8 @@ def cut_donut(
     background = cutout[
         (grid_x - (donut.x - x0)) ** 2 + (grid_y - (donut.y - y0)) ** 2 > (0.65 * donut.diameter_px) ** 2
     ]
-    level = float(np.median(background))
-    scatter = MAD_TO_SIGMA * float(np.median(np.abs(background - level)))
+    level = median(background)
+    scatter = MAD_TO_SIGMA * median(np.abs(background - level))
     rotated = rotate_to_focal_plane(cutout - level, detector).T
     x_mm, y_mm = detector_to_focal_plane(detector, donut.x, donut.y)
     x_deg, y_deg = focal_plane_to_field_angle(camera, x_mm, y_mm)
