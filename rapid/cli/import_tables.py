@@ -95,12 +95,8 @@ def import_tables(
             return stack.enter_context(closing(open_results(url, with_imported=True)))
 
         lists, account = {path.resolve() for path in rejected or ()}, RowAccount()
-        is_named = (
-            "camera"
-            in make_settings(
-                inherit_from_running_system=False, camera=stores.settings.camera if camera else None, data=data
-            ).model_fields_set
-        )
+        own_settings = make_settings(inherit_from_running_system=False, data=data)
+        is_named = bool(camera or consdb) or "camera" in own_settings.model_fields_set
         definitions = (scratch if dry_run else stores.settings.data) / IMPORTED_DEFINITIONS
         plan = ImportPlan(
             cameras=CameraChooser(new_camera or stores.camera, is_named=is_named, folder=definitions),

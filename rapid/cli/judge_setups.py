@@ -16,6 +16,7 @@ from rapid.definitions.camera.readout import Optics
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.optics_keys import read_optics, read_rig
+from rapid.definitions.exposure.processed_files import find_origin
 from rapid.errors import NotFoundError, RawError, UnreadableRawError
 
 
@@ -33,6 +34,7 @@ class FileSetup:
 
     path: Path
     is_sky: bool
+    is_stack: bool
     instrument: Hashable
     shape: Hashable
     rig: Rig
@@ -44,6 +46,12 @@ class FileSetup:
             return self.instrument == group.instrument and self.find_difference(group) is None
         is_other_camera = group.rig.find_difference(self.rig, has_other_optics=True) is not None
         return self.instrument in {group.instrument, group.shape} and not is_other_camera
+
+    def rank(self, group: "FileSetup") -> tuple[bool, bool, int]:
+        """Return how well the file fits a group that it may join."""
+        shared_folder = Path(os.path.commonpath([self.path.absolute(), group.path.absolute()]))
+        is_unnamed = self.instrument == self.shape
+        return not group.is_stack, is_unnamed or self.find_difference(group) is None, len(shared_folder.parts)
 
     def find_difference(self, group: "FileSetup") -> str | None:
         """Return what shows that a file is from another rig or focal length than a group; None if nothing does."""
@@ -79,6 +87,7 @@ def read_setup(path: Path) -> FileSetup:
     return FileSetup(
         path=path,
         is_sky=read_image_type(structure).is_sky,
+        is_stack=find_origin(merged_header(structure), str(path)).is_stack,
         instrument=values.text("INSTRUME") or image_shape(structure.images[0]),
         shape=image_shape(structure.images[0]),
         rig=read_rig(values),
@@ -90,18 +99,14 @@ def group_by_setup(files: Iterable[FileSetup]) -> list[list[FileSetup]]:
     """Return the files of each combination of camera and telescope. The first of each defines its group.
 
     Sky exposures define the groups. Calibration exposures often name no telescope, so each joins the best group of its
-    instrument: one with the same telescope, and then the nearest in the folder tree.
+    instrument: one of single exposures, as stacks get no calibs, with the same telescope, and nearest in the folder tree.
     """
     groups: dict[FileSetup, list[FileSetup]] = {}
     for file in sorted(
-        files, key=lambda file: (not file.is_sky, not file.rig.telescopes, not file.rig.camera_ids, not file.optics)
+        files,
+        key=lambda one: (not one.is_sky, one.is_stack, not one.rig.telescopes, not one.rig.camera_ids, not one.optics),
     ):
-        candidates = [group_setup for group_setup in groups if file.may_join(group_setup)]
-        match_scores = {
-            group_setup: (file.find_difference(group_setup) is None, _count_shared_folders(file.path, group_setup.path))
-            for group_setup in candidates
-        }
-        groups.setdefault(max(match_scores, key=match_scores.__getitem__, default=file), []).append(file)
+        groups.setdefault(max(filter(file.may_join, groups), key=file.rank, default=file), []).append(file)
     return sorted(groups.values(), key=lambda group: min(file.path for file in group))
 
 
@@ -118,8 +123,3 @@ def describe_split(group: Sequence[FileSetup], groups: Sequence[Sequence[FileSet
                 "add the other name to `rig` or `aliases`, and pass the definition with --camera."
             )
     return None
-
-
-def _count_shared_folders(path: Path, other: Path) -> int:
-    """Return the number of folders that two paths have in common."""
-    return len(Path(os.path.commonpath([path.absolute(), other.absolute()])).parts)

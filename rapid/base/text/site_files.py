@@ -185,21 +185,13 @@ def parse_json(text: str) -> Any:
     except RecursionError:
         raise ValueError("it is nested too deeply") from None
     except json.JSONDecodeError as error:
-        text_before_error, text_after_error = text[: error.pos].rstrip(), text[error.pos :].lstrip()
-        reason = error.msg
-        after_comma = (
-            text_after_error
-            if text_before_error.endswith(",")
-            else text_after_error[1:].lstrip()
-            if text_after_error[:1] == ","
-            else ""
-        )
-        if after_comma[:1] in {"}", "]"}:
+        before, after, reason = text[: error.pos].rstrip(), text[error.pos :].lstrip(), error.msg
+        if re.match(r",\s*[]}]", before[-1:] + after) or re.match(r",\s*[]}]", after):
             reason = "a comma after the last item"
-        elif text_after_error.startswith(("//", "/*", "#")):
+        elif after.startswith(("//", "/*", "#")):
             reason = "JSON has no comments"
-        elif text_after_error[:1] in CURLY_QUOTES or text_after_error[:1] == "'":
-            reason = f'{text_after_error[0]} is not a valid quote; use "'
+        elif after.startswith((*CURLY_QUOTES, "'")):
+            reason = f'{after[0]} is not a valid quote; use "'
         raise ValueError(f"line {error.lineno}: {reason}") from None
 
 

@@ -8,9 +8,8 @@ import bz2
 import io
 import lzma
 import zlib
-from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Any, Protocol
+from typing import Any
 
 from rapid.errors import CorruptRawError, TruncatedRawError
 
@@ -27,20 +26,6 @@ MAX_XZ_MEMORY = 80 << 20
 """Maximum memory for xz. A file declares how much it needs, up to 4 GiB; ``xz -9`` needs 65 MiB."""
 CACHED_END_BYTES = 32 * 1024
 """Number of bytes that are cached from each end of the content, so that reading them needs no second pass."""
-
-
-class _Decompressor(Protocol):
-    """The common interface of `bz2` and `lzma`."""
-
-    @property
-    def eof(self) -> bool: ...
-    @property
-    def needs_input(self) -> bool: ...
-    @property
-    def unused_data(self) -> bytes: ...
-    def decompress(self, data: bytes, max_length: int = -1) -> bytes:
-        """Return at most ``max_length`` decompressed bytes."""
-        ...
 
 
 class _Gunzip:
@@ -66,6 +51,7 @@ class _Gunzip:
         return self._decompressor.decompress(self._decompressor.unconsumed_tail + data, max(max_length, 0))
 
 
+_Decompressor = _Gunzip | bz2.BZ2Decompressor | lzma.LZMADecompressor
 _DECOMPRESSORS: dict[bytes, Callable[[], _Decompressor]] = {
     b"\x1f\x8b": _Gunzip,
     b"BZh": bz2.BZ2Decompressor,
@@ -161,17 +147,11 @@ class DecompressedRanges:
 
     def __init__(self, read: Callable[[int, int], bytes]) -> None:
         self._read = read
-        self._first_bytes = b""
-        last_chunks: deque[bytes] = deque()
-        self.size = 0
+        self._first_bytes, self._last_bytes, self.size = b"", b"", 0
         for chunk in decompress_chunks(read):
-            if len(self._first_bytes) < CACHED_END_BYTES:
-                self._first_bytes += chunk[: CACHED_END_BYTES - len(self._first_bytes)]
+            self._first_bytes += chunk[: CACHED_END_BYTES - len(self._first_bytes)]
+            self._last_bytes = (self._last_bytes + chunk[-CACHED_END_BYTES:])[-CACHED_END_BYTES:]
             self.size += len(chunk)
-            last_chunks.append(chunk[-CACHED_END_BYTES:])
-            while len(last_chunks) > 1 and sum(map(len, last_chunks)) - len(last_chunks[0]) >= CACHED_END_BYTES:
-                last_chunks.popleft()
-        self._last_bytes = b"".join(last_chunks)[-CACHED_END_BYTES:]
         self._chunks: Iterator[bytes] = iter(())
         self._chunk_offset = self.size
         self._chunk = b""

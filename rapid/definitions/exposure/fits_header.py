@@ -35,6 +35,9 @@ MAX_AXES = 999
 MAX_CARDS = 400_000
 """Maximum number of cards in all headers of a file. A file with all CCDs of LSSTCam has 200 000."""
 
+INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY = re.compile(rb" *ImageIntegration\.numberOfImages: *(\d{1,9})"), "NINTEGRA"
+"""The line of the history in which PixInsight counts the images of a stack, and the key under which we keep that count."""
+
 _NUMBER = re.compile(rb"[+-]?(\d+\.?\d*|\.\d+)([EeDd][+-]?\d+)?$")
 _INTEGER = re.compile(rb"[+-]?\d+$")
 _BLOCK_OF_CARDS = struct.Struct(f"{CARD_BYTES}s" * (BLOCK_BYTES // CARD_BYTES))
@@ -141,7 +144,7 @@ def _parse_string(text: bytes) -> tuple[str, bool]:
         start = end
 
 
-def _parse_value(text: bytes) -> Any:
+def parse_value(text: bytes) -> Any:
     """Return the value of a card's value field; None if it is undefined or unreadable."""
     text = text.strip()
     if text[:1] == b"'":
@@ -165,9 +168,9 @@ def _parse_card(card: bytes) -> tuple[str | None, Any]:
     """Return the key and value of a card; the key is None for comments, ``CONTINUE`` and ``END``."""
     if card[:8] == b"HIERARCH":
         name, equals, rest = card[9:].partition(b"=")
-        return (_decode_text(name.strip()), _parse_value(rest)) if equals else (None, None)
+        return (_decode_text(name.strip()), parse_value(rest)) if equals else (None, None)
     if card[8:10] == b"= " and card[:8] != b"CONTINUE":
-        return _decode_text(card[:8].rstrip()), _parse_value(card[10:])
+        return _decode_text(card[:8].rstrip()), parse_value(card[10:])
     return None, None
 
 
@@ -188,6 +191,8 @@ def _read_header(data: Any, start: int, file_size: int, index: int) -> tuple[dic
                 header[key], last_key = value, key
             elif card[:8] == b"END     " and not card[8:].strip():
                 return header, end
+            elif match := INTEGRATED_IMAGES.match(card, 8):
+                header[INTEGRATED_IMAGES_KEY] = int(match[1])
             elif card[:8] == b"CONTINUE" and last_key is not None:
                 continuation, previous = card[8:].strip(), header[last_key]
                 if (

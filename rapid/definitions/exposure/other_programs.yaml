@@ -16,12 +16,13 @@
 - program: DWARF
   kind: stack
   path: '/stacked-16_([^/]*_(?P<frame_s>[\d.]+)s\d+_)?[^/]*$'
-  total_s: EXPTIME
+  total_s: EXPTIME EXP
+  frame_s: frame_s
   source: &dwarf https://github.com/geeksville/starbash/tree/2c12a51/doc/fits/dwarf3
 - program: DWARF
   kind: stack
   header: {ORIGIN: DWARFLAB, NAXIS3: '^3$'}
-  total_s: EXPTIME
+  total_s: EXPTIME EXP
   source: *dwarf
 - program: DWARF
   path: '/DWARF_DARK/'
@@ -49,6 +50,12 @@
   path: '/Stack_(\d+bits_)?(?P<count>\d+)frames_(?P<seconds>\d+)s[^/]*$'
   count: count
   total_s: seconds
+  source: https://github.com/SharpAstro/tianwen/blob/1842d2fa/docs/plans/astro-archive-survey.md
+- program: SharpCap  # Its single exposures have SUBEXP too.
+  kind: stack
+  header: {SWCREATE: SharpCap}
+  total_s: EXPTIME
+  frame_s: SUBEXP
   source: &tianwen https://github.com/SharpAstro/tianwen/blob/1842d2fa/src/TianWen.Lib.Tests/FitsIntegrationMarkerTests.cs
 
 # Stacking programs
@@ -94,12 +101,11 @@
   kind: copy
   path: '/(r|pp|bkg)_[^/]*$'
   source: https://github.com/geeksville/starbash/blob/2c12a51/doc/poc/gk_OSC_Preprocessing.ssf
-- program: PixInsight  # The count is in the history, from which the reader of XISF takes it.
+- program: PixInsight  # The count is in the history, from which our readers take it.
   kind: stack
-  header: {NCOMBINE: *several, BITPIX: '^-'}
-  path: '\.xisf$'
-  count: NCOMBINE
-  source: https://github.com/santakrooz/fittle/blob/156f88c0/crates/fittle-core/data/apps.json
+  header: {NINTEGRA: *several}
+  count: NINTEGRA
+  source: *photonfinder
 - program: PixInsight
   kind: copy
   path: '[_-](c|cc|d|r)\.[^/]*$'
@@ -112,8 +118,17 @@
 - {kind: stack, header: {ZBITPIX BITPIX: '^-'}, path: &combined '(master|stack|combine|median|integration)[^/]*$', count: NCOMBINE, is_guess: true}
 - {kind: stack, header: {ZNAXIS3 NAXIS3: '^3$'}, path: *combined, count: NCOMBINE, is_guess: true}
 - {kind: stack, path: '/master[ _-]?(bias|offset|dark|flat|light)(?![^/]*[_-]0\d+\.)[^/]*$', count: NCOMBINE, is_guess: true}
+- {kind: stack, path: '/(bias|dark|flat)_(?P<count>\d+)_frames[^/]*$', count: count, is_guess: true}
 - {kind: coadd, header: {NCOMBINE NSTACK NUMSTACK NSTACKED: *several}}
 - {kind: coadd, header: {COMBINED: '^(T|True|1|Y|Yes|On)$'}}
+- kind: copy
+  header:
+    ? ZEROCOR BIASCOR BIASCORR SUBBIAS SUBTRACT_BIAS CALSTAT CCDPROC DARKCOR FLATCOR DARKCORR FLATCORR SUBDARK
+      SUBTRACT_DARK FLAT_CORRECT PROCTYPE
+    : '^(?!(RAW|OMIT|PERFORM|NO|F|0)$).'
+- {kind: copy, header: {RLEVEL: '^0*[1-9]'}}
+- {kind: copy, header: {ZBITPIX BITPIX: '^-'}}
+- {kind: copy, header: {ZNAXIS3 NAXIS3: '^3$'}}
 - {kind: copy, path: '[_-](cal|red|proc|calibrated|reduced)\.[^/]*$'}
 - {kind: copy, path: '/((pre)?process(ed)?|calibrated|registered|aligned|reduced|debayered|cosmetized)/'}
 # Calibration frames without a type

@@ -25,10 +25,6 @@ MAX_STACKED = 100_000
 """Maximum number of exposures in a stack. A higher count is an error."""
 
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
-_CALIBRATION_KEYS = (
-    *_BIAS_KEYS, "CALSTAT", "CCDPROC", "DARKCOR", "FLATCOR", "DARKCORR", "FLATCORR", "SUBDARK", "SUBTRACT_DARK",
-    "FLAT_CORRECT", "PROCTYPE",
-)  # fmt: skip
 _STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
 
 
@@ -40,10 +36,13 @@ class ProductRule(FrozenModel):
     kind: Literal["stack", "coadd", "copy", "raw"] = Field(
         default="raw", description="A coadd is a stack unless the camera itself combines its raws."
     )
-    header: dict[str, str] = Field(default={}, description="Patterns that the first value of each list of keys has.")
+    header: dict[str, str] = Field(default={}, description="Patterns that some key of each list has.")
     path: str = Field(default="", description="A pattern in the file's name and the three folders above it.")
     count: str = Field(default="", description="The name of the number of exposures in a stack.")
     total_s: str = Field(default="", description="The names of their total time. By default, each has EXPTIME.")
+    frame_s: str = Field(
+        default="", description="The name of one exposure's time. With `header`, it must be shorter than the total."
+    )
     keys: dict[str, str] = Field(default={}, description="For keys that the header lacks: a text, or $ and a name.")
     is_guess: bool = Field(default=False, description="Whether a raw could match by chance. The user is then told.")
 
@@ -56,10 +55,8 @@ class ProductRule(FrozenModel):
         """Return the groups of `path` if a file matches; otherwise None. It runs for every raw, so it must be quick."""
         header_patterns, path_pattern = self._patterns
         for keys, pattern in header_patterns:
-            text = ""
-            if not header.keys().isdisjoint(keys):
-                text = HeaderValues(header).text(*keys) or "T" * (header.get(keys[0]) is True)
-            if not pattern.search(text):
+            texts = [HeaderValues(header).text(key) or "T" * (header[key] is True) for key in keys if key in header]
+            if not any(map(pattern.search, texts or [""])):
                 return None
         match = path_pattern.search(path)
         return match and match.groupdict()
@@ -115,15 +112,16 @@ def find_origin(header: Mapping[str, Any], path: str) -> Origin:
                 origin.is_guess |= rule.is_guess
         origin.is_coadd |= rule.kind == "coadd"
         origin.n_copy_signs += rule.kind == "copy"
-        if rule.kind == "stack" and not origin.is_stack:
+        total_s, frame_s = named.number(*rule.total_s.split(), low=1e-6, high=1e8), named.number(rule.frame_s, low=1e-3)
+        is_single = bool(rule.header and rule.frame_s) and not (total_s and frame_s and total_s > 1.5 * frame_s)
+        if rule.kind == "stack" and not (origin.is_stack or is_single):
             origin.is_stack, origin.is_guess = True, rule.is_guess
             count = named.integer(rule.count, low=1, high=MAX_STACKED)
-            origin.total_s = named.number(*rule.total_s.split(), low=1e-6, high=1e8)
-            if origin.total_s is None and count and (frame_s := values.number(*EXPOSURE_TIME_KEYS, low=1e-6, high=1e5)):
-                origin.total_s = count * frame_s
-            if count is None and origin.total_s and (frame_s := named.number("frame_s", low=1e-3)):
-                count = min(round(origin.total_s / frame_s), MAX_STACKED)
-            origin.n_stacked = count
+            if count is None and total_s and frame_s:
+                count = min(round(total_s / frame_s), MAX_STACKED)
+            if total_s is None and count and (frame_s := values.number(*EXPOSURE_TIME_KEYS, low=1e-6, high=1e5)):
+                total_s = count * frame_s
+            origin.n_stacked, origin.total_s = count, total_s
     return origin
 
 
@@ -143,11 +141,10 @@ def is_bias_subtracted(values: HeaderValues) -> bool:
     >>> [is_bias_subtracted(HeaderValues(keys)) for keys in ({"SUBBIAS": "ccd=..."}, {"CALSTAT": "BM"}, {"CALSTAT": "M"})]
     [True, True, False]
     """
-    return "B" in (values.text("CALSTAT") or "") or any(_is_step_applied(values, key) for key in _BIAS_KEYS)
-
-
-def _is_step_applied(values: HeaderValues, key: str) -> bool:
-    return (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key)
+    is_applied = (
+        (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key) for key in _BIAS_KEYS
+    )
+    return "B" in (values.text("CALSTAT") or "") or any(is_applied)
 
 
 def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:
@@ -161,13 +158,5 @@ def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:
     >>> count_processing_indications({"BITPIX": -32, "CALSTAT": "BDF"}, "night/process/pp_light_1.fit")
     4
     """
-    values, origin = HeaderValues(header), find_origin(header, uri)
-    indications = (
-        any(_is_step_applied(values, key) for key in _CALIBRATION_KEYS),
-        values.integer("RLEVEL", low=1) is not None,
-        (values.number("ZBITPIX", "BITPIX") or 0) < 0,
-        values.integer("ZNAXIS3", "NAXIS3") == 3,
-        origin.is_stack or origin.is_coadd,
-        origin.n_copy_signs,
-    )
-    return sum(indications)
+    origin = find_origin(header, uri)
+    return origin.n_copy_signs + (origin.is_stack or origin.is_coadd)

@@ -41,51 +41,24 @@ from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, HeaderError
 
-_IMAGE_TYPES = {
-    "BIAS": ImageType.BIAS,
-    "ZERO": ImageType.BIAS,
-    "DARK": ImageType.DARK,
-    "FLAT": ImageType.FLAT,
-    "FLAT_R": ImageType.FLAT,
-    "DOMEFLAT": ImageType.FLAT,
-    "SKYFLAT": ImageType.FLAT,
-    "SFLAT": ImageType.FLAT,
-    "SUPERFLAT": ImageType.FLAT,
-    "LAMBDA": ImageType.FLAT,
-    "SKY_FLAT": ImageType.FLAT,
-    "DOME_FLAT": ImageType.FLAT,
-    "TWILIGHT": ImageType.FLAT,
-    "FLATFIELD": ImageType.FLAT,
-    "FLATFRAME": ImageType.FLAT,
-    "BIASFRAME": ImageType.BIAS,
-    "OFFSET": ImageType.BIAS,
-    **dict.fromkeys(("DFLAT", "LAMPFLAT", "SFLAT", "TWIFLAT"), ImageType.FLAT),
-    "DARKFRAME": ImageType.DARK,
-    "LIGHT": ImageType.SCIENCE,
-    "LIGHTFRAME": ImageType.SCIENCE,
-    "TRICOLOR": ImageType.SCIENCE,
-    "STANDARD": ImageType.SCIENCE,
-    "STD": ImageType.SCIENCE,
-    "SNAPSHOT": ImageType.ACQ,
-    "SKYEXP": ImageType.SCIENCE,
-    "OBJECT": ImageType.SCIENCE,
-    "SCIENCE": ImageType.SCIENCE,
-    "EXPOSE": ImageType.SCIENCE,
-    "TARGET": ImageType.SCIENCE,
-    "SKY": ImageType.SCIENCE,
-    "ACQ": ImageType.ACQ,
-    "ACQUISITION": ImageType.ACQ,
-    "FOCUS": ImageType.FOCUS,
-    "CWFS": ImageType.CWFS,
-    "ENGTEST": ImageType.ENGTEST,
-    "ENGINEERING": ImageType.ENGTEST,
+_TYPE_SPELLINGS = {
+    ImageType.BIAS: ("BIAS", "BIASFRAME", "ZERO", "OFFSET"),
+    ImageType.DARK: ("DARK", "DARKFRAME"),
+    ImageType.FLAT: (
+        *("FLAT", "FLATFIELD", "FLATFRAME", "SUPERFLAT"),
+        *("DOMEFLAT", "DOME_FLAT", "DFLAT", "LAMPFLAT", "LAMBDA"),
+        *("SKYFLAT", "SKY_FLAT", "SFLAT", "TWIFLAT", "TWILIGHT"),
+    ),
+    ImageType.SCIENCE: (
+        *("SCIENCE", "OBJECT", "TARGET", "EXPOSE", "SKY", "SKYEXP"),
+        *("LIGHT", "LIGHTFRAME", "TRICOLOR", "STANDARD", "STD"),
+    ),
+    ImageType.ACQ: ("ACQ", "ACQUISITION", "SNAPSHOT"),
     # Pocket pumping and Fe-55 X-ray tests resemble flats and darks, but must not go into a master flat or dark.
-    "PPUMP": ImageType.ENGTEST,
-    "FE55": ImageType.ENGTEST,
-    "STUTTERED": ImageType.STUTTERED,
-    "SPOT": ImageType.SPOT,
-    "SPOT_FLAT": ImageType.SPOT,
+    ImageType.ENGTEST: ("ENGTEST", "ENGINEERING", "PPUMP", "FE55"),
+    **{kind: (kind.name,) for kind in (ImageType.FOCUS, ImageType.CWFS, ImageType.STUTTERED, ImageType.SPOT)},
 }
+_IMAGE_TYPES = {spelling: kind for kind, spellings in _TYPE_SPELLINGS.items() for spelling in spellings}
 
 REQUIREMENT_KEYS = {
     "REQIQ": "image_quality",

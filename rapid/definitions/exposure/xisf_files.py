@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
-from rapid.definitions.exposure.fits_header import MAX_PIXELS
+from rapid.definitions.exposure.fits_header import INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_value
 from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 
@@ -55,8 +55,6 @@ _KEY = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_ .:-]{0,39}")
 _STRUCTURE_KEY = re.compile(
     r"SIMPLE|XTENSION|BITPIX|NAXIS\d*|[PG]COUNT|BZERO|BSCALE|BLANK|EXTEND|END|COMMENT|HISTORY|CONTINUE|CHECKSUM|DATASUM"
 )
-_INTEGRATED_IMAGES = re.compile(r"ImageIntegration\.numberOfImages: *(\d{1,9})")
-"""The line of the history in which PixInsight records the number of images in a stack."""
 _TEXT_KEYS = frozenset({"OBJECT", "FILTER", "INSTRUME", "TELESCOP", "OBSERVER", "DATE-OBS"})
 """Keys whose values stay text even if they look like numbers and have no quotes."""
 
@@ -108,7 +106,8 @@ def xisf_to_fits(content: bytes, *, max_bytes: int) -> bytes:
             raise NotFitsError("the XISF file has no image")
         keywords, samples = _read_keywords(root, image, content), _read_pixels(image, content, max_bytes)
         # A raw keeps its pedestal, as its biases and darks do. A master must lose it, or it would be subtracted too.
-        is_master = "NCOMBINE" in keywords or "master" in str(keywords.get("IMAGETYP")).lower()
+        is_stack = not keywords.keys().isdisjoint(("NCOMBINE", INTEGRATED_IMAGES_KEY))
+        is_master = is_stack or "master" in str(keywords.get("IMAGETYP")).lower()
         pedestal = float(image.get("offset", "0")) if is_master else 0.0
         if not 0.0 <= pedestal < math.inf:
             raise ValueError("the offset of its image is negative or not finite")
@@ -202,8 +201,8 @@ def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, C
         key = keyword.get("name", "").strip()
         if _KEY.fullmatch(key) and not _STRUCTURE_KEY.fullmatch(key.upper()):
             keywords.setdefault(key, _parse_value(key, keyword.get("value", "")[:MAX_TEXT_BYTES]))
-        elif key == "HISTORY" and (match := _INTEGRATED_IMAGES.search(keyword.get("comment", ""))):
-            keywords.setdefault("NCOMBINE", int(match[1]))
+        elif key == "HISTORY" and (match := INTEGRATED_IMAGES.match(keyword.get("comment", "").encode())):
+            keywords.setdefault(INTEGRATED_IMAGES_KEY, int(match[1]))
     if (image_type := image.get("imageType", "")).startswith("Master"):
         keywords["IMAGETYP"] = image_type.replace("Master", "Master ")  # the keyword may be that of its inputs
     from_properties: dict[str, CardValue] = {"IMAGETYP": image.get("imageType")}
@@ -262,12 +261,8 @@ def _parse_value(key: str, text: str) -> CardValue:
         return text[1:-1].replace("''", "'").rstrip()
     if key in _TEXT_KEYS or not text:
         return text or None
-    for number_type in (int, float):
-        with contextlib.suppress(ValueError):
-            number = number_type(text.replace("D", "E"))
-            if "_" not in text and len(text) <= 25 and math.isfinite(number):
-                return number
-    return {"T": True, "F": False}.get(text, text)
+    value = parse_value(text.encode()) if len(text) <= 25 and "/" not in text else text
+    return text if value is None else value
 
 
 def _as_fits(pixels: NDArray[Any], keywords: Mapping[str, CardValue]) -> bytes:

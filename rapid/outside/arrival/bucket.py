@@ -20,15 +20,23 @@ from typing import Any
 import structlog
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
-from rapid.outside.arrival.bucket_listing import ALL_DAYS, ListedObject, list_all_objects, list_newest_objects
+from rapid.outside.arrival.bucket_listing import (
+    ALL_DAYS,
+    ListedObject,
+    list_all_objects,
+    list_folder,
+    list_newest_objects,
+)
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.range_reader import RangedBytes, read_header_from_ends, read_raw_header, read_sidecar
+from rapid.outside.arrival.stacks import find_repetition, sample_neighbours
 from rapid.stores.products.s3 import (
     S3_ERRORS,
     NotS3Error,
@@ -121,6 +129,8 @@ class BucketSource:
         self._secret = secret
         self._is_done = is_done
         self._read_raw_header = read_header_from_ends if reads_ends_only else read_raw_header
+        if camera is not None and not has_rubin_headers(camera):  # the pixels tell a raw from its processed copies
+            self._read_raw_header = functools.partial(read_raw_header, with_fingerprint=True)
         self._filter = ArrivalFilter()
         self._watcher: _BucketWatcher | None = None
         self._lock = threading.Lock()
@@ -181,7 +191,8 @@ class BucketSource:
         inspected_object = self.inspect(ListedObject(location.path))
         if inspected_object.header is None:
             raise inspected_object.problem or NotFoundError("raw", uri)
-        return inspected_object.header.select_by_uri(uri)
+        # With a fingerprint, listings would number the raws of one second, which this source does not do.
+        return replace(inspected_object.header, fingerprint=None).select_by_uri(uri)
 
     def inspect(self, entry: ListedObject) -> _InspectedObject:
         """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
@@ -209,6 +220,18 @@ class BucketSource:
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="raw", key=entry.key) from error
         return inspected_object
+
+    def inspect_arrival(self, entry: ListedObject) -> _InspectedObject:
+        """Return the result of `inspect`, with a stack as a problem if its sub-frames are in the bucket too."""
+        inspected, lister = self.inspect(entry), functools.partial(list_folder, self.location)
+        keys = sample_neighbours(entry.key, self.location.path, lister, self._camera)
+        try:
+            problem = find_repetition(inspected.header, (self.inspect(ListedObject(key)).header for key in keys))
+        except NotFoundError as error:  # the stack is then read again
+            raise StoreError(f"an object near {entry.key} was deleted meanwhile") from error
+        except S3_ERRORS as error:
+            raise as_rapid_error(error, kind="bucket", key=self.location.bucket) from error
+        return replace(inspected, header=None, problem=problem) if problem else inspected
 
     def _head_object(self, key: str) -> ListedObject:
         """Return the current size and ETag of an object."""
@@ -239,8 +262,9 @@ class BucketSource:
             return []
         if inspected_object.problem is not None:
             return [make_quarantine(uri, inspected_object.problem, size)]
-        if inspected_object.header is not None:
-            return self._filter.admit_all(inspected_object.header, RawVersion(uri, size, inspected_object.entry.etag))
+        if (raw := inspected_object.header) is not None:
+            fingerprint_text = raw.fingerprint.to_text() if raw.fingerprint else ""
+            return self._filter.admit_all(raw, RawVersion(uri, size, inspected_object.entry.etag, fingerprint_text))
         sensors = make_expected_sensors(uri, inspected_object.sensors or frozenset(), self._camera)
         return [] if sensors is None else [sensors]
 
@@ -404,7 +428,7 @@ class _BucketWatcher:
 
     def _inspect_if_present(self, entry: ListedObject) -> _InspectedObject | None:
         try:
-            return self._source.inspect(entry)
+            return self._source.inspect_arrival(entry)
         except NotFoundError:
             return None  # deleted meanwhile
 

@@ -8,6 +8,7 @@ the newest day separately.
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Any
 
 from rapid.outside.arrival.newest_first import newest_first, parse_time_key
@@ -126,6 +127,14 @@ def _list_folders(location: S3Location, prefix: str) -> tuple[list[str], bool]:
         if has_objects and not folders:
             break  # a flat bucket: avoid listing it twice
     return folders, has_objects
+
+
+def list_folder(location: S3Location, folder: PurePosixPath) -> tuple[list[str], dict[str, float]]:
+    """Return the names of the folders in a folder, and the times at which its objects were written, by name [s]."""
+    pages = list(_paginate(location, Prefix=f"{folder}/".removeprefix("./"), Delimiter="/"))
+    objects = (entry for page in pages for entry in page.get("Contents", ()))
+    subfolders = [_basename(entry["Prefix"]) for page in pages for entry in page.get("CommonPrefixes", ())]
+    return subfolders, {_basename(entry["Key"]): entry["LastModified"].timestamp() for entry in objects}
 
 
 def _list_objects(location: S3Location, listing_prefix: _ListingPrefix) -> Iterator[ListedObject]:

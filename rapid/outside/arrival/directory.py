@@ -7,6 +7,7 @@ without an event. An event only starts a check: `rapid.outside.arrival.inspect_f
 
 import asyncio
 import contextlib
+import os
 import time
 import warnings
 from collections import OrderedDict
@@ -14,7 +15,7 @@ from collections.abc import AsyncIterator, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from heapq import heappop, heappush
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 import structlog
 from watchdog.events import (
@@ -50,7 +51,7 @@ from rapid.outside.arrival.inspect_file import (
 )
 from rapid.outside.arrival.link_folders import is_redundant_link
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader
-from rapid.outside.arrival.stacks import read_neighbours, skip_repeated_stack
+from rapid.outside.arrival.stacks import find_repetition, sample_neighbours
 
 log = structlog.get_logger()
 
@@ -364,10 +365,17 @@ class _DirectoryWatcher:
         if stat_signature is not None and is_redundant_link(Path(path), self._root):
             return None
         snapshot = inspect_file(path, kind=self.classify_file(path), camera=self._source.camera)
-        if snapshot is not None:
-            neighbours = read_neighbours(Path(path), self._root, self._source.camera, self.ignores)
-            snapshot = skip_repeated_stack(snapshot, neighbours)
+        samples = sample_neighbours(path, str(self._root), self._list_folder, self._source.camera)
+        others = (inspect_file(sample, kind=FileKind.RAW, camera=self._source.camera) for sample in samples)
+        if snapshot and (problem := find_repetition(snapshot.header, (other.header for other in others if other))):
+            return replace(snapshot, header=None, problem=problem)
         return snapshot
+
+    def _list_folder(self, folder: PurePosixPath) -> tuple[list[str], dict[str, float]]:
+        _, subfolders, names = next(os.walk(folder), ("", [], []))
+        signatures = {name: read_stat_signature(f"{folder}/{name}") for name in names}
+        times_s = {name: signature.modified_ns / 1e9 for name, signature in signatures.items() if signature}
+        return [name for name in subfolders if not self.ignores(f"{folder}/{name}")], times_s
 
     def _decide(self, path: str, snapshot: FileSnapshot | None) -> list[Arrival]:
         if snapshot is None or self._finder.decided.is_unchanged(path, snapshot.stat_signature):

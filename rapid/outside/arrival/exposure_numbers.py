@@ -62,7 +62,7 @@ class _NumberedRaw:
 
 @dataclass
 class _NightNumbers:
-    """The sequence numbers in use in one night, and the raws that have them, by start time."""
+    """The sequence numbers in use in one night, and the raws that have them, by the second of their start."""
 
     used_seq_nums: set[int] = field(default_factory=set)
     raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
@@ -74,14 +74,14 @@ class _NightNumbers:
     def add(self, numbered: _NumberedRaw) -> None:
         self.used_seq_nums.add(numbered.seq_num)
         if numbered.fingerprint.begin:
-            self.raws_by_start.setdefault(numbered.fingerprint.begin, []).append(numbered)
+            self.raws_by_start.setdefault(numbered.fingerprint.begin.partition(".")[0], []).append(numbered)
         else:
             self.undated_seq_nums.setdefault(numbered.fingerprint.pixel_digest, numbered.seq_num)
 
     def find(self, timed_raw: TimeNumberedRaw) -> int | None:
         """Return the number of a raw's exposure; None if it is new. Without a start time, only equal pixels match."""
         if timed_raw.fingerprint.begin:
-            return _find_seq_num(self.raws_by_start.get(timed_raw.fingerprint.begin, []), timed_raw)
+            return _find_seq_num(self.raws_by_start.get(timed_raw.fingerprint.begin.partition(".")[0], []), timed_raw)
         return self.undated_seq_nums.get(timed_raw.fingerprint.pixel_digest)
 
 
@@ -178,9 +178,10 @@ class SequenceNumberAssigner:
         return night
 
 
-def _find_seq_num(raws_with_same_start: list[_NumberedRaw], timed_raw: TimeNumberedRaw) -> int | None:
-    """Return the sequence number of a frame's exposure among raws with the same start time; None if it is new."""
+def _find_seq_num(raws_of_second: list[_NumberedRaw], timed_raw: TimeNumberedRaw) -> int | None:
+    """Return the sequence number of a frame's exposure among raws that start in the same second; None if it is new."""
     fingerprint = timed_raw.fingerprint
+    raws_with_same_start = [other for other in raws_of_second if other.fingerprint.begin == fingerprint.begin]
     for other in raws_with_same_start:
         uncompressed = uncompressed_uri(timed_raw.uri_for_seq_num(other.seq_num))
         is_same_file = other.uri_digest in map(hash_uri, (uncompressed, *compressed_uris(uncompressed)))
@@ -188,7 +189,9 @@ def _find_seq_num(raws_with_same_start: list[_NumberedRaw], timed_raw: TimeNumbe
             return other.seq_num
     # If the camera records only whole seconds, different exposures shorter than a second can have the same start time.
     may_share_start = "." not in fingerprint.begin and timed_raw.exposure_time_s < 1.0
-    for other in raws_with_same_start:
-        if not may_share_start or other.fingerprint.n_processing_indications != fingerprint.n_processing_indications:
+    # Some programs cut the fraction of the second from the start of a processed copy.
+    for other in raws_with_same_start if timed_raw.exposure_time_s < 1.0 else raws_with_same_start or raws_of_second:
+        is_copy = other.fingerprint.n_processing_indications != fingerprint.n_processing_indications
+        if is_copy or (raws_with_same_start and not may_share_start):
             return other.seq_num
     return None

@@ -55,15 +55,16 @@ class NightImporter:
 
     def run(self, visits: Mapping[int, Visit], *, with_ccds: bool, teaches: str | None) -> ImportedNight:
         """Judge and store visits, given oldest first. The options are those of `ImportPlan`."""
-        processed = self._store.list_processed(self._day_obs) & visits.keys()
-        night = ImportedNight(n_processed_here=len(processed))
+        night = ImportedNight()
         batch: list[tuple[ExposureSummary, list[DetectorResult], Features | None]] = []
-        for exposure in (exposure for exposure in visits if exposure not in processed):
+        for exposure in visits:
             try:
                 summary, results = make_summary(exposure, visits[exposure], self._camera, with_ccds=with_ccds)
                 verdict, features = self._judge(summary, results)
             except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
-                night.problems.append(f"visit {exposure} cannot be judged: {' '.join(str(error).split())[:200]}")
+                row = next(iter(visits[exposure].rows.values()))[0]
+                reason = f"a value is impossible ({' '.join(str(error).split())[:200]})"
+                night.problems.append(f"{row}: visit {exposure} cannot be judged: {reason}")
                 continue
             summary.verdict = verdict
             night.summaries.append(summary)

@@ -46,6 +46,10 @@ _SLASHED_DATE = re.compile(r"(\d\d?)/(\d\d?)/(\d{4})")
 """A date whose day may come first or second."""
 _SCALE_AFTER_TIME = re.compile(r"(?<=[\d ])((?:UTC?|GMT)(?: ?[-+] ?[\d:]+)?|TAI|TT|TDB|GPS)$", re.IGNORECASE)
 _ZONE_AFTER_TIME = re.compile(r":[\d.,]+ ?(Z|[-+]\d\d(:?\d\d)?)$")
+_HALF_DAY_TIME = re.compile(r"(\d\d?)(:[\d:.]+)\s?([ap])\.?m\.?$", re.IGNORECASE)
+_NAME_WITH_SCALE = re.compile(r"\b(utc?|gmt|tai|[mhb]?jd)\b|^obs start$|^exp midpt$", re.IGNORECASE)
+_UNIT_IN_NAME = re.compile(r"[_ ](ms|min|minutes|arcsec|arcmin|px|rad|utc|tai)$", re.IGNORECASE)
+_NUMBER_AND_UNIT = re.compile(r"([-+]?(?:\d*\.\d+|\d+,\d\d?|\d+))\s?(\D{1,20})")
 EXPOSURE_NAME = re.compile(r"[A-Z]{2}_([A-Z])_(\d{8})_(\d{5,6})(?!\d)(?:[_.][\w.]*)?", re.ASCII)
 """The name of an exposure or of one of its raws, such as MC_O_20261120_000012."""
 _GROUPED_INTEGER = re.compile(r"\d{1,3}([,. ]\d{3}){2,}")
@@ -105,6 +109,8 @@ def _read_time(cell: object, scale: tuple[str, float]) -> float | None:
         text, scale = text[: match.start()].strip(), own_scale
     elif _ZONE_AFTER_TIME.search(text):
         scale = "UTC", 0.0
+    if match := _HALF_DAY_TIME.search(text):
+        text = f"{text[: match.start()]}{int(match[1]) % 12 + 12 * (match[3] in 'pP'):02d}{match[2]}"
     if match := _DAY_FIRST_DATE.match(text):
         month = match["month"] or _MONTHS.index(match["name"].lower()) + 1
         text = f"{match['year']}-{int(month):02d}-{int(match['day']):02d}{text[match.end() :]}"
@@ -217,7 +223,8 @@ METRIC_NAMES = {
 _NOT_MEASURED = {read_visit, read_integer, _read_day, _read_text, _read_flag}
 """The readers of the quantities that have no unit."""
 
-IDENTIFYING = ("visit", "ccdvisit_id", "seq_num", *(name for name in QUANTITIES if name.endswith(("_tai", "_utc"))))
+ID_QUANTITIES = frozenset({"visit", "ccdvisit_id", "seq_num"})
+IDENTIFYING = (*ID_QUANTITIES, *(name for name in QUANTITIES if name.endswith(("_tai", "_utc"))))
 """A table needs one of these to tell its visits apart."""
 
 
@@ -289,6 +296,7 @@ class ColumnFinder:
             if (key := normalize_column(column)) in available
         }
         self._used |= chosen.keys()
+        units |= {one: found[1] for one in chosen.values() if not units[one] and (found := _UNIT_IN_NAME.search(one))}
         matches = []
         for name, quantity in self._quantities.items():
             keys = map(normalize_column, (name, *quantity.columns))
@@ -302,40 +310,45 @@ class ColumnFinder:
 
     def _match_unit(self, column: str, name: str, declared: str, table: Table, warnings: list[str]) -> "ColumnMatch":
         """Return how a column is read with the unit or the time scale that its table declares."""
-        read = self._quantities[name].read
+        read, has_scale = self._quantities[name].read, False
         if read is _read_time:
             declared = table.units.get(TIME_SCALE, "") if declared in {"", "d", "MJD", "JD"} else declared
             unit, scale = name[-3:].upper(), find_time_scale(declared)
             read, is_understood = partial(_read_time, scale=scale or (unit, 0.0)), scale is not None
-        elif read in _NOT_MEASURED or not declared:
+            has_scale = is_understood or _NAME_WITH_SCALE.search(column.replace("_", " ")) is not None
+        elif read in _NOT_MEASURED:
             return ColumnMatch(column, name, read)
         else:
-            if name.startswith("fwhm_"):
+            if declared and name.startswith("fwhm_"):
                 name = "fwhm_px" if spell_unit(declared) == "pix" else "fwhm_arcsec"
             unit = metric_table().describe(name).unit or ""
-            factor = find_factor(declared, unit)
+            factor = find_factor(declared or unit, unit)
             is_understood = factor is not None and (spell_unit(declared), unit) != ("adu", "electron")
-            if factor not in {None, 1.0}:
-                read = partial(_read_scaled, factor=factor, read=read)
+            read = partial(_read_in_unit, unit=unit, factor=factor or 1.0, read=read)
         if declared and not is_understood:
             warnings.append(
                 f"{table.name}: {column} is read as {unit or 'a plain number'}, although it declares {declared[:40]!r}; "
                 "if that is wrong, convert the column, or declare a unit such as ms or UTC+2"
             )
-        return ColumnMatch(column, name, read)
+        return ColumnMatch(column, name, read, has_scale)
 
 
-def _read_scaled(cell: object, *, factor: float, read: Callable[[object], object]) -> object:
+def _read_in_unit(cell: object, *, unit: str, factor: float, read: Callable[[object], object]) -> object:
+    """Read a number after converting it to our unit. A unit in the cell replaces that of its column."""
+    match = isinstance(cell, str) and not cell[-1].isdigit() and _NUMBER_AND_UNIT.fullmatch(cell)
+    if match and (own_factor := find_factor(match[2], unit)):
+        cell, factor = match[1].replace(",", "."), own_factor
     number = read_number(cell)
     return None if number is None else read(number * factor)
 
 
 class ColumnMatch(NamedTuple):
-    """A column of a table, with its quantity."""
+    """A column of a table, with its quantity, and whether it has times whose scale the table states."""
 
     column: str
     quantity: str
     read: Callable[[object], object]
+    has_time_scale: bool = False
 
 
 class RowReader:
@@ -345,6 +358,7 @@ class RowReader:
         self._matches = matches
         self.columns = list(dict.fromkeys(match.column for match in matches))
         self.quantities = {match.quantity for match in matches}
+        self.has_time_scale = any(match.has_time_scale for match in matches)
 
     def read(self, row: Mapping[str, object]) -> Values:
         """Return the values of a row.
@@ -355,7 +369,7 @@ class RowReader:
             Raised for a cell that is not valid; the message names the column and the value.
         """
         values: Values = {}
-        for column, quantity, read in self._matches:
+        for column, quantity, read, _ in self._matches:
             cell = row.get(column)
             # NaN is the only value that differs from itself.
             if cell is None or quantity in values or cell != cell:

@@ -6,11 +6,11 @@ from pathlib import Path
 
 from rapid.base.text.pasted_text import normalize_text
 from rapid.base.text.site_files import read_text
-from rapid.definitions.exposure.identifier_parsing import check_exposure_id, parse_day, parse_exposures
-from rapid.definitions.exposure.ids import N_SEQ_NUMS, first_id_of_series, make_exposure_id
+from rapid.definitions.exposure.identifier_parsing import check_exposure_id, parse_exposures
+from rapid.definitions.exposure.ids import first_id_of_series
 from rapid.errors import ConfigurationError
 from rapid.system.importing.files import PARQUET_SUFFIXES, open_table
-from rapid.system.importing.quantities import EXPOSURE_NAME, read_integer, read_visit
+from rapid.system.importing.quantities import EXPOSURE_NAME, read_visit
 
 ID_COLUMNS = ("exposure", "visit", "visit_id", "exposure_id", "obs_id", "exposure_name")
 COMMENT_COLUMNS = ("comment", "reason")
@@ -21,8 +21,8 @@ _NAME = EXPOSURE_NAME.pattern.replace("([A-Z])", "[A-Z]").replace(r"(\d", r"(?:\
 _ID = rf"{_NAME}|\d{{1,3}}(?:[,.]\d{{3}}){{4}}|\d\.\d+[eE][-+]?\d+|\d{{11,15}}(?:\.0+)?"
 _TO = r"(?:[-\u2013\u2014]|\.{2,3}|\u2026|to|through)"
 _ENTRY = re.compile(
-    rf"""["']?(?P<first>{_ID})(?:\s*{_TO}\s*(?P<last>{_ID})|{_TO}(?P<digits>\d{{1,5}})|\s*{_TO}\s*(?P<end>\d{{1,5}})(?=\s*(?:[,;#]|$)))?"""
-    r"""["']?(?:(?:[\s,;|&+:]|\band\b)+|$|(?=#))""",
+    rf"""(?:[-*\u2022] )?[\["']*(?P<first>{_ID})(?:\s*{_TO}\s*(?P<last>{_ID})|{_TO}0?(?P<digits>\d{{1,5}})|\s*{_TO}\s*(?P<end>\d{{1,5}})(?=\s*(?:[,;#]|$)))?"""
+    r"""["']?(?:(?:[\s,;|&+:\]]|\band\b)+|$|(?=#))""",
     re.ASCII,
 )
 """An id, a name or a range, and what separates it from the next. The end of a range may have only its last digits."""
@@ -82,18 +82,10 @@ def _read_columns(path: Path) -> dict[str, str]:
         raise ConfigurationError(str(path), f"has none of the columns {', '.join(ID_COLUMNS)}, or day_obs and seq_num")
     lines = {}
     for place, row in table.read((ids or ["day_obs", "seq_num"]) + comments):
-        try:
-            entry = row.get(ids[0]) if ids else _make_id(row.get("day_obs"), row.get("seq_num"))
-        except ValueError as error:
-            raise ConfigurationError(str(path), f"{place}: {error}") from None
+        number = re.sub(r"^\d+", lambda match: match[0].zfill(5), str(row.get("seq_num", "?")))
+        entry = row.get(ids[0]) if ids else str(row.get("day_obs")).replace("-", "") + number
         lines[place] = f"{entry or ''} # {(comments and row.get(comments[0])) or ''}"
     return lines
-
-
-def _make_id(day_obs: object, seq_num: object) -> int:
-    if not str(seq_num).isdecimal() or read_integer(seq_num) >= N_SEQ_NUMS:
-        raise ValueError(f"{str(seq_num)[:40]!r} is not a sequence number")
-    return make_exposure_id(parse_day(str(day_obs)), read_integer(seq_num))
 
 
 def _read_entry(match: re.Match[str]) -> range:

@@ -3,13 +3,15 @@
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, timedelta
 from pathlib import Path
 
 from payloads.verdict.requirements import Requirements
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import AlertRule
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
+from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.store import ResultsStore
@@ -18,13 +20,14 @@ from rapid.system.importing.cameras import CameraChooser
 from rapid.system.importing.files import open_table
 from rapid.system.importing.known_exposures import Interval, find_known
 from rapid.system.importing.nights import NightImporter
-from rapid.system.importing.quantities import TIME_ZERO, ColumnFinder
+from rapid.system.importing.quantities import ID_QUANTITIES, ColumnFinder
 from rapid.system.importing.report import ImportReport, NightOutcome, ReportBuilder
 from rapid.system.importing.service import ConsDBTables
 from rapid.system.importing.visits import Visit, VisitCollector, find_begin, is_whole_minute
 
 ALL_NIGHTS = (0, 99_999_999)
 _PROCESSED, _IMPORTED = "its exposure was processed here", "its exposure was imported before, under another id"
+_LOCAL_TIME = "its time is in a zone that the table does not declare"
 
 
 @dataclass(frozen=True)
@@ -88,6 +91,7 @@ def import_visits(
                 except StoreError as error:  # A part of a night must not replace an earlier import of all of it.
                     collector.discard(plan.service.camera, day_obs)
                     account.problems.append(f"night {day_obs}: {error.message}")
+        plan.cameras.inspect(plan.files, finder.known_columns)
         for path in plan.files:
             try:
                 collector.add(open_table(path, known_columns=finder.known_columns))
@@ -102,7 +106,7 @@ def import_visits(
             night = NightImporter(results, camera, day_obs, plan.requirements).run(
                 new_visits, with_ccds=plan.with_ccds, teaches=plan.teaches
             )
-            night.n_processed_here += sum(reason == _PROCESSED for reason in known.values())
+            night.n_processed_here = sum(reason == _PROCESSED for reason in known.values())
             _count_rows(visits, known, {summary.exposure for summary in night.summaries}, account)
             dated = [summary for summary in night.summaries if summary.metadata.begin is not None]
             trials = try_rules(rules, results, camera, day_obs, telemetry=lambda _, __: [], summaries=dated)
@@ -117,44 +121,47 @@ def import_visits(
 def _find_stored(
     visits: Mapping[int, Visit], results: ResultsStore, camera: Camera, day_obs: int, account: RowAccount
 ) -> dict[int, str]:
-    """Return the visits that the store has already, with the reason. An import with the same id is replaced instead."""
-    processed = ImportedStore(results.engine, camera.name).list_processed(day_obs)
-    known = dict.fromkeys(processed & visits.keys(), _PROCESSED)
-    is_cut = all(is_whole_minute(find_begin(visit.shared_values)) for visit in visits.values())
-    timed = {
-        exposure: _make_interval(begin, visit.shared_values.get("exposure_s"), slack_s=60.0 * is_cut)
+    """Return the visits that must not be added, with the reason. An import with the same id is replaced instead."""
+    store = ImportedStore(results.engine, camera.name)
+    known = dict.fromkeys(store.list_processed(day_obs) & visits.keys(), _PROCESSED)
+    begins = {
+        exposure: begin
         for exposure, visit in visits.items()
-        if (camera.headers.is_numbered_by_time or not visit.has_own_id) and (begin := find_begin(visit.shared_values))
+        if not has_rubin_headers(camera) or ID_QUANTITIES.isdisjoint(visit.shared_values)
+        if (begin := find_begin(visit.shared_values))
     }
-    summaries = results.summaries(camera.name, day_obs=day_obs, limit=None) if timed else []
-    stored = {
-        one.exposure: one.metadata for one in summaries if one.exposure in processed or one.exposure not in visits
-    }
-    replaced = {one.exposure for one in summaries} - stored.keys()
-    for reason, exposures in ((_PROCESSED, processed), (_IMPORTED, stored.keys() - processed)):
-        intervals = [
-            _make_interval(one.begin, one.exposure_time_s)
-            for exposure, one in stored.items()
-            if exposure in exposures and one.begin
-        ]
-        known = dict.fromkeys(find_known(timed, intervals) - replaced, reason) | known
-    if processed and timed and not known:
-        account.warnings.append(
-            f"night {day_obs}: no row has the time of one of the {len(processed)} exposures that were processed here; if "
-            "the table has local times, remove the import with --remove, and declare their zone, as in 'Date (UTC+2)'"
-        )
+    rows = {key: Interval.of(begin, visits[key].shared_values.get("exposure_s")) for key, begin in begins.items()}
+    slack_s = 60.0 * all(map(is_whole_minute, begins.values()))
+    may_be_local = not any(visit.has_time_scale for visit in visits.values())
+    # A local time can move rows into the night before or after.
+    for days in (0, -1, 1) if rows and may_be_local else (0,) * bool(rows):
+        night = date_to_day_obs(date.fromisoformat(str(day_obs)) + timedelta(days))
+        summaries, processed = results.summaries(camera.name, day_obs=night, limit=None), store.list_processed(night)
+        replaced = ({one.exposure for one in summaries} & visits.keys()) - processed
+        stored = {
+            one.exposure: Interval.of(one.metadata.begin, one.metadata.exposure_time_s)
+            for one in summaries
+            if one.metadata.begin and one.exposure not in replaced
+        }
+        ids, zone_h = find_known(rows, stored, slack_s=slack_s, may_be_local=may_be_local and not replaced)
+        known |= {key: _PROCESSED if ids[key] in processed else _IMPORTED for key in ids.keys() - replaced}
+        if zone_h:
+            zone = f"UTC{int(zone_h):+d}" + f":{abs(zone_h) % 1 * 60:.0f}" * bool(zone_h % 1)
+            (account.warnings if known.keys() == visits.keys() else account.problems).append(
+                f"night {day_obs}: {len(ids)} rows are stored exposures in local time; to import the other rows, add "
+                f"({zone}) to the name of the column with the times, or (UTC) if all are other exposures"
+            )
+            return dict.fromkeys(visits, _LOCAL_TIME) | known
     return known
-
-
-def _make_interval(begin: datetime, exposure_s: float | None, *, slack_s: float = 0.0) -> Interval:
-    return Interval((begin - TIME_ZERO).total_seconds(), exposure_s or 0.0, slack_s)
 
 
 def _count_rows(visits: Mapping[int, Visit], known: Mapping[int, str], judged: set[int], account: RowAccount) -> None:
     for exposure, visit in visits.items():
         for index, row in (entry for rows in visit.rows.values() for entry in enumerate(rows)):
             if exposure in known:
-                account.add(row, Outcome.SKIPPED, known[exposure])
+                account.add(
+                    row, Outcome.REFUSED if known[exposure] == _LOCAL_TIME else Outcome.SKIPPED, known[exposure]
+                )
             elif exposure not in judged:
                 account.add(row, Outcome.REFUSED, "its visit cannot be judged")
             elif index:

@@ -2,25 +2,27 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from functools import cache
-from itertools import count
+from functools import cache, partial
+from itertools import count, groupby
 from pathlib import Path
 
 from rapid.base.text.site_files import TableRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.identifier_parsing import check_exposure_id, find_detector
-from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_day_obs, make_exposure_id
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_day_obs, has_plausible_date, make_exposure_id
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.publish.consdb_rows import ccd_id
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.system.importing.account import Outcome, RowAccount, RowPlace
 from rapid.system.importing.files import Table
-from rapid.system.importing.quantities import IDENTIFYING, TIME_ZERO, ColumnFinder, Values
+from rapid.system.importing.known_exposures import Interval, find_known
+from rapid.system.importing.quantities import ID_QUANTITIES, IDENTIFYING, TIME_ZERO, ColumnFinder, Values
 
 MAX_BUFFERED_ROWS = 100_000
 """Number of rows that are kept in memory. The rest waits on disk, because a season has millions of CCDs."""
@@ -38,14 +40,14 @@ class Visit:
     ----------
     rows
         The rows of the visit itself (under None) and of each detector.
-    has_own_id
-        Whether a table gives its id, which otherwise follows from its time.
+    has_time_scale
+        Whether a table states the scale of its time, which otherwise may be a local one.
     """
 
     values: Values = field(default_factory=dict)
     detectors: dict[int, Values] = field(default_factory=dict)
     rows: dict[int | None, list[RowPlace]] = field(default_factory=dict)
-    has_own_id: bool = False
+    has_time_scale: bool = False
 
     @property
     def sources(self) -> list[str]:
@@ -75,10 +77,6 @@ def is_whole_minute(begin: datetime | None) -> bool:
     return any(time and not (time.second or time.microsecond) for time in (begin, tai_to_utc(begin)))
 
 
-def _has_own_id(values: Values) -> bool:
-    return "visit" in values or "ccdvisit_id" in values or "seq_num" in values
-
-
 def identify_visit(values: Values, camera: Camera) -> int:
     """Return the exposure id of a row. Without a number, the seconds since the start of the observing day are used.
 
@@ -103,6 +101,22 @@ def identify_visit(values: Values, camera: Camera) -> int:
 
 
 _check_id = cache(check_exposure_id)
+
+
+def _align_tables(rows: Iterable[_Row]) -> list[_Row]:
+    """Give a row without an id that of the same exposure in an earlier table, whose times may differ a little."""
+    aligned, earlier = list[_Row](), dict[int, Interval]()
+    for _, group in groupby(rows, key=lambda row: row[2]):
+        table = list(group)
+        times = {
+            n: Interval.of(begin, row[4].get("exposure_s"))
+            for n, row in enumerate(table)
+            if (begin := find_begin(row[4]))
+        }
+        ids = find_known({n: time for n, time in times.items() if ID_QUANTITIES.isdisjoint(table[n][4])}, earlier).ids
+        aligned += ((ids.get(n, row[0]), *row[1:]) for n, row in enumerate(table))
+        earlier |= {table[n][0]: time for n, time in times.items() if n not in ids}
+    return aligned
 
 
 class VisitCollector:
@@ -137,6 +151,7 @@ class VisitCollector:
         self._buffers: defaultdict[tuple[str, int], list[_Row]] = defaultdict(list)
         self._files: dict[tuple[str, int], Path] = {}
         self._cameras: dict[str, Camera] = {}
+        self._tables_with_time_scale: set[str] = set()
         self._detectors: dict[tuple[str, str], int] = {}
 
     def add(self, table: Table) -> None:
@@ -151,8 +166,9 @@ class VisitCollector:
         if reader.quantities.isdisjoint(IDENTIFYING):
             reason = "has no visit id and no time; name one, such as --column begin_utc=DATE. Its columns are"
             raise ConfigurationError(table.name, f"{reason} {', '.join(table.columns)}")
-        camera = self._choose_camera(reader.quantities)
-        self._cameras.setdefault(camera.name, camera)
+        if reader.has_time_scale:
+            self._tables_with_time_scale.add(table.name)
+        get_default = cache(partial(self._choose_camera, reader.quantities))  # it may define a camera
         for place, cells in table.read(reader.columns):
             row = RowPlace(table.name, place)
             try:
@@ -160,7 +176,7 @@ class VisitCollector:
                     self._account.warnings.append(f"{row}: a stray quotation mark is read as text")
                 if isinstance(cells, TableRow) and cells.has_extra_cells:
                     raise ValueError("has more cells than the header row")
-                self._add_row(reader.read(cells), row, camera)
+                self._add_row(reader.read(cells), row, get_default)
             except (ValueError, OverflowError) as error:
                 self._account.add(row, Outcome.REFUSED, "it cannot be read")
                 self._account.problems.append(f"{row}: {error}")
@@ -170,11 +186,14 @@ class VisitCollector:
         for _, _, table, place, _ in self._take_rows((camera, day_obs)):
             self._account.add(RowPlace(table, place), Outcome.REFUSED, "the rest of its night cannot be read")
 
-    def _add_row(self, values: Values, row: RowPlace, default: Camera) -> None:
-        camera = self._find_camera(values.pop("camera", default.name), default)
-        if self._only_camera and camera.name != default.name:
+    def _add_row(self, values: Values, row: RowPlace, get_default: Callable[[], Camera]) -> None:
+        camera = self._find_camera(values.pop("camera"), get_default) if "camera" in values else get_default()
+        self._cameras.setdefault(camera.name, camera)
+        if self._only_camera and camera.name != get_default().name:
             self._account.add(row, Outcome.SKIPPED, f"it is of {camera.name}")
             return
+        if "visit" in values and not has_plausible_date(values["visit"]) and not has_rubin_headers(camera):
+            del values["visit"]  # the log's own count
         exposure, detector = identify_visit(values, camera), values.pop("detector", None)
         if detector is None and "ccdvisit_id" in values:
             detector = str(values["ccdvisit_id"] - ccd_id(camera.name, exposure, 0))
@@ -192,7 +211,7 @@ class VisitCollector:
         if self._n_buffered >= MAX_BUFFERED_ROWS:
             self._write_buffers()
 
-    def _find_camera(self, name: str, default: Camera) -> Camera:
+    def _find_camera(self, name: str, get_default: Callable[[], Camera]) -> Camera:
         if name not in self._cameras:
             try:
                 # A cell may only name a camera, and not a file with a definition.
@@ -200,9 +219,8 @@ class VisitCollector:
             except NotFoundError as error:
                 if not self._only_camera:
                     raise ValueError(f"camera: {name[:40]!r} is not defined; give --camera") from error
-                self._cameras[name] = default
-        camera = self._cameras[name]
-        return self._cameras.setdefault(camera.name, camera)
+                self._cameras[name] = get_default()
+        return self._cameras[name]
 
     def _write_buffers(self) -> None:
         for key, rows in self._buffers.items():
@@ -215,7 +233,7 @@ class VisitCollector:
         """Yield and forget each night, oldest first, with its visits by id. A later row's values replace earlier ones."""
         for key in sorted({*self._files, *self._buffers}):
             visits: defaultdict[int, Visit] = defaultdict(Visit)
-            for exposure, detector, table, place, values in self._separate_visits(list(self._take_rows(key))):
+            for exposure, detector, table, place, values in self._separate_visits(_align_tables(self._take_rows(key))):
                 self._join(visits[exposure], detector, RowPlace(table, place), values)
             yield self._cameras[key[0]], key[1], dict(sorted(visits.items()))
         self._n_buffered = 0
@@ -230,7 +248,7 @@ class VisitCollector:
         ids: defaultdict[int, list[int]] = defaultdict(list)
         first_places: dict[str, str] = {}
         for exposure, detector, table, place, values in rows:
-            if _has_own_id(values):
+            if not ID_QUANTITIES.isdisjoint(values):
                 yield exposure, detector, table, place, values
                 continue
             others, series = earlier[exposure, detector, table], ids[exposure]
@@ -266,7 +284,7 @@ class VisitCollector:
             self._account.warnings.append(f"{row}: is the same visit as {same_table[0].place}, and is merged with it")
         joined.update(values)
         earlier_rows.append(row)
-        visit.has_own_id |= _has_own_id(values)
+        visit.has_time_scale |= row.table in self._tables_with_time_scale
 
     def _take_rows(self, key: tuple[str, int]) -> Iterator[_Row]:
         if (path := self._files.pop(key, None)) is not None:

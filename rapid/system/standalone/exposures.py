@@ -10,21 +10,13 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.errors import (
-    NotFoundError,
-    ProcessedCopyError,
-    RapidError,
-    RawError,
-    SmallerCopyError,
-    StackedImageError,
-    WrongCameraError,
-)
+from rapid.errors import NOT_A_RAW_CODES, NotFoundError, RapidError, RawError, WrongCameraError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
-from rapid.outside.arrival.stacks import skip_repeated_stack
+from rapid.outside.arrival.stacks import find_repetition
 from rapid.outside.arrival.undated_files import sort_by_name
 
 DUPLICATE = "duplicate"
@@ -44,7 +36,7 @@ class FileProblem:
     @property
     def is_error(self) -> bool:
         """Whether this is an error. Duplicates, processed copies and stacked images are valid files that are only skipped."""
-        return self.code not in {DUPLICATE, ProcessedCopyError.code, SmallerCopyError.code, StackedImageError.code}
+        return self.code not in {DUPLICATE, *NOT_A_RAW_CODES} - {WrongCameraError.code}
 
     @classmethod
     def from_error(cls, path: Path, error: RapidError) -> "FileProblem":
@@ -101,7 +93,9 @@ def read_exposures(
     path_by_uri = {str(path.absolute()): path for path in paths}
     files = {uri: inspect_file(uri, kind=FileKind.RAW, camera=camera) for uri in path_by_uri}
     headers = [*(file.header for file in files.values() if file and file.header), *elsewhere]
-    files |= {uri: skip_repeated_stack(file, headers) for uri, file in files.items() if file}
+    for uri, file in files.items():
+        if file and (problem := find_repetition(file.header, headers)):
+            files[uri] = replace(file, header=None, problem=problem)
     files |= _number_undated_files({uri: file for uri, file in files.items() if file}, camera)
     problems = [
         FileProblem.from_error(path, NotFoundError("file", path)) for uri, path in path_by_uri.items() if not files[uri]

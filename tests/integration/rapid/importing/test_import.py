@@ -286,6 +286,80 @@ def test_a_log_never_doubles_stored_exposures(run, tables, results, tmp_path, de
     assert len(read_night(results)) == n_visits
 
 
+@pytest.mark.parametrize(
+    ("column", "shift_s", "n_rows", "n_visits", "exit_code"),
+    [
+        pytest.param("Date", 7200, 7, 7, 0, id="local time"),
+        pytest.param("Date", 34 - 5 * 3600, 7, 7, 0, id="local time of the end"),
+        pytest.param("Date", 10 * 3600, 7, 7, 0, id="local time in the next night"),
+        pytest.param("Date", 19800, 9, 7, 1, id="further rows wait for the zone"),
+        pytest.param("Date (UTC+5:30)", 19800, 9, 9, 0, id="declared zone"),
+        pytest.param("Date (UTC)", 7200, 7, 14, 0, id="other exposures two hours later"),
+        pytest.param("Date", 1000, 7, 14, 0, id="no zone fits"),
+    ],
+)
+def test_local_times_double_no_exposures(run, tables, results, tmp_path, column, shift_s, n_rows, n_visits, exit_code):
+    run(*tables)
+    times = (BEGIN + timedelta(seconds=shift_s - 37 + 40 * n) for n in range(n_rows))
+    log = write_table(tmp_path / "log.csv", [{column: time, "exposure_s": 30, "fwhm_arcsec": 0.9} for time in times])
+    result = run(log, "--column", "begin_utc=Date", exit_code=exit_code)
+    assert len(results.summaries(CAMERA, limit=None)) == n_visits
+    assert ("in local time" in result.stderr) == (n_visits == 7)
+
+
+@pytest.mark.parametrize(
+    ("text", "camera"),
+    [
+        ("day_obs,seq_num,band,fwhm_arcsec\n20260614,1,r,2.5", "MyCamera"),
+        ("visit_id,obs_start,exp_time,fwhm_arcsec\n2026061400001,2026-06-15 03:00:07,30,2.5", "MyCamera"),
+        ("exposure_id,begin_utc,fwhm_arcsec\n17,6/15/2026 3:00:07 AM,2.5 arcsec", "MyCamera"),
+        ("camera,begin_utc,fwhm_arcsec\n,2026-06-15 03:00:07,2.5", "MyCamera"),
+        ("camera,begin_utc,fwhm_arcsec\nLATISS,2026-06-15 03:00:07,2.5", "LATISS"),
+        ("visit_id,physical_filter,fwhm_arcsec\n2026061400001,r_57,0.9", "LSSTCam"),
+        ("visit_id,psf_sigma_median\n2026061400001,2.0", "LSSTCam"),
+    ],
+)
+def test_only_a_sign_of_rubin_makes_a_table_that_of_lsstcam(tmp_path, monkeypatch, text, camera):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")
+    monkeypatch.delenv("RAPID_CAMERA", raising=False)
+    (tmp_path / "log.csv").write_text(text)
+    result = CliRunner().invoke(app, ["import", str(tmp_path / "log.csv"), "--dry-run", "--json"])
+    assert [night["camera"] for night in json.loads(result.stdout)["nights"]] == [camera]
+
+
+def test_two_logs_of_the_same_exposures_are_joined(run, results, tmp_path):
+    second = write_table(
+        tmp_path / "b.csv", [{"Start_TAI": BEGIN + timedelta(seconds=s), "Length_ms": 30_000} for s in (2, 42, 82)]
+    )
+    run(
+        write_log(tmp_path / "a.csv", [0, 40]),
+        second,
+        "--column",
+        "begin_utc=Start_TAI",
+        "--column",
+        "exposure_s=Length_ms",
+    )
+    assert [summary.metadata.exposure_time_s for summary in results.summaries(CAMERA)] == [30.0] * 3
+
+
+@pytest.mark.parametrize(
+    "text", ["day_obs,seq_num\n2024-11-20,1-2", "CC_O_20241120_000001-000002", f"- {FIRST}\n- [{FIRST + 1}]"]
+)
+def test_a_list_may_have_ranges_of_numbers_and_bullets(tmp_path, text):
+    (tmp_path / "list.txt").write_text(text)
+    assert list(read_rejected(tmp_path / "list.txt", pytest.fail)) == [FIRST, FIRST + 1]
+
+
+def test_a_visit_that_cannot_be_judged_fails_alone_in_one_line(run, results, tmp_path):
+    rows = [
+        {"visit": FIRST + n, "fwhm_px": 4.0, "n_psf_stars": count, "airmass": 1} for n, count in enumerate((80, -5))
+    ]
+    result = run(write_table(tmp_path / "log.csv", rows), exit_code=1)
+    assert f"log.csv, line 3: visit {FIRST + 1} cannot be judged" in result.stderr
+    assert "Traceback" not in result.output
+    assert len(read_night(results)) == 1
+
+
 @pytest.mark.parametrize(("options", "camera"), [([], "MyCamera"), (["--camera", "Backyard"], "Backyard")])
 def test_a_log_needs_no_definition_of_its_camera(tmp_path, monkeypatch, options, camera):
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")

@@ -37,6 +37,14 @@ def read_config(*arguments: str) -> tuple[dict[str, tuple[str, str]], str]:
     return {row["name"]: (row["value"], row["origin"]) for row in json.loads(result.stdout)}, result.stderr
 
 
+def test_a_second_settings_file_is_named_as_ignored(file):
+    file.write_text("port: 8123\n")
+    file.with_suffix(".yml").write_text("port: 8124\n")
+    settings, notice = read_config("config")
+    assert settings["RAPID_PORT"][0] == "8123"
+    assert "rapid.yml beside it is ignored" in notice
+
+
 def test_the_file_of_the_current_folder_is_used_and_named(file):
     file.write_text("port: 8123\nworkers: 3\npipeline_path: [a, b]\nplot_task_s: 7\n")
     os.environ["RAPID_WORKERS"] = "5"

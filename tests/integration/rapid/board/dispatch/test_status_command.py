@@ -11,6 +11,8 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
 from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.cli import app
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.identity import choose_camera
 from rapid.errors import NotFoundError
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.store import AlertStore
@@ -49,6 +51,16 @@ def test_commands_find_a_camera_that_only_the_roles_have_as_a_file(valkey, tmp_p
 
 def status(url, camera, *options):
     return CliRunner().invoke(app, ["status", "--camera", camera, "--redis", url, *options])
+
+
+def test_the_advice_on_a_renamed_camera_helps(valkey, tmp_path):
+    path = tmp_path / "HomeCam.yaml"
+    path.write_text(DEFINITION.replace("[Home Camera]", "[Home Camera, Home Camera (1)]"))
+    with JobQueue(valkey.url, "RenamedCam") as board:
+        board.acquire_leadership("head-1", ttl_ms=60_000)
+        board.publish(EventKind.RAW_QUARANTINED, data={"uri": "a.fits", "code": "raw_wrong_camera", "reason": "other"})
+        assert "add the new name to `aliases`" in " ".join(status(valkey.url, "RenamedCam").output.split())
+    assert choose_camera({"INSTRUME": "Home Camera (1)"}, camera=load_camera(str(path))).name == "HomeCam"
 
 
 def test_a_camera_that_only_the_roles_have_as_a_file_is_found_in_redis(valkey):

@@ -21,10 +21,11 @@ from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import inspect_file, make_raw_version
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
-from rapid.outside.arrival.source import read_raw
+from rapid.outside.arrival.source import open_source, read_raw
 from rapid.stores.results.raw_contents import EnqueuedRaws
 from rapid.system.standalone.exposures import read_exposures
 from rapid.worker.run import PipelineRunner, RawInput
+from tests.integration.rapid.outside.arrival.test_bucket import Bucket
 
 pytestmark = pytest.mark.filterwarnings("ignore:Callback with id:RuntimeWarning")
 
@@ -95,6 +96,23 @@ def test_the_raw_counts_and_its_processed_copy_is_listed(tmp_path, camera, order
     assert (last.uri, last.replaces) == (str(raw), None)
 
 
+@pytest.mark.parametrize("copy_time", ["03:00:00", "03:00:00.647"])
+def test_a_processed_copy_whose_start_was_cut_is_no_other_exposure(tmp_path, camera, copy_time):
+    raw = write(tmp_path / "light.fits", **{"DATE-OBS": "2026-11-21T03:00:00.6477108"})
+    copy = write(tmp_path / "light.cal.fits", make_pixels() / 65535.0, **{"DATE-OBS": f"2026-11-21T{copy_time}"})
+    exposures, problems = read_exposures([raw, copy], camera)
+    assert ([exposure.files for exposure in exposures], [problem.path for problem in problems]) == ([[raw]], [copy])
+
+
+def test_a_master_goes_to_the_exposures_and_not_to_the_stack_beside_it(tmp_path, monkeypatch):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", "")
+    light = write(tmp_path / "night/lights/1.fits", FOCALLEN=400.0, OBJECT="M31")
+    dark = write(tmp_path / "night/master/dark.fits", make_pixels(1), IMAGETYP="Master Dark", INSTRUME="")
+    write(tmp_path / "night/master/M33.fits", make_pixels(2), IMAGETYP="Master Light", FOCALLEN=800.0, OBJECT="M33")
+    cameras, _ = sort_by_camera([tmp_path / "night"], tmp_path / "cameras", camera=None)
+    assert {light, dark} in [set(camera_files.paths) for camera_files in cameras]
+
+
 APP, DWARF = {"SOFTWARE": "Astro Pixel Processor by Aries Productions", "IMAGETYP": ""}, {"ORIGIN": "DWARFLAB"}
 STACKS = {
     "Stacked_20_M31.fit": {"CREATOR": "ZWO Seestar S50", "STACKCNT": 20, "TOTALEXP": 600.0},
@@ -104,6 +122,8 @@ STACKS = {
     "result.fit": {"PROGRAM": "Siril 1.4.0", "STACKCNT": 20, "LIVETIME": 600.0},
     "light.fits": {"IMAGETYP": "Master Light", "NCOMBINE": 20},
     "Dark_Shark-L.fits": APP | {"INTEGRAT": "Integration", "NUMFRAME": 20, "EXPTIME": 600.0},
+    "renamed.fits": {"SWCREATE": "SharpCap v4.1", "EXPTIME": 600.0, "SUBEXP": 30.0, "IMAGETYP": ""},
+    "integration.fits": {"HISTORY": "ImageIntegration.numberOfImages: 20"},
     "Autosave.fts": {"SOFTWARE": "DeepSkyStacker 5.1.6", "NCOMBINE": 20, "EXPTIME": 600.0},
 }
 
@@ -128,6 +148,24 @@ async def test_a_watcher_skips_a_stack_that_it_finds_before_the_sub_frames(tmp_p
     stack = write(tmp_path / "raws/M31/Stacked_20_M31.fit", make_pixels(1), **{"DATE-OBS": "2026-11-21T04:00:00"})
     arrivals = await watch(DirectorySource(tmp_path / "raws", camera=camera)).count(2)
     assert {type(one): one.uri for one in arrivals} == {RawArrived: str(frame), RawQuarantined: str(stack)}
+
+
+async def test_a_bucket_skips_stacks_and_processed_copies_beside_their_raw(tmp_path, camera, watch, s3_server):
+    bucket, files = (
+        Bucket(s3_server),
+        {
+            "M31_sub/light.fit": {},
+            "M31/Stacked_20_M31.fit": {"pixels": make_pixels(1), "DATE-OBS": "2026-11-21T04:00:00"},
+            "M31/Stacked_9_M31.fit": {"pixels": make_pixels(2), "DATE-OBS": "2026-11-19T04:00:00"},
+            "process/pp_light.fit": {"pixels": make_pixels() / 65535.0},
+        },
+    )
+    for key, keys in files.items():
+        bucket.put(key, write(tmp_path / key, **keys).read_bytes())
+    watched = watch(open_source(bucket.url, camera=camera))
+    await watched.wait_for(lambda _: len(watched.quarantined) == 2 and len(watched.raws) >= 2)
+    skipped = {raw.uri.partition("?")[0].rpartition("/")[2]: raw.code for raw in watched.quarantined}
+    assert skipped == {"Stacked_20_M31.fit": "raw_stack", "pp_light.fit": "raw_processed_copy"}
 
 
 @pytest.mark.parametrize("seed", range(4))
