@@ -17,7 +17,7 @@ from pathlib import Path
 
 import numpy as np
 import psutil
-from lsst.daf.butler import Butler, MissingCollectionError, MissingDatasetTypeError
+from lsst.daf.butler import Butler, DatasetRef, MissingCollectionError, MissingDatasetTypeError
 
 from bench.earlier_commit import list_versions
 from replay.simulated.night import NightSimulator, directory_sink
@@ -55,18 +55,14 @@ def read_roles_cpu_s() -> float:
     return total_s
 
 
-def wait_for_tables(butler: Butler, visit: int) -> int:
-    """Poll the Butler's chained collection until it has the four tables of a visit; return their number of donut pairs."""
+def wait_for_tables(butler: Butler, visit: int) -> list[DatasetRef]:
+    """Poll the Butler's chained collection until it has the four tables of a visit."""
     deadline = time.monotonic() + TIMEOUT_S
     while time.monotonic() < deadline:
         with contextlib.suppress(MissingCollectionError, MissingDatasetTypeError):
             refs = butler.query_datasets("zernikes", CHAIN, instrument="LSSTCam", visit=visit, explain=False)
             if len(refs) == 4:
-                tables = [butler.get(ref) for ref in refs]
-                columns = [table[name] for table in tables for name in table.meta["opd_columns"]]
-                if not all(len(column) and np.isfinite(column).all() for column in columns):
-                    raise SystemExit(f"a corner of visit {visit} has no wavefront")
-                return sum(table.meta["n_pairs"] for table in tables)
+                return refs
         threading.Event().wait(POLL_S)
     raise TimeoutError(f"visit {visit} has no four tables after {TIMEOUT_S:g} s")
 
@@ -95,9 +91,14 @@ def measure_exposures(folder: Path, raws: dict[int, list[Path]], environment: di
             begin_s, begin_cpu_s = time.monotonic(), read_roles_cpu_s()
             for path in staged:
                 path.rename(folder / "raws" / path.name)
-            n_pairs = wait_for_tables(butler, visit)
+            refs = wait_for_tables(butler, visit)
             delays_s.append(time.monotonic() - begin_s)
             cpu_s = read_roles_cpu_s() - begin_cpu_s
+            tables = [butler.get(ref) for ref in refs]
+            columns = [table[name] for table in tables for name in table.meta["opd_columns"]]
+            if not all(len(column) and np.isfinite(column).all() for column in columns):
+                raise SystemExit(f"a corner of visit {visit} has no wavefront")
+            n_pairs = sum(table.meta["n_pairs"] for table in tables)
             print(f"{visit}: {delays_s[-1]:.1f} s, {cpu_s:.1f} s of CPU, {n_pairs} pairs of donuts", flush=True)
     print(f"median delay after the first exposure: {statistics.median(delays_s[1:]):.1f} s")
 

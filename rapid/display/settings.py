@@ -5,10 +5,10 @@ from datetime import date
 from pathlib import Path
 from typing import Self
 
-from pydantic import AliasChoices, ConfigDict, Field, SecretStr, field_validator, model_validator
+from pydantic import AliasChoices, BaseModel, ConfigDict, Field, SecretStr, field_validator, model_validator
 
 from rapid.base.text.plain_text import strip_credentials
-from rapid.documents import FiniteFrozenModel, FrozenModel, Model
+from rapid.documents import FiniteFrozenModel, FrozenModel
 
 POSITION_PLACEHOLDERS = (
     "camera", "exposure_id", "day_obs", "seq_num", "detector", "detector_name", "x", "y", "ra_deg", "dec_deg",
@@ -65,7 +65,7 @@ class CameraLocations(FrozenModel):
     )
 
 
-class DisplayOptions(Model):
+class DisplayOptions(BaseModel):
     """The display settings that a site can configure. The settings class that all processes share includes them."""
 
     title: str = Field(default="Rapid Analysis", description="Name shown in the titles of the display's pages.")
