@@ -20,15 +20,20 @@ from pydantic import Field
 from payloads.verdict.estimators import (
     BAD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
+    Array,
     Baseline,
+    find_best_lasting,
     find_clear_level,
-    find_usual_log_fwhm,
+    find_sharp_level,
     list_measured,
     measure_scatter,
 )
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features, RegionKind, StoredRecord, Units
 from payloads.verdict.features.units import find_factors
-from payloads.verdict.table import Array, ExposureTable, Mask
+from payloads.verdict.table import ExposureTable, Mask
+
+MIN_SEEING_RANGE = 0.1
+"""Minimum range of the log FWHM above its best lasting value within which exposures count towards the usual one."""
 
 
 class QuantitySpec(NamedTuple):
@@ -147,7 +152,7 @@ class ExposureHistory:
         Other exposures of any night, oldest first, whose fluxes are relative to the same first exposure of the field (see
         `Photometry.system`). They are not needed if fluxes are measured against a catalogue.
     accepted
-        Exposures of this night that an observer has graded Good against their verdict.
+        Exposures of any night that an observer has graded Good against their verdict.
     """
 
     tonight: Sequence[Features] = ()
@@ -157,17 +162,17 @@ class ExposureHistory:
 
 
 def select_comparable(records: Sequence[Features], configuration: tuple[str, str] | None) -> list[Features]:
-    """Return the records that really have this filter and readout mode (with None, any), except focus exposures."""
-    valid = (record for record in records if not (record.setup.is_defocused or record.has_wrong_filter))
-    return [record for record in valid if configuration in {None, record.setup.configuration}]
+    """Return the records with this filter and readout mode (with None, any) that others can be compared with."""
+    table = ExposureTable(records)
+    return [record for record in table.select(table.is_valid) if configuration in {None, record.setup.configuration}]
 
 
 def summarise_night(records: Sequence[Features], configuration: tuple[str, str]) -> NightBaselines:
     """Return the baselines of one configuration from the records of a night, oldest first."""
-    selected = select_comparable(records, configuration)
+    selected = [record for record in records if record.setup.configuration == configuration]
     units = selected[-1].setup.units if selected else Units()
     table = ExposureTable(selected, units)
-    rows, has_catalogue = table.is_valid, table.system == CATALOGUE_SYSTEM
+    rows, has_catalogue = table.is_valid, table.is_valid & (table.system == CATALOGUE_SYSTEM)
     quantities = {quantity.name: summarise_quantity(quantity, table, rows) for quantity in BaselineQuantity}
     faults = Counter(name for record in records for name in record.electronics.faulty)
     return NightBaselines(
@@ -192,9 +197,9 @@ def summarise_quantity(quantity: BaselineQuantity, table: ExposureTable, rows: M
     if not values:
         return None
     if spec.is_log_fwhm:
-        usual = find_usual_log_fwhm(values)
+        usual = min(find_sharp_level(values), find_best_lasting(np.array(values), min_width=MIN_SEEING_RANGE))
         values = [value for value in values if value <= usual + math.log(BAD_FWHM_RATIO)]
-        return Baseline(value=usual, scatter=measure_scatter(values), n=len(values))
+        return Baseline(value=usual, scatter=measure_scatter(values, usual), n=len(values))
     normal = [value for value in values if value <= spec.maximum]
     values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
     return Baseline(value=statistics.median(values), scatter=measure_scatter(values), n=len(values))

@@ -26,6 +26,7 @@ ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
 ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
 ACTION_REPORT_AMPS = "Continue, and report {names:names} to camera support."
 ACTION_FOCUS_SWEEP = "Run a focus sweep."
+ACTION_TWILIGHT = "Continue with shorter exposures or redder filters."
 
 
 class CauseGroup(StrEnum):
@@ -268,8 +269,7 @@ class CauseKind(StrEnum):
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
         {"night": Message("FWHM drift: it has grown by {growth:percent} since {since:%H:%M} UTC, from focus drift or worsening seeing",
-                          "Run a focus sweep at the next break."),
-         "known": Message("FWHM drift: it has grown by {growth:percent} since {since:%H:%M} UTC, from focus drift or worsening seeing")},
+                          "Run a focus sweep at the next break.")},
         explains=(FWHM, TIME), is_actionable=True, group=WIDTH, role=Role.GENERAL)
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual or than the limit, and the measurements do not distinguish seeing from focus.",
@@ -370,8 +370,9 @@ class CauseKind(StrEnum):
 
     TWILIGHT = "twilight", CauseSpec(
         "Twilight", "The sun is not far enough below the horizon for this exposure.",
-        {"sun": Message("Twilight: the sky background is {ratio:ratio} times that of a dark sky",
-                        "Continue with shorter exposures or redder filters.")},
+        {"sun": Message("Twilight: the sky is {ratio:ratio} times as bright as at night", ACTION_TWILIGHT),
+         "predicted": Message("Twilight: with the sun this high, the sky is at least {ratio:ratio} times as bright as at night",
+                              ACTION_TWILIGHT)},
         explains=(SKY, TIME), group=BACKGROUND)
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",

@@ -1,15 +1,15 @@
 """Combine the checks and the causes of an exposure into its verdict. Pure functions."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.grades import SEVERITY, Judgement, LimitedQuantity, find_worst
+from payloads.verdict.grades import Judgement, LimitedQuantity, find_worst
 from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.precedence import rank_causes
 from payloads.verdict.sentences import describe_miss
-from payloads.verdict.verdict import Check, NotMeasured, Verdict, find_explanation
+from payloads.verdict.verdict import Check, NotMeasured, Verdict, capitalise, describe_since, find_explanation
 
 REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
 """The `Check.source` of a limit that was given in a processing request."""
@@ -22,55 +22,49 @@ def decide_verdict(
     *,
     fwhm_arcsec: float | None = None,
     not_measured: Iterable[NotMeasured] = (),
+    declared: Collection[str] = (),
 ) -> Verdict:
     """Return the verdict on an exposure of the sky.
 
-    The grade is the worst among those of the checks and those of the hard failures (`Cause.grade`). The reason names the
-    cause that costs the most effective exposure time among those that explain the grade, and the action is that cause's.
+    The grade is the worst among those of the checks and those of the causes (`Cause.grade`). The reason names the cause
+    of that grade, and the action is that cause's.
 
     Parameters
     ----------
+    causes
+        The largest loss first.
     fwhm_arcsec
         The delivered FWHM, not converted to the zenith.
+    declared
+        The quantities whose limits a user has set. One that decides the grade is always named.
     """
     checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
-    all_checks = checks
-    # The effective exposure time includes the other losses, so a miss is listed only if they do not give the grade.
-    others = find_worst(
-        [
-            *(check.judgement for check in checks if check.judgement.is_miss and not _is_total(check)),
-            *(cause.grade for cause in causes),
-        ]
+    missed = [check for check in checks if check.judgement.is_miss]
+    grades = [*(check.judgement for check in missed if not _is_total(check)), *(cause.grade for cause in causes)]
+    no_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
+    judgement = (
+        find_worst([no_fwhm and Judgement.CANNOT_TELL, *grades, *(check.judgement for check in missed)])
+        or Judgement.GOOD
     )
-    checks = [
-        check
-        for check in checks
-        if not (_is_total(check) and check.judgement.is_miss and find_worst((others, check.judgement)) is others)
-    ]
-    failed_checks = [check for check in checks if check.judgement.is_miss]
-    unmeasured_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
-    grades = [check.judgement for check in failed_checks] + [cause.grade for cause in causes if cause.grade is not None]
-    judgement = max([Judgement.CANNOT_TELL if unmeasured_fwhm else Judgement.GOOD, *grades], key=SEVERITY.index)
-    explanations = [find_explanation(check, causes) for check in failed_checks]
-
-    # The cause of a missed effective exposure time explains the grade too, also if that check is not listed.
-    deciding = [check for check in all_checks if check.judgement.is_miss and check.judgement is judgement]
-    verdict = Verdict(
-        judgement=judgement, causes=rank_causes(causes, failed_checks, deciding), checks=checks, not_measured=unmeasured
-    )
-    reported_causes = verdict.causes_to_correct
-    main_cause = reported_causes[0] if reported_causes else None
-    sentences = [] if main_cause is None else [f"{main_cause.text[:1].upper()}{main_cause.text[1:]}."]
-    if main_cause is None or not _is_graded_by_itself(main_cause):
-        pairs = zip(failed_checks, explanations, strict=True)
-        described_checks = [check for check, explanation in pairs if explanation is None or explanation == main_cause]
-        sentences += [describe_miss(check, fwhm_arcsec) for check in described_checks]
-        if unmeasured_fwhm is not None and judgement is Judgement.CANNOT_TELL:
-            sentences.append(
-                f"{unmeasured_fwhm.why[:1].upper()}{unmeasured_fwhm.why[1:]}. The FWHM could not be measured."
-            )
-    advice = main_cause.advice if main_cause else ""
-    return verdict.model_copy(update={"reason": " ".join(sentences), "advice": advice})
+    # The effective exposure time includes the other losses, so a miss is listed only if they do not give its grade.
+    implied = [check for check in missed if _is_total(check) and find_worst([check.judgement, *grades]) in grades]
+    ranked = rank_causes(causes, judgement, missed, implied)
+    decisive = [check for check in missed if check.judgement is judgement and check not in implied]
+    if ranked and ranked[0].grade is not judgement and not any(ranked[0].explains(one.requirement) for one in decisive):
+        implied = [check for check in implied if check.judgement is not judgement]  # It is why this cause leads.
+    checks, missed = ([check for check in group if check not in implied] for group in (checks, missed))
+    verdict = Verdict(judgement=judgement, causes=ranked, checks=checks, not_measured=unmeasured)
+    main_cause = next(iter(verdict.causes_to_correct), None)
+    sentences = [] if main_cause is None else [f"{capitalise(main_cause.text)}."]
+    needs_numbers = main_cause is None or not _is_graded_by_itself(main_cause)
+    for check in missed:
+        is_declared = check.requirement in declared
+        is_explained = needs_numbers and find_explanation(check, verdict.causes) in (None, main_cause)
+        if is_explained or (is_declared and check.judgement is judgement):
+            sentences.append(describe_miss(check, fwhm_arcsec, is_declared=is_declared))
+    if needs_numbers and no_fwhm is not None and judgement is Judgement.CANNOT_TELL:
+        sentences.append(f"{capitalise(no_fwhm.why)}. The FWHM could not be measured.")
+    return verdict.model_copy(update={"reason": " ".join(sentences), "advice": main_cause.advice if main_cause else ""})
 
 
 def _is_graded_by_itself(cause: Cause) -> bool:
@@ -123,7 +117,9 @@ def regrade_with_limits(
         unchecked = (zenith_arcsec or fwhm_arcsec) if name is LimitedQuantity.IMAGE_QUALITY else None
         value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)
         checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
-    decided = decide_verdict(checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured)
+    decided = decide_verdict(
+        checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured, declared=limits.keys()
+    )
     if decided.judgement is Judgement.BAD and not decided.causes_to_correct:
         return decided.model_copy(update={"advice": MISSED_LIMIT_ADVICE})
     return decided
@@ -144,4 +140,4 @@ def add_cause_start_time(
     since = previous.since or previous_begin
     if since is None or verdict.main_cause is None or verdict.main_cause != previous.main_cause:
         return verdict
-    return verdict.model_copy(update={"since": since, "reason": f"{verdict.reason} Since {since:%H:%M} UTC."})
+    return verdict.model_copy(update={"since": since, "reason": verdict.reason + describe_since(since)})

@@ -7,15 +7,19 @@ from itertools import pairwise
 from operator import sub
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.verdict.features.models import StoredRecord
-from payloads.verdict.table import Array
+
+Array = NDArray[np.float64]
 
 MIN_BASELINE_EXPOSURES = 3
 """Number of exposures among which a median can outvote a wrong one."""
 N_LASTING_EXPOSURES = 5
 """Number of successive exposures that show a lasting state."""
+LASTING_WIDTH = 4.0
+"""Range above the best state, in units of the scatter between exposures, that holds nearly all of a steady series."""
 CLEAR_WIDTH_MAG = 0.06
 """Width of the range of zero points within which exposures count as equally clear [mag]."""
 MIN_EXPOSURES_TO_OVERRULE = 10
@@ -57,33 +61,51 @@ def find_median(values: Array, *, n_last: int = 0, default: float = math.nan) ->
     return statistics.median(list_measured(values)[-n_last:] or [default])
 
 
-def measure_scatter(values: list[float]) -> float:
-    """Return a robust standard deviation; 0 for fewer than three values."""
+def measure_scatter(values: list[float], centre: float | None = None) -> float:
+    """Return a robust standard deviation about a centre, by default the median; 0 for fewer than three values."""
     if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
-    median = statistics.median(values)
+    centre = statistics.median(values) if centre is None else centre
     median_step: float = statistics.median(map(abs, map(sub, values[1:], values)))
-    return MAD_TO_SIGMA * max(statistics.median([abs(value - median) for value in values]), median_step)
+    return MAD_TO_SIGMA * max(statistics.median([abs(value - centre) for value in values]), median_step)
 
 
-def find_best_lasting(values: Array, index: int) -> float:
-    """Return the usual value of a quantity that faults raise, however long they last; NaN without any value.
+def measure_jitter(values: list[float]) -> float:
+    """Return the scatter of single values that remains without a slow drift, from the steps between them."""
+    if len(steps := list(map(sub, values[1:], values))) < MIN_BASELINE_EXPOSURES:
+        return 0.0
+    trend: float = statistics.median(steps)
+    return MAD_TO_SIGMA * float(statistics.median([abs(step - trend) for step in steps])) / math.sqrt(2.0)
 
-    It is the lowest of four medians: of the whole series, of its start, of its end, and of the values before ``index``.
+
+def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
+    """Return the usual value of a quantity that faults raise, however slowly and for however long; NaN without any.
+
+    It is the median of the values that agree, within their scatter or ``min_width``, with the best few successive ones.
 
     Examples
     --------
-    >>> find_best_lasting(np.array([1.0, 1.1, 1.2, *[9.0] * 50]), 60)
-    1.2
+    >>> find_best_lasting(np.array([1.0, 1.0, 1.0, *[9.0] * 50])), find_best_lasting(np.linspace(1.0, 9.0, 801)) < 1.1
+    (1.0, True)
     """
     series, n = list_measured(values) or [math.nan], N_LASTING_EXPOSURES
-    starts = (0, len(list_measured(values[:index])) - n, len(series) - n)
-    return min(map(statistics.median_high, (series, *(series[max(start, 0) :][:n] for start in starts))))
+    best = min(statistics.median_high(series[start : start + n]) for start in range(max(len(series) - n, 0) + 1))
+    ceiling = best + max(LASTING_WIDTH * measure_jitter(series), min_width)
+    return statistics.median_high([value for value in series if not value > ceiling])
 
 
-def find_usual_log_fwhm(values: list[float]) -> float:
-    """Return the median of the exposures that are good by that very median."""
-    ordered = sorted(values)
+def find_sharp_level(log_fwhms: list[float]) -> float:
+    """Return the median of the exposures that are good by that very median.
+
+    The search starts at the second sharpest exposure, and moves up. It stops below any gap in the distribution, so two
+    exposures in focus are enough to show that all others are not.
+
+    Examples
+    --------
+    >>> find_sharp_level([0.0, 0.1, *[0.8] * 100])
+    0.1
+    """
+    ordered = sorted(log_fwhms)
     usual = statistics.median_low(ordered[:3])
     while (median := statistics.median_low(ordered[: bisect(ordered, usual + math.log(MAX_GOOD_FWHM_RATIO))])) > usual:
         usual = median
@@ -129,15 +151,3 @@ def _is_outweighed(series: Array, bright: float, width: float) -> bool:
     surrounds = is_at_level[:, : outliers[0]].any(axis=1) & is_at_level[:, outliers[-1] :].any(axis=1)
     is_single_outweighed = len(outliers) == 1 and n_steady.max() > MIN_EXPOSURES_TO_OVERRULE
     return bool(is_single_outweighed or (surrounds & (n_steady > len(outliers) + 1)).any())
-
-
-def fit_trend(times: Array, values: Array) -> tuple[float, float]:
-    """Return the growth along a Theil-Sen line, limited to that of the last value, and the scatter about the line."""
-    first, second = np.triu_indices(len(times), k=1)
-    span, times = times[second] - times[first], times - times[-1]
-    slope = float(np.median((values[second] - values[first])[span > 0] / span[span > 0]))
-    residuals = values - slope * times
-    end = find_median(residuals)
-    # The line may be steep because of a refocusing, and then passes far below all values at the start of the series.
-    start = max(end + slope * float(times[0]), float(values.min()))
-    return min(end, float(values[-1])) - start, MAD_TO_SIGMA * find_median(np.abs(residuals - end))

@@ -102,6 +102,32 @@ class LimitedQuantity(StrEnum):
         return limit
 
 
+class Factor(StrEnum):
+    """The kinds of loss of effective exposure time.
+
+    For faint stars, that time is proportional to transparency² × core fraction² × area / (FWHM² × variance). ``CORE`` is
+    the loss to tails and secondary images, ``SKY`` that to a brighter background, and ``NOISE`` that to further variance.
+    """
+
+    TRANSPARENCY = "transparency"
+    BLUR = "blur"
+    CORE = "core"
+    SKY = "sky"
+    NOISE = "noise"
+    AREA = "area"
+
+    @property
+    def limited_by(self) -> LimitedQuantity | None:
+        """The quantity whose limit judges this loss alone, if a user has set one."""
+        return _LIMITS_OF_FACTORS.get(self)
+
+
+_LIMITS_OF_FACTORS = {
+    Factor.TRANSPARENCY: LimitedQuantity.TRANSPARENCY,
+    Factor.BLUR: LimitedQuantity.IMAGE_QUALITY,
+    Factor.SKY: LimitedQuantity.SKY,
+    Factor.AREA: LimitedQuantity.USABLE,
+}
 _DESCRIPTIONS = {
     LimitedQuantity.IMAGE_QUALITY: (
         "FWHM at the zenith",

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from payloads.measured import as_finite_float
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.calibrations import judge_unverified, judge_verification
 from payloads.verdict.decide import decide_verdict
@@ -19,21 +20,24 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 
 NO_PIXEL_SCALE = NotMeasured(
-    code="pixel_scale", what="Sizes in arcsec", why="the camera's definition has no pixel scale, so sizes are in pixels"
+    code=UnmeasuredCode.PIXEL_SCALE.value,
+    what="Sizes in arcsec",
+    why="the camera's definition has no pixel scale, so sizes are in pixels",
 )
 
 
 def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
     """Return the verdict on an exposure of the sky from its features and those of other exposures."""
     signals = Signals(features, history, requirements or load_requirements())
-    diagnoses, checks, unmeasured = diagnose(signals), check_limits(signals), list_unmeasured(signals)
+    checks, unmeasured = check_limits(signals), list_unmeasured(signals)
+    diagnoses = diagnose(signals, checks)
     if any(diagnosis.voids_measurements for diagnosis in diagnoses):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
     causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
-    return decide_verdict(
-        checks, causes, fwhm_arcsec=features.psf.fwhm_arcsec.value if features.psf else None, not_measured=unmeasured
-    )
+    declared = [name for name, entry in signals.requirements.items() if entry.is_declared]
+    fwhm = as_finite_float(signals.blur.fwhm)
+    return decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:

@@ -9,7 +9,6 @@ import math
 
 from payloads.measured import as_finite_float
 from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline
-from payloads.verdict.features.models import Features
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
@@ -159,9 +158,7 @@ def _check_effective_time(signals: Signals) -> Check | None:
     check = _check_set_limit(signals, LimitedQuantity.EFFECTIVE_TIME, value)
     if check is None or not check.judgement.is_miss:
         return check
-    return check.model_copy(
-        update={"factors": {name: round(part, 3) for name, part in signals.factors._asdict().items()}}
-    )
+    return check.model_copy(update={"factors": {name.value: round(part, 3) for name, part in signals.factors.items()}})
 
 
 def list_unmeasured(signals: Signals) -> list[NotMeasured]:
@@ -172,7 +169,7 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
         reason = f"{electronics.n_pending} of {electronics.n_expected} have no result yet"
         unmeasured.append((UnmeasuredCode.PENDING_DETECTORS.value, "Remaining CCDs", reason))
     if features.psf is None and (on_fwhm is None or on_fwhm.limit is not None):
-        unmeasured.append((LimitedQuantity.IMAGE_QUALITY, "FWHM", _explain_missing_psf(features)))
+        unmeasured.append((LimitedQuantity.IMAGE_QUALITY, "FWHM", _explain_missing_psf(signals)))
     if features.psf is not None and on_fwhm is None and signals.blur.expected_fwhm is None:
         unmeasured.append(("baseline", "Usual FWHM", "this telescope has no other exposures in focus yet"))
     if signals.light.extinction is None and on_flux is not None and on_flux.limit is not None:
@@ -182,13 +179,15 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
     return [NotMeasured(code=code, what=what, why=why) for code, what, why in unmeasured]
 
 
-def _explain_missing_psf(features: Features) -> str:
-    if features.is_spectrum:
+def _explain_missing_psf(signals: Signals) -> str:
+    if (features := signals.features).is_spectrum:
         return "this is a spectrum or an arc, not a star field"
     if (sources := features.sources) is None:
         if not features.electronics.has_details:
             return "there are no measurements of stars"
         return "no pipeline has measured stars" if features.electronics.n_results else "no CCD has a result yet"
+    if signals.counts.has_lost_light and sources.n_stars:
+        return "too little light is left to measure the stars"
     if has_rings(features) or has_trails(features):
         return "the sources are not point-like"
     if sources.n_star_like:

@@ -34,7 +34,8 @@ class Cause(FrozenModel):
     evidence: tuple[Evidence, ...] = Field(min_length=1)
     variant: str = Field(default="", description="Stable name of the message within its kind, such as `rings`.")
     cost: float | None = Field(
-        default=None, description="Fraction of the effective exposure time that is lost to it; None if unknown."
+        default=None,
+        description="Its share of the graded loss of effective exposure time, as a fraction; None without one.",
     )
     cost_error: float = Field(default=0.0, description="One standard deviation of `cost`; 0 if unknown.")
     place: str = Field(default="", description='The affected part of the field: "on the left"; empty for all of it.')

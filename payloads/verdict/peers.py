@@ -1,15 +1,14 @@
 """An exposure among the others of its history, and the groups of those with which it is compared."""
 
-import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
 
 from payloads.verdict.baselines import ExposureHistory
-from payloads.verdict.estimators import find_best_lasting
+from payloads.verdict.estimators import Array
 from payloads.verdict.features.models import Features
-from payloads.verdict.table import Array, ExposureTable, Mask
+from payloads.verdict.table import ExposureTable, Mask
 
 MAX_RECENT_S = 1800.0
 """Time within which exposures of one field are expected to have the same background, unless the sun or the moon rises."""
@@ -27,11 +26,11 @@ class Peers(NamedTuple):
     earlier, tonight
         The exposures before this one, and the others of its night. With hindsight, these include later ones.
     same_setup
-        The other exposures that really have this filter and readout mode, except focus exposures.
+        The other valid exposures with this filter and readout mode, of this night or of the field's earlier ones.
     same_field
         The exposures that overlap this one well.
     same_system
-        The exposures from which the clear sky is learned: their fluxes have the same reference.
+        The exposures whose fluxes have the same reference.
     similar_length, equal_length
         The exposures that are as long to a factor of two, and to `EQUAL_TIME_RATIO`.
     same_calibs
@@ -67,8 +66,8 @@ class Night:
 
     Attributes
     ----------
-    index
-        The exposure's own row.
+    index, features
+        The exposure's own row, and its measurements as far as they rest on enough light.
     accepted
         The rows that an observer has graded Good against their verdict.
     earlier_nights
@@ -77,25 +76,19 @@ class Night:
 
     def __init__(self, features: Features, history: ExposureHistory) -> None:
         records = (*history.accepted, *history.same_field, *history.tonight, features)
-        self.features, self.table = (
-            features,
-            ExposureTable({r.position: r for r in records}.values(), features.setup.units),
-        )
+        self.table = ExposureTable({record.position: record for record in records}.values(), features.setup.units)
         self.earlier_nights = [night.in_units(features.setup.units) for night in history.nights]
         self.nights_in_setup = [
             night for night in self.earlier_nights if night.configuration == features.setup.configuration
         ]
         self._positions = [record.position for record in self.table.records]
         self.index, self.accepted = self._positions.index(features.position), self._find_rows(history.accepted)
+        self.features, self.has_lost_light = self.table.records[self.index], bool(self.table.has_lost_light[self.index])
         self.peers = self._find_peers(history)
 
     def own(self, column: Array) -> float:
         """Return the exposure's own value in a column."""
         return float(column[self.index])
-
-    def find_best_lasting(self, column: Array, rows: Mask) -> float:
-        """Return the usual value in some rows of a quantity that faults raise."""
-        return find_best_lasting(np.where(rows, column, math.nan), self.index)
 
     def _find_rows(self, records: Sequence[Features]) -> Mask:
         positions = {record.position for record in records}
@@ -105,7 +98,7 @@ class Night:
         table, setup, order = self.table, self.features.setup, np.arange(len(self._positions))
         earlier, tonight = order < self.index, self._find_rows(history.tonight)
         same_setup = table.where(lambda other: other.setup.configuration == setup.configuration) & table.is_valid
-        same_setup[self.index] = False
+        same_setup &= tonight | self._find_rows(history.same_field)
         same_field = table.where(lambda other: setup.has_same_pointing(other.setup))
         equal_length = table.where(
             lambda other: setup.has_similar_exposure_time(other.setup, max_ratio=EQUAL_TIME_RATIO)
@@ -114,7 +107,6 @@ class Night:
         same_system = table.system == self.own(table.system)
         undimmed = ~(same_system & (table.dimming_mag > self.own(table.dimming_mag) + CLEARLY_FAINTER_MAG))
         repeats = tonight & same_setup & same_field & equal_length & same_calibs & undimmed
-        self.field_history = self._find_rows(history.same_field)
         return Peers(
             earlier=earlier,
             tonight=tonight,

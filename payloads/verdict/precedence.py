@@ -8,7 +8,7 @@ import math
 from collections.abc import Sequence
 
 from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseGroup, CauseKind, Role
-from payloads.verdict.grades import Judgement, find_worst
+from payloads.verdict.grades import Factor, Judgement, find_worst
 from payloads.verdict.models import Cause
 from payloads.verdict.rules import RULES, Finding
 from payloads.verdict.signals import Signals
@@ -16,10 +16,22 @@ from payloads.verdict.verdict import Check, find_explanation
 
 MIN_EXPLAINED_FRACTION = 0.5
 """Fraction of a general cause's loss that more specific causes must have together, in order to replace it."""
+UNKNOWN_CLAIM, MAX_CLAIM = 0.5, 0.999
+"""The loss that is assumed for a finding without an estimate, and the largest one that has a logarithm."""
 
 
 class Diagnosis:
-    """A finding, with the ``grade`` and the ``loss`` that it has together with those that it replaces."""
+    """A finding, together with those that it replaces.
+
+    Attributes
+    ----------
+    grade
+        The best grade that they allow.
+    loss, claims
+        The rule's estimate of its loss, and the estimates of all of them for each kind of graded loss.
+    cost
+        Its share of the graded loss, which is what is shown; None if it has none.
+    """
 
     def __init__(self, kind: CauseKind, finding: Finding, *, min_loss: float) -> None:
         self.kind, self.finding, self.message = kind, finding, kind.spec.messages[finding.variant]
@@ -29,6 +41,14 @@ class Diagnosis:
         self.loss = None if loss is None else round(min(max(loss, 0.0), 1.0), 3)
         has_reportable_loss = kind.spec.is_always_reported or self.loss is None or self.loss >= min_loss
         self.is_significant = self.grade is not None or (finding.is_significant and has_reportable_loss)
+        self.claims = dict.fromkeys(finding.factors, UNKNOWN_CLAIM if self.loss is None else self.loss)
+        self.cost = 1.0 if self.is_failure else None
+
+    def take_over(self, other: "Diagnosis") -> None:
+        """Take over the grade and the losses of a finding that it replaces. A declared cause excuses the grade."""
+        if self.role is not Role.DECLARED and not self.voids_measurements:
+            self.grade = find_worst((self.grade, other.grade))
+        self.claims |= {factor: max(claim, self.claims.get(factor, 0.0)) for factor, claim in other.claims.items()}
 
     @property
     def voids_measurements(self) -> bool:
@@ -64,28 +84,42 @@ class Diagnosis:
         return other.role is Role.GENERAL and other.group is self.group
 
 
-def diagnose(signals: Signals) -> list[Diagnosis]:
-    """Apply the rules, and return the findings that no more specific one replaces."""
+def diagnose(signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:
+    """Apply the rules, and return the findings that no more specific one replaces, the largest loss first."""
     findings = ((kind, RULES[kind](signals)) for kind in CauseKind if kind in RULES)
     candidates = [
         Diagnosis(kind, finding, min_loss=signals.thresholds.min_loss) for kind, finding in findings if finding
     ]
     sweep = next((candidate for candidate in candidates if candidate.role is Role.SWEEP), None)
     kept: list[Diagnosis] = []
-    for candidate in sorted(candidates, key=Diagnosis.rank_specificity):
-        if candidate is sweep:
-            continue
+    for candidate in sorted((other for other in candidates if other is not sweep), key=Diagnosis.rank_specificity):
         if (replacement := _find_replacement(candidate, kept)) is None:
             kept.append(candidate)
-        elif replacement.role is not Role.DECLARED and not replacement.voids_measurements:
-            replacement.grade = find_worst((replacement.grade, candidate.grade))
-    if sweep is None or any(other.voids_measurements for other in kept):
-        return kept
-    # Astigmatism elongates defocused stars, so an elongation without further evidence belongs to the sweep too.
-    replaced = [other for other in kept if other.group is sweep.group or other.kind is CauseKind.MOTION]
-    sweep.grade = find_worst(other.grade for other in replaced)
-    sweep.loss = max((other.loss for other in replaced if other.loss is not None), default=None)
-    return [sweep, *(other for other in kept if other not in replaced)]
+        else:
+            replacement.take_over(candidate)
+    if sweep is not None and not any(other.voids_measurements for other in kept):
+        # Astigmatism elongates defocused stars, so an elongation without further evidence belongs to the sweep too.
+        replaced = [other for other in kept if other.group is sweep.group or other.kind is CauseKind.MOTION]
+        for other in replaced:
+            sweep.take_over(other)
+        kept = [sweep, *(other for other in kept if other not in replaced)]
+    missed = {check.requirement for check in checks if check.judgement.is_miss}
+    for factor, remaining in signals.factors.items():
+        if factor not in signals.excused or factor.limited_by in missed:  # A loss within a user's limit is not graded.
+            _share_out(
+                factor, remaining, [other for other in kept if other.claims.get(factor) and not other.is_failure]
+            )
+    return sorted(kept, key=lambda other: -max(other.cost or 0.0, other.loss or 0.0))
+
+
+def _share_out(factor: Factor, remaining: float, diagnoses: Sequence[Diagnosis]) -> None:
+    """Divide one factor of the effective exposure time among its causes, in proportion to their own estimates."""
+    weights = [-math.log(1.0 - min(diagnosis.claims[factor], MAX_CLAIM)) for diagnosis in diagnoses]
+    remaining = max(remaining, 1.0 - MAX_CLAIM)
+    # Each part of the field has its own measured loss, so none is blamed for that of another part.
+    total = max(sum(weights), -math.log(remaining) if factor is Factor.AREA else 0.0)
+    for diagnosis, weight in zip(diagnoses, weights, strict=True):
+        diagnosis.cost = 1.0 - (1.0 - (diagnosis.cost or 0.0)) * remaining ** (weight / total) or None
 
 
 def _find_replacement(candidate: Diagnosis, kept: list[Diagnosis]) -> Diagnosis | None:
@@ -100,16 +134,29 @@ def _find_replacement(candidate: Diagnosis, kept: list[Diagnosis]) -> Diagnosis 
     )
 
 
-def rank_causes(causes: Sequence[Cause], missed: Sequence[Check], deciding: Sequence[Check]) -> list[Cause]:
-    """Return the causes in the order in which they are reported: failures, then those that explain the grade."""
-    explanations = [find_explanation(check, causes) for check in missed]
-    deciding_causes = [find_explanation(check, causes) for check in deciding]
+def rank_causes(
+    causes: Sequence[Cause], judgement: Judgement, missed: Sequence[Check], unlisted: Sequence[Check]
+) -> list[Cause]:
+    """Return the causes, given with the largest loss first, in the order in which they are reported.
 
-    def rank(cause: Cause) -> tuple[int, float]:
+    Failures come first. Then come the reasons for the grade, the causes of other missed limits, and the notes. A missed
+    limit that the verdict leaves ``unlisted`` counts only for a significant cause.
+    """
+    pairs = [(check, cause) for check in missed if (cause := find_explanation(check, causes))]
+    pairs = [(check, cause) for check, cause in pairs if cause.is_significant or check not in unlisted]
+    explanations, reasons = (
+        [cause for _, cause in pairs],
+        [cause for check, cause in pairs if check.judgement is judgement],
+    )
+
+    def rank(cause: Cause) -> tuple[int, int]:
         if cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}:
             return 0, list(CauseKind).index(cause.kind)
-        if cause in explanations or cause.grade is not None or (cause.is_significant and cause in deciding_causes):
-            return 1, -(cause.cost or 0.0)
-        return 2 if cause.is_significant else 3, -(cause.cost or 0.0)
+        conditions = (
+            cause in reasons or cause.grade is judgement,
+            cause in explanations or cause.grade,
+            cause.is_significant,
+        )
+        return next((index for index, holds in enumerate(conditions, start=1) if holds), len(conditions) + 1), 0
 
     return sorted(causes, key=rank)

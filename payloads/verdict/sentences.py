@@ -35,9 +35,10 @@ class _MessageFormatter(Formatter):
 
 def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
     """Return a diagnosis with its sentences. Sizes are in pixels for a camera whose pixel scale is unknown."""
-    finding, loss, size_unit = diagnosis.finding, diagnosis.loss, features.setup.size_unit
+    finding, size_unit = diagnosis.finding, features.setup.size_unit
+    loss = (diagnosis.cost and round(diagnosis.cost, 3)) or None
     evidence = [item.model_copy(update={"unit": size_unit}) if item.unit == "″" else item for item in finding.evidence]
-    if loss is not None and diagnosis.role.name != "SWEEP":
+    if loss is not None and round(100 * loss):
         error = round(100 * finding.loss_error, 1) or None
         evidence.append(Evidence(what="Effective exposure time lost", value=round(100 * loss), error=error, unit="%"))
     formatter, values = _MessageFormatter(size_unit), {"place": finding.place and f" {finding.place}", **finding.values}
@@ -59,10 +60,11 @@ def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
     )
 
 
-def describe_miss(check: Check, fwhm: float | None) -> str:
+def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str:
     """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set.
 
-    ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith.
+    ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith. ``is_declared`` says that a user has
+    set the limit.
     """
     quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
     is_fwhm = quantity is LimitedQuantity.IMAGE_QUALITY
@@ -81,8 +83,8 @@ def describe_miss(check: Check, fwhm: float | None) -> str:
 
     delivered = show(value * to_delivered)
     if not check.is_learned:
-        at_zenith = "" if show(value) == delivered else f"{show(value)} at the zenith, "
-        comparison = f"{at_zenith}limit {show(check.limit)}"
+        at_zenith = "" if show(value) == delivered else f"{show(value)} at the zenith and 500 nm, "
+        comparison = f"{at_zenith}{'your limit' if is_declared else 'limit'} {show(check.limit)}"
     elif check.baseline is None:
         comparison = f"general limit {show(check.limit)}"
     else:

@@ -1,6 +1,7 @@
 """The measurements of several exposures as one table, with a column for each quantity and NaN for missing values.
 
-Units and order are settled here, so that nothing above this module converts or sorts.
+Units and order are settled here, so that nothing above this module converts or sorts. So is whether an exposure has lost
+nearly all its light: what was measured on the remains is left out, and nothing is compared with that exposure.
 """
 
 import math
@@ -10,17 +11,22 @@ from operator import attrgetter
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.verdict.features.models import Estimate, Features, RegionKind, Units
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, Array, find_clear_level, find_median, find_quantile
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, Units
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.identity_cache import cache_by_identity
-from payloads.verdict.star_shapes import is_out_of_focus, read_round_kurtosis, read_star_size
+from payloads.verdict.star_shapes import has_rings, has_trails, is_out_of_focus, read_round_kurtosis, read_star_size
 
-Array = NDArray[np.float64]
 Mask = NDArray[np.bool_]
 Reader = Callable[[Features], Estimate | float | None]
 
 MAX_DAMAGED_FRACTION, MAX_INTACT_STAR_LOSS = 0.1, 0.2
 """Saturated or empty fraction of the field, and loss from degraded stars, above which the photometry may be biased."""
+LOST_LIGHT_MAG = 2.5
+"""Extinction above which an exposure has lost nearly all its light: nine tenths of it."""
+LOST_STAR_FRACTION, FEW_SOURCES, MIN_USUAL_STARS = 0.4, 12, 4
+"""Fraction of a field's usual stars below which they count as lost; the number of sources that dust and hot pixels can
+give; and the number of stars that a field must usually have."""
 
 _READERS: list[Reader] = []
 
@@ -83,10 +89,29 @@ def _is_damaged(record: Features) -> bool:
     return has_lost_pixels or record.star_loss > MAX_INTACT_STAR_LOSS
 
 
+@cache_by_identity
+def _leave_out_stars(record: Features) -> Features:
+    """Return a record without the shapes of its sources, and without fluxes that are relative to no other exposure."""
+    shapes = ("ring_fraction", "trail_fraction", "double_fraction", "displaced_fraction")
+    sources = record.sources and record.sources.model_copy(update={"arcs": None, **dict.fromkeys(shapes, 0.0)})
+    photometry = record.photometry if record.has_tied_photometry else None
+    photometry = photometry and photometry.model_copy(update={"faded": None})
+    regions = {kind: region for kind, region in record.regions.items() if kind is not RegionKind.BLURRED}
+    return record.model_copy(update={"psf": None, "sources": sources, "photometry": photometry, "regions": regions})
+
+
 class ExposureTable:
-    """Exposures of one camera in the order of their arrival, as they would have been measured in the same ``units``.
+    """Exposures of one camera in the order of their arrival, as they would have been measured in any given ``units``.
 
     `payloads.verdict.features.models` describes the quantities. A condition is 1 where it holds.
+
+    Attributes
+    ----------
+    has_lost_light
+        The rows that have lost nearly all their light.
+    is_valid
+        The rows with which others can be compared: they show stars, are meant to be in focus, and have the filter that
+        their header names.
     """
 
     begin_s = Column(lambda record: record.setup.begin.timestamp() if record.setup.begin else None)
@@ -109,6 +134,7 @@ class ExposureTable:
     aberrations_fraction = Column(_read_blur_fraction("aberrations"))
     star_size = Column(read_star_size)
     is_out_of_focus = Column(is_out_of_focus)
+    has_rings, has_trails = Column(has_rings), Column(has_trails)
     has_doubtful_psf = Column("has_doubtful_psf")
 
     n_ccds = Column("electronics.n_results", is_positive=True)
@@ -118,6 +144,7 @@ class ExposureTable:
     n_known = Column("sources.n_known", is_positive=True)
     is_recognised = Column("sources.is_recognised")
     system = Column("photometry.system")
+    is_tied = Column("has_tied_photometry")
     dimming_mag = Column("photometry.dimming_mag")
     dimming_error_mag = Column("photometry.dimming_mag.error")
     faded_loss = Column(_read_faded_loss)
@@ -135,9 +162,44 @@ class ExposureTable:
     deficit = Column("background.structure.deficit")
     dark_fraction = Column("background.structure.dark_fraction")
 
-    def __init__(self, records: Iterable[Features], units: Units) -> None:
-        self.records = [convert_features(record, units) for record in sorted(records, key=attrgetter("position"))]
-        self.columns = list(np.array(list(map(_read_row, self.records))).reshape(-1, len(_READERS)).T)
+    def __init__(self, records: Iterable[Features], units: Units | None = None) -> None:
+        ordered = sorted(records, key=attrgetter("position"))
+        self._read([convert_features(record, units) for record in ordered] if units else ordered)
+        is_starless = (self.n_stars + self.n_star_like + self.has_rings + self.has_trails) == 0
+        is_lost = (
+            self._find_dimmed() | self._find_remains(~is_starless) | (is_starless & (self.n_sources < FEW_SOURCES))
+        )
+        self.has_lost_light: Mask = is_lost & (self.has_trails == 0)
+        self.is_valid: Mask = ~self.has_lost_light & ~is_starless & (self.is_for_focus + self.has_wrong_filter == 0)
+        if self.has_lost_light.any():
+            pairs = zip(self.records, self.has_lost_light.tolist(), strict=True)
+            self._read([_leave_out_stars(record) if has_lost_light else record for record, has_lost_light in pairs])
+
+    def _read(self, records: list[Features]) -> None:
+        self.records = records
+        self.columns = list(np.array(list(map(_read_row, records))).reshape(-1, len(_READERS)).T)
+
+    def _find_dimmed(self) -> Mask:
+        """Return the rows whose stars are more than `LOST_LIGHT_MAG` fainter than under a clear sky."""
+        is_dimmed = self.dimming_mag > min(0.0, find_quantile(self.dimming_mag, 0.0)) + LOST_LIGHT_MAG
+        for system in set(self.system[is_dimmed].tolist()):
+            rows = self.system == system
+            clear = system != CATALOGUE_SYSTEM and find_clear_level(
+                self.dimming_mag[rows], self.dimming_error_mag[rows]
+            )
+            is_dimmed[rows] = self.dimming_mag[rows] > (clear.value if clear else 0.0) + LOST_LIGHT_MAG
+        return is_dimmed
+
+    def _find_remains(self, rows: Mask) -> Mask:
+        """Return those rows that have only a few unrecognised sources, although no blur hides the stars of their field."""
+        has_few = rows & (self.is_tied == 0) & (self.n_stars < FEW_SOURCES)
+        has_few &= self.n_stars < LOST_STAR_FRACTION * find_quantile(self.n_stars, 1.0)
+        for index in np.flatnonzero(has_few):
+            field = rows & self.where(self.records[index].is_as_deep_in_field)
+            n_usual, size = find_quantile(self.n_stars[field], 0.75), find_median(self.star_size[field & ~has_few])
+            is_sparse = n_usual >= MIN_USUAL_STARS and self.n_stars[index] < LOST_STAR_FRACTION * n_usual
+            has_few[index] = is_sparse and not self.star_size[index] > MAX_GOOD_FWHM_RATIO * size
+        return has_few
 
     def where(self, condition: Callable[[Features], object]) -> Mask:
         """Return the rows whose features meet a condition."""
@@ -153,11 +215,6 @@ class ExposureTable:
             [record.regions[kind].loss.value if kind in record.regions else math.nan for record in self.records]
         )
         return np.where(np.isnan(losses) & (self.fwhm > 0), 0.0, losses)
-
-    @property
-    def is_valid(self) -> Mask:
-        """The rows that can be compared with others: they are meant to be in focus, and have the filter of their header."""
-        return np.asarray(self.is_for_focus + self.has_wrong_filter == 0)
 
     @property
     def sky_e(self) -> Array:

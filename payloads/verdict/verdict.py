@@ -6,7 +6,7 @@ written before verdicts existed.
 Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are for people and may be reworded:
 
 * ``word`` is the grade with its qualifier: ``Good``, ``Good (with notes)``, ``Bad``, ``Checking (provisional)``.
-* ``reason`` names the cause of the largest loss and its numbers. It is empty for a normal exposure.
+* ``reason`` names the cause of the grade and its numbers. It is empty for a normal exposure.
 * ``advice`` is the advised action, and is empty if there is nothing to do.
 * ``text`` has all of these and the further causes in one line, for a log or a message.
 
@@ -48,6 +48,8 @@ class UnmeasuredCode(StrEnum):
 
     TRANSPARENCY = "transparency"
     FOCUS = "focus"
+    PIXEL_SCALE = "pixel_scale"
+    """The camera has none, so that all sizes are in pixels."""
 
 
 UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
@@ -63,6 +65,11 @@ def describe_unchecked(*names: str) -> str:
     'cloud and focus not checked'
     """
     return f"{' and '.join('cloud' if name == 'clouds' else name for name in names)} not checked"
+
+
+def describe_since(since: datetime) -> str:
+    """Return the sentence that ends the reason of a lasting cause, with a space before it."""
+    return f" Since {since:%H:%M} UTC."
 
 
 class Check(FrozenModel):
@@ -94,9 +101,11 @@ class NotMeasured(FrozenModel):
 
 
 def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
-    """Return the cause with the largest loss among those that can explain a check; None if there is none."""
-    candidates = (cause for cause in causes if cause.explains(check.requirement))
-    return max(candidates, key=lambda cause: cause.cost or 0.0, default=None)
+    """Return the first cause that can explain a check, or for the effective exposure time the costliest; None if none can."""
+    candidates = [cause for cause in causes if cause.explains(check.requirement)]
+    if check.requirement == LimitedQuantity.EFFECTIVE_TIME:
+        candidates.sort(key=lambda cause: -(cause.cost or 0.0))
+    return next(iter(candidates), None)
 
 
 def is_notable(cause: Cause) -> bool:
@@ -114,7 +123,7 @@ class Verdict(FrozenModel):
         default=None,
         description="UTC start of the first successive exposure with the same main cause; None for a single one.",
     )
-    causes: tuple[Cause, ...] = Field(default=(), description="The reported causes first, the largest loss first.")
+    causes: tuple[Cause, ...] = Field(default=(), description="The reason for the grade first, then the largest loss.")
     checks: tuple[Check, ...] = ()
     not_measured: tuple[NotMeasured, ...] = ()
 
@@ -141,6 +150,11 @@ class Verdict(FrozenModel):
     def is_provisional(self) -> bool:
         """Whether some CCDs are late or still being processed, so that a later summary will judge again."""
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
+
+    @property
+    def size_unit(self) -> str:
+        """The unit of the exposure's sizes on the sky: ``″``, or ``px`` without a pixel scale."""
+        return "px" if any(unmeasured.code == UnmeasuredCode.PIXEL_SCALE for unmeasured in self.not_measured) else "″"
 
     @property
     def is_in_sweep(self) -> bool:
@@ -193,13 +207,18 @@ class Verdict(FrozenModel):
         return tuple(cause for cause in self.causes if cause.is_significant or cause in explanations)
 
     @property
+    def undated_reason(self) -> str:
+        """The reason without the time since which it has lasted, for a list that gives the times itself."""
+        return self.reason.removesuffix(describe_since(self.since)) if self.since else self.reason
+
+    @property
     def further_causes(self) -> tuple[Cause, ...]:
         """The reported causes that the reason does not name."""
         return self.causes_to_correct[1:]
 
     def describe_further(self, cause: Cause) -> str:
         """Return the line for one of `further_causes`, with its action unless the verdict already gives that."""
-        return f"Also: {_capitalise(cause.text)}. {'' if cause.advice == self.advice else cause.advice}".strip()
+        return f"Also: {capitalise(cause.text)}. {'' if cause.advice == self.advice else cause.advice}".strip()
 
     @property
     def text(self) -> str:
@@ -213,7 +232,7 @@ class Verdict(FrozenModel):
         'Bad. Defocus. Action: Run a focus sweep.'
         """
         action = f"Action: {self.advice}" if self.advice else ""
-        parts = (f"{self.word}.", _capitalise(self.reason), action, *map(self.describe_further, self.further_causes))
+        parts = (f"{self.word}.", capitalise(self.reason), action, *map(self.describe_further, self.further_causes))
         return " ".join(filter(None, parts))
 
 
@@ -225,5 +244,6 @@ class ExposureVerdict(Verdict):
     version: int = Field(description="Version of the summary, from 1; later ones have more results.")
 
 
-def _capitalise(text: str) -> str:
+def capitalise(text: str) -> str:
+    """Return a text with a capital letter at its start, and the rest unchanged."""
     return text[:1].upper() + text[1:]

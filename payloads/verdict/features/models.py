@@ -412,6 +412,17 @@ class Features(StoredRecord):
         return self.photometry is not None and self.photometry.same_as_filter is not None
 
     @property
+    def has_tied_photometry(self) -> bool:
+        """Whether the fluxes are relative to the catalogue or to an earlier exposure, and do not start a new system."""
+        return self.photometry is not None and self.photometry.system != (self.exposure_id or -1)
+
+    def is_as_deep_in_field(self, other: "Features") -> bool:
+        """Return whether this exposure must show the stars of another: in the same field and filter, and about as long."""
+        setup, other_setup = self.setup, other.setup
+        is_deep = 2.0 * (setup.exposure_time_s or 0.0) >= (other_setup.exposure_time_s or 0.0)
+        return is_deep and setup.configuration == other_setup.configuration and setup.has_same_pointing(other_setup)
+
+    @property
     def has_doubtful_psf(self) -> bool:
         """Whether the PSF is that of one or two sources which neither a catalogue nor an earlier exposure confirms."""
         return self.psf is not None and not self.psf.is_certain and not (self.sources and self.sources.is_recognised)

@@ -1,9 +1,13 @@
 """Convert earlier features to the present pixel scale and gain, so that correcting either does not look like a fault."""
 
 import math
+import statistics
 from typing import TypeVar
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, StoredRecord, Units
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Features, StoredRecord, Units
+from payloads.verdict.identity_cache import cache_by_identity
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout import GAIN_TOLERANCE, Optics, remove_optics
 
 RecordT = TypeVar("RecordT", bound=StoredRecord)
 
@@ -19,6 +23,37 @@ def find_factors(earlier: Units, present: Units) -> tuple[float, float]:
     return find_ratio(present.pixel_arcsec, earlier.pixel_arcsec), find_ratio(present.gain, gain)
 
 
+def find_present_units(setup: ExposureSetup, camera: Camera) -> Units:
+    """Return the pixel scale and the gain with which a camera's present definition would measure an exposure.
+
+    A value stays as it was if it did not come from the definition: the scale of other optics, and the gain of another
+    readout mode, of a photon transfer curve, or of a header that agrees with the definition.
+    """
+    units = setup.units
+    if not Optics.from_mode_name(setup.readout_mode) or camera.readout.optics is None:
+        units = units._replace(pixel_arcsec=camera.pixel_scale_arcsec)
+    if units.gain is None or remove_optics(setup.readout_mode) or "ptc" in (setup.corrections or ()):
+        return units
+    gain = _find_nominal_gain(camera)
+    is_unchanged = math.isclose(gain, units.gain, rel_tol=GAIN_TOLERANCE)
+    return units if is_unchanged else units._replace(gain=gain)
+
+
+@cache_by_identity
+def _find_nominal_gain(camera: Camera) -> float:
+    return statistics.median(amp.gain for number in camera.science_ids for amp in camera.by_id[number].amps)
+
+
+def convert_to_camera(record: Features, camera: Camera) -> Features:
+    """Return the features as a camera's present definition would give them; the same object if nothing changes."""
+    record = convert_features(record, find_present_units(record.setup, camera))
+    if record.setup.has_pixel_scale == camera.has_pixel_scale:
+        return record
+    return record.model_copy(
+        update={"setup": record.setup.model_copy(update={"has_pixel_scale": camera.has_pixel_scale})}
+    )
+
+
 def convert_features(record: Features, units: Units) -> Features:
     """Return the features as they would have been measured with another pixel scale and gain."""
     angle, charge = find_factors(record.setup.units, units)
@@ -27,7 +62,7 @@ def convert_features(record: Features, units: Units) -> Features:
     psf, sky, photometry = record.psf, record.background, record.photometry
     if psf is not None:
         budget = _scale(psf.budget, angle, "total", "remainder", "motion", "focus", "tilt", "aberrations")
-        psf = _scale(psf.model_copy(update={"budget": budget}), angle, "fwhm_arcsec")
+        psf = _scale(psf.model_copy(update={"budget": budget}), angle, "fwhm_arcsec", "half_flux_radius_arcsec")
     if sky is not None:
         structure = _scale(sky.structure, charge, "floor_e", "excess_e", "ceiling_e")
         sky = _scale(sky.model_copy(update={"structure": structure}), charge, "level_e", "noise_e")
@@ -37,8 +72,14 @@ def convert_features(record: Features, units: Units) -> Features:
             value=photometry.dimming_mag.value - 2.5 * math.log10(charge), error=photometry.dimming_mag.error
         )
         photometry = photometry.model_copy(update={"dimming_mag": dimming})
-    sources = _scale(record.sources, angle, "ring_diameter_arcsec")
-    return record.model_copy(update={"psf": psf, "background": sky, "photometry": photometry, "sources": sources})
+    sources = record.sources and record.sources.model_copy(
+        update={"arcs": _scale(record.sources.arcs, angle, "length_arcsec")}
+    )
+    lengths = ("ring_diameter", "trail_length", "double_distance", "displaced_distance", "pointing_offset")
+    sources = _scale(sources, angle, *(f"{name}_arcsec" for name in lengths))
+    setup = _scale(record.setup, angle, "pixel_arcsec", "unbinned_pixel_arcsec", "field_arcsec")
+    changes = {"psf": psf, "background": sky, "photometry": photometry, "sources": sources}
+    return record.model_copy(update=changes | {"setup": _scale(setup, charge, "gain")})
 
 
 def _scale(record: RecordT | None, factor: float, *names: str) -> RecordT | None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import Signals
@@ -24,21 +25,22 @@ MIN_DARK_NOISE_RATIO = 1.4
 
 def _describe_brightness(variant: str, ratio: float, *evidence: Evidence) -> Finding:
     evidence = (make_evidence("Background relative to the expected one", ratio), *evidence)
-    return Finding(
-        variant, evidence, {"ratio": ratio}, loss=1.0 - 1.0 / max(ratio, 1.0), size=Estimate(value=ratio), unit="×"
-    )
+    loss, size = 1.0 - 1.0 / max(ratio, 1.0), Estimate(value=ratio)
+    return Finding(variant, evidence, {"ratio": ratio}, loss=loss, factors=[Factor.SKY], size=size, unit="×")
 
 
 @rule(CauseKind.TWILIGHT)
 def find_twilight(signals: Signals) -> Finding | None:
     """Find a bright background while the sun is high enough to cause it."""
-    if not (sky := signals.sky).is_twilight:
+    sky, loss = signals.sky, 1.0 - signals.factors[Factor.SKY]
+    sun = make_evidence("Altitude of the sun", sky.sun_altitude_deg, unit="°", digits=1) if sky.twilight else None
+    if sun and loss and sky.min_twilight_ratio > max(1.0, sky.ratio):
+        return replace(_describe_brightness("predicted", sky.min_twilight_ratio, sun), loss=loss)
+    if not (sun and sky.is_twilight):
         return None
-    finding = _describe_brightness(
-        "sun", sky.ratio, make_evidence("Altitude of the sun", sky.sun_altitude_deg, unit="°", digits=1)
-    )
-    loss = finding.loss if sky.is_dark_sky_known else 1.0 - signals.factors.sky
-    return replace(finding, loss=loss, is_significant=sky.ratio / sky.moonlit >= MIN_TWILIGHT_RATIO)
+    finding = _describe_brightness("sun", sky.ratio, sun)
+    is_significant = sky.ratio / sky.moonlit >= MIN_TWILIGHT_RATIO
+    return replace(finding, loss=finding.loss if sky.is_dark_sky_known else loss, is_significant=is_significant)
 
 
 @rule(CauseKind.MOON)
@@ -66,11 +68,15 @@ def _find_unexplained_light(signals: Signals) -> Finding | None:
 
 def _find_sudden_light(signals: Signals) -> Finding | None:
     """Find a background that is higher than this night's other exposures predict, and whose noise confirms that."""
-    if not (loss := 1.0 - signals.factors.sky) or signals.sky.is_twilight:
+    if (
+        not (loss := 1.0 - signals.factors[Factor.SKY])
+        or signals.sky.is_twilight
+        or signals.sky.min_twilight_ratio > 1.0
+    ):
         return None
     # Where read noise dominates, or the level includes a bias, the noise gives the loss and the level does not.
     level_ratio = max(signals.sky.level_ratio, 1.0)
-    ratio, is_cloudy = max(level_ratio, 1.0 / signals.factors.sky), _is_cloudy(signals)
+    ratio, is_cloudy = max(level_ratio, 1.0 / signals.factors[Factor.SKY]), _is_cloudy(signals)
     stands_out = signals.thresholds.is_significant(math.log(level_ratio), BACKGROUND_SCATTER) or loss > 0.5
     is_significant = stands_out and not (is_cloudy and ratio < MAX_LIT_CLOUD_RATIO)
     return replace(
@@ -96,9 +102,12 @@ def find_stray_light(signals: Signals) -> Finding | None:
     if (finding := find_region(signals, RegionKind.GLOW, "new")) is None:
         return None
     # Uneven light raises the scatter more than the median level explains.
-    added_loss = 1.0 - signals.factors.sky * signals.factors.noise if signals.sky.has_added_light else 0.0
+    added_loss = (
+        1.0 - signals.factors[Factor.SKY] * signals.factors[Factor.NOISE] if signals.sky.has_added_light else 0.0
+    )
     variant = "or_target" if signals.sky.uneven_change is None else "new"
-    return replace(finding, variant=variant, loss=max(finding.loss or 0.0, added_loss))
+    factors = [Factor.AREA, Factor.SKY, Factor.NOISE] if added_loss else finding.factors
+    return replace(finding, variant=variant, loss=max(finding.loss or 0.0, added_loss), factors=factors)
 
 
 @rule(CauseKind.STREAKS)
@@ -110,13 +119,14 @@ def find_streak(signals: Signals) -> Finding | None:
 
 def _describe_noise(variant: str, ratio: float) -> Finding:
     evidence = make_evidence("Background scatter relative to the expected one", ratio)
-    return Finding(variant, [evidence], {"ratio": ratio, "growth": ratio - 1.0}, loss=1.0 - 1.0 / ratio**2)
+    values = {"ratio": ratio, "growth": ratio - 1.0}
+    return Finding(variant, [evidence], values, loss=1.0 - 1.0 / ratio**2, factors=[Factor.NOISE])
 
 
 @rule(CauseKind.EXCESS_NOISE)
 def find_excess_noise(signals: Signals) -> Finding | None:
     """Find more noise than the sky level and the night's other exposures explain, such as stripes or a warm sensor."""
-    if (ratio := signals.factors.noise**-0.5) <= 1.0:
+    if (ratio := signals.factors[Factor.NOISE] ** -0.5) <= 1.0:
         return None
     is_significant = signals.thresholds.is_significant(2.0 * math.log(ratio), BACKGROUND_SCATTER)
     return replace(_describe_noise("severe" if ratio > 2.0 else "moderate", ratio), is_significant=is_significant)
@@ -124,7 +134,7 @@ def find_excess_noise(signals: Signals) -> Finding | None:
 
 @rule(CauseKind.MISSING_DARK)
 def find_missing_dark(signals: Signals) -> Finding | None:
-    """Find that the first long exposure without a dark is noisier than shorter ones of the same field predict."""
+    """Find that a long exposure without a dark is noisier than shorter ones of the same field predict."""
     corrections = signals.setup.corrections
     if corrections is None or "dark" in corrections or signals.setup.calib_problem:
         return None

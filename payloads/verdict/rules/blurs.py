@@ -1,17 +1,29 @@
 """The findings that the rules for focus, motion, optics and seeing share."""
 
+import math
 from dataclasses import replace
 
 from payloads.verdict.features.models import BlurBudget, Estimate
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, make_evidence
 from payloads.verdict.signals import BaselineQuantity, Signals
+
+MIN_GRADED_RATIO = 1.1
+"""FWHM relative to the usual one above which a sentence quotes that ratio, however the growth was found."""
+
+
+def describe_blur(
+    variant: str, loss: float | None, *evidence: Evidence, size: Estimate | None = None, **values: object
+) -> Finding:
+    """Return the finding for a cause that widens the stars of the whole field, by ``size`` if that is known."""
+    return Finding(variant, evidence, values, loss=loss, factors=[Factor.BLUR], size=size, unit="″" if size else "")
 
 
 def describe_contribution(variant: str, budget: BlurBudget, blur: Estimate, *evidence: Evidence) -> Finding:
     """Return the finding for one contribution to the FWHM. Its loss is its fraction of the PSF's area."""
     evidence = (*evidence, make_evidence("Contribution to the FWHM", blur.value, blur.error, "″"))
-    return Finding(variant, evidence, {"blur": blur.value}, loss=budget.fraction(blur), size=blur, unit="″")
+    return describe_blur(variant, budget.fraction(blur), *evidence, size=blur, blur=blur.value)
 
 
 def find_excess_blur(signals: Signals, quantity: BaselineQuantity, variant: str) -> Finding | None:
@@ -19,20 +31,20 @@ def find_excess_blur(signals: Signals, quantity: BaselineQuantity, variant: str)
     if (budget := signals.blur.budget) is None or (blur := getattr(budget, quantity.name.lower())) is None:
         return None
     finding, excess = describe_contribution(variant, budget, blur), signals.blur.measure_excess(quantity, blur)
-    return replace(finding, is_significant=False) if excess is None else replace(finding, loss=excess)
+    # An ordinary contribution is a part of the usual FWHM, so it has no share of the loss.
+    return replace(finding, is_significant=False, factors=()) if excess is None else replace(finding, loss=excess)
 
 
 def describe_widening(signals: Signals, variant: str, *evidence: Evidence) -> Finding:
     """Return the finding for a growth of the FWHM. Its loss is the fraction of the PSF's area that is new."""
-    growth, widening = signals.blur.growth, signals.blur.widening
-    reference = "that of the last exposures" if growth.is_from_series else "its usual value"
-    what = f"FWHM relative to {reference}{' in this night' if widening.is_within_night else ''}"
-    return Finding(
-        variant,
-        (make_evidence(what, widening.ratio, widening.ratio * growth.error), *evidence),
-        {"growth": widening.ratio - 1.0, "reference": reference},
-        loss=widening.area_fraction,
-        is_significant=growth.is_significant,
-        size=Estimate(value=widening.blur),
-        unit="″",
-    )
+    blur, growth = signals.blur, signals.blur.growth
+    ratio, reference = blur.ratio, "its usual value"
+    if not ratio >= min(MIN_GRADED_RATIO, math.exp(growth.excess)):  # It has grown only since sharper exposures.
+        ratio, reference = (
+            math.exp(growth.excess),
+            f"that of {'the last' if growth.is_from_series else 'other'} exposures",
+        )
+    evidence = (make_evidence(f"FWHM relative to {reference}", ratio, ratio * growth.error), *evidence)
+    loss, size = (blur.added_blur / blur.fwhm) ** 2, Estimate(value=blur.added_blur)
+    finding = describe_blur(variant, loss, *evidence, size=size, growth=ratio - 1.0, reference=reference)
+    return replace(finding, is_significant=growth.is_significant)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Estimate, RegionKind
 from payloads.verdict.formatting import format_names
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_percentage, rule
 from payloads.verdict.signals import Signals
@@ -39,7 +40,8 @@ def find_readout_failure(signals: Signals) -> Finding | None:
 def _describe_components(variant: str, what: str, names: tuple[str, ...], total: int) -> Finding:
     fraction, values = len(names) / total, {"n": len(names), "total": total, "names": names}
     evidence = Evidence(what=what, value=format_names(names))
-    return Finding(variant, [evidence], values, loss=fraction, size=Estimate(value=fraction), components=names)
+    size = Estimate(value=fraction)
+    return Finding(variant, [evidence], values, loss=fraction, factors=[Factor.AREA], size=size, components=names)
 
 
 def _find_faulty_amplifiers(signals: Signals, fault: str) -> Finding | None:

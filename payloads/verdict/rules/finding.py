@@ -7,6 +7,7 @@ from dataclasses import KW_ONLY, dataclass, field, replace
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Estimate, RegionKind
 from payloads.verdict.formatting import format_names
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.signals import Signals
 
@@ -20,7 +21,10 @@ class Finding:
     variant, values
         Which message of the cause applies, and the values for its placeholders.
     loss, loss_error
-        The fraction of the effective exposure time that is lost; None if there is no loss or it is unknown.
+        The rule's estimate of the fraction of the effective exposure time that is lost; None if it has none. It decides
+        whether the cause is worth reporting, and what share of the graded loss is shown with it.
+    factors
+        The kinds of graded loss that it explains.
     is_significant
         Whether it stands out from the normal scatter. If not, it is only reported to explain a missed limit.
     size, unit
@@ -35,6 +39,7 @@ class Finding:
     _: KW_ONLY
     loss: float | None = None
     loss_error: float = 0.0
+    factors: Sequence[Factor] = ()
     is_significant: bool = True
     size: Estimate | None = None
     unit: str = ""
@@ -79,6 +84,7 @@ def find_region(signals: Signals, kind: RegionKind, variant: str) -> Finding | N
         {"extent": region.extent, "lost": region.loss.value},
         loss=region.loss.value,
         loss_error=region.loss.error,
+        factors=[Factor.AREA],
         size=Estimate(value=region.extent),
         place=region.place,
         components=region.detectors,

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Estimate, RegionKind
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
@@ -33,6 +34,7 @@ def _find_dimming(signals: Signals, extinction: Estimate | None) -> Finding | No
         {"mag": extinction.value},
         loss=1.0 - remaining,
         loss_error=0.8 * math.log(10.0) * remaining * extinction.error,
+        factors=[Factor.TRANSPARENCY],
         is_significant=signals.thresholds.is_significant(extinction.value, extinction.error),
         size=extinction,
         unit="mag",
@@ -89,7 +91,8 @@ def find_shadow(signals: Signals) -> Finding | None:
         return replace(finding, variant=variant, loss=max(loss, finding.loss or 0.0))
     if loss or dark_fraction:
         evidence = make_evidence("Background that is missing", 100 * deficit, unit="%", digits=1)
-        return Finding("edge" if dark_fraction else "background", [evidence], {"extent": dark_fraction}, loss=loss)
+        variant = "edge" if dark_fraction else "background"
+        return Finding(variant, [evidence], {"extent": dark_fraction}, loss=loss, factors=[Factor.AREA])
     losses = {kind: signals.field.regions[kind].loss.value for kind in signals.field.unlit_regions}
     if losses and (finding := find_region(signals, max(losses, key=losses.__getitem__), "or_cloud")):
         return replace(finding, loss=sum(losses.values()))

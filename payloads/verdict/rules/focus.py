@@ -2,15 +2,15 @@
 
 import math
 from dataclasses import replace
-from datetime import UTC, datetime
 
 from payloads.focus.advice import MIN_WRONG_MOVE_GROWTH, FocusAction
 from payloads.focus.sweep import MIN_SWEEP_POINTS
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import RegionKind
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
-from payloads.verdict.rules.blurs import describe_contribution, describe_widening
+from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening
 from payloads.verdict.rules.finding import Finding, make_evidence, make_percentage, rule
 from payloads.verdict.signals import Signals
 from payloads.verdict.star_shapes import has_flat_tops, has_rings, is_out_of_focus, read_star_size
@@ -82,7 +82,7 @@ def _find_flat_tops(signals: Signals) -> Finding | None:
     if kurtosis is None or not has_flat_tops(signals.features) or blur.has_limit or blur.has_usual_size:
         return None
     evidence = make_evidence("Kurtosis of the PSF", kurtosis.value, kurtosis.error)
-    return Finding("flat", [evidence], {"fwhm": blur.fwhm}, loss=1.0 - signals.factors.blur or None)
+    return describe_blur("flat", 1.0 - signals.factors[Factor.BLUR] or None, evidence, fwhm=blur.fwhm)
 
 
 def _find_new_defocus(signals: Signals) -> Finding | None:
@@ -124,11 +124,9 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
         return rings.as_variant("focuser_rings", evidence, **values)
     if (ratio := advice.growth) is None or not (advice.is_after_wrong_move or ratio >= MIN_WRONG_MOVE_GROWTH):
         return None
-    variant, growth = (
-        "focuser" if advice.is_after_wrong_move else "expected",
-        make_evidence("FWHM relative to that in focus", ratio),
-    )
-    return Finding(variant, [growth, evidence], {**values, "growth": ratio - 1.0}, loss=1.0 - 1.0 / ratio**2)
+    variant = "focuser" if advice.is_after_wrong_move else "expected"
+    finding = describe_blur(variant, 1.0 - 1.0 / ratio**2, make_evidence("FWHM relative to that in focus", ratio))
+    return finding.as_variant(variant, evidence, growth=ratio - 1.0, **values)
 
 
 @rule(CauseKind.DELIBERATE_DEFOCUS)
@@ -150,11 +148,9 @@ def find_deliberate_defocus(signals: Signals) -> Finding | None:
 
 @rule(CauseKind.FOCUS_DRIFT)
 def find_focus_drift(signals: Signals) -> Finding | None:
-    """Find that the FWHM has grown steadily since the start of the night, or since the last focus sweep."""
-    if signals.blur.is_fitted or (drift := signals.focus.fit_drift()) is None:
-        return None  # The fit of the optics measures the focus directly.
-    ratio, scatter, start_s = drift
-    variant = "known" if signals.focus.fit_drift(without_last=True) else "night"  # The action is given once.
-    evidence = make_evidence("FWHM relative to the start of the series", ratio, ratio * scatter)
-    values = {"growth": ratio - 1.0, "since": datetime.fromtimestamp(start_s, UTC)}
-    return Finding(variant, [evidence], values, loss=1.0 - 1.0 / ratio**2)
+    """Find that the FWHM has grown gradually since it was last usual, without a focus sweep in between."""
+    if (since := signals.blur.drift_start) is None:
+        return None
+    ratio = signals.blur.ratio
+    evidence = make_evidence("FWHM relative to its usual value", ratio)
+    return describe_blur("night", 1.0 - 1.0 / ratio**2, evidence, growth=ratio - 1.0, since=since)

@@ -6,6 +6,7 @@ from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import MotionSource
 from payloads.verdict.formatting import axis_ratio
+from payloads.verdict.grades import Factor
 from payloads.verdict.rules.blurs import find_excess_blur
 from payloads.verdict.rules.finding import Finding, make_evidence, make_percentage, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
@@ -38,8 +39,8 @@ def _find_smear(signals: Signals) -> Finding | None:
         make_percentage("Starlight in tails or secondary images", fraction),
         make_evidence("Its distance from the stars", distance, unit="″", digits=1),
     )
-    variant, loss = ("smeared", 1.0) if is_failure else ("tails", 1.0 - signals.factors.core)
-    return Finding(variant, evidence, {"fraction": fraction, "length": distance}, loss=loss)
+    variant, loss = ("smeared", 1.0) if is_failure else ("tails", 1.0 - signals.factors[Factor.CORE])
+    return Finding(variant, evidence, {"fraction": fraction, "length": distance}, loss=loss, factors=[Factor.CORE])
 
 
 def _find_excursion(signals: Signals) -> Finding | None:

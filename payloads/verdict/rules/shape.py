@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import RegionKind
-from payloads.verdict.rules.blurs import describe_contribution, describe_widening, find_excess_blur
+from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening, find_excess_blur
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, measure_displaced_fraction
@@ -29,7 +29,7 @@ def find_aberrations(signals: Signals) -> Finding | None:
     is_elongated = budget.fraction(budget.motion) > max(map(budget.fraction, (budget.aberrations, budget.focus)))
     if is_elongated or measure_displaced_fraction(signals.features) >= MIN_DISPLACED_FRACTION:
         return finding  # An uneven motion makes stars lopsided too.
-    finding = finding or Finding("lopsided", (), loss=budget.fraction(budget.focus or budget.tilt) or None)
+    finding = finding or describe_blur("lopsided", budget.fraction(budget.focus or budget.tilt) or None)
     return finding.as_variant(
         "lopsided", make_evidence("Asymmetry of the stars", psf.asymmetry.value, psf.asymmetry.error)
     )
@@ -77,14 +77,15 @@ def _find_wide_stars_in_whole_field(signals: Signals) -> Finding | None:
         return None
     fwhm = make_evidence("FWHM", psf.fwhm_arcsec.value, psf.fwhm_arcsec.error, "″")
     if blur.is_extreme:
-        return Finding("extreme", [fwhm], {"fwhm": blur.fwhm})
+        return describe_blur("extreme", None, fwhm, fwhm=blur.fwhm)
     if blur.growth.is_significant:
         return describe_widening(signals, "field", fwhm)
     if blur.is_fitted:
         unexplained = (budget.undiagnosed_fwhm**2 - budget.remainder.value**2) / budget.total**2
-        return Finding("limit", [fwhm], loss=unexplained) if unexplained > MAX_UNEXPLAINED_FRACTION else None
+        return describe_blur("limit", unexplained, fwhm) if unexplained > MAX_UNEXPLAINED_FRACTION else None
     # A whole night of wide stars shows no growth, and only the earlier nights or a limit reveal its loss.
     loss = max(budget.remainder.value**2 - blur.usual_seeing**2, 0.0) / budget.total**2
-    if blur.growth.excess > 0:
-        return replace(describe_widening(signals, "field", fwhm), loss=max(loss, blur.widening.area_fraction))
-    return Finding("limit", [fwhm], loss=loss, is_significant=False) if loss else None
+    if blur.growth.excess > 0 and not blur.fwhm > blur.limit:
+        widening = describe_widening(signals, "field", fwhm)
+        return replace(widening, loss=max(loss, widening.loss or 0.0))
+    return replace(describe_blur("limit", loss, fwhm), is_significant=False) if loss else None

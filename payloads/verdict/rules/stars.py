@@ -32,7 +32,8 @@ def _count_stars(signals: Signals, variant: str, **values: object) -> Finding:
 def find_missing_stars(signals: Signals) -> Finding | None:
     """Find that known stars are absent from a part of the field, or that too few are left to recognise it."""
     sources, counts = signals.features.sources, signals.counts
-    if counts.has_lost_most_stars:
+    has_only_remains = counts.has_lost_light and not counts.is_starless and signals.light.extinction is None
+    if has_only_remains or counts.has_lost_most_stars:
         return _count_stars(signals, "field")
     if sources is None or sources.is_recognised or signals.light.extinction or not counts.has_enough_ccds:
         return find_region(signals, RegionKind.STARLESS, "region")

@@ -1,11 +1,14 @@
 """The rules for the rotator, the hexapods and the active optics: which part of the telescope has spoiled the stars."""
 
 import math
+from dataclasses import replace
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import ActiveOptics, Estimate
+from payloads.verdict.grades import Factor
 from payloads.verdict.models import Evidence
+from payloads.verdict.rules.blurs import describe_blur
 from payloads.verdict.rules.finding import Finding, make_evidence, rule
 from payloads.verdict.signals import Signals
 from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
@@ -26,10 +29,11 @@ def _confirm_blur(signals: Signals, blur: float, *evidence: Evidence, **values: 
     sharp = min(usual.value if usual else signals.blur.limit, signals.blur.fwhm)
     has_failed = features.psf is None or has_trails(features) or has_doubles(features) or has_rings(features)
     diagnosed = 1.0 - (budget.undiagnosed_fwhm / budget.total) ** 2 if budget else 0.0
-    shown = 1.0 if has_failed else max(diagnosed, 1.0 - signals.factors.blur * signals.factors.core)
+    shown = 1.0 if has_failed else max(diagnosed, 1.0 - signals.factors[Factor.BLUR] * signals.factors[Factor.CORE])
     if (loss := min(blur**2 / (blur**2 + sharp**2), shown)) < MIN_SUBSYSTEM_LOSS:
         return None
-    return Finding("telemetry", evidence, {"blur": blur, **values}, loss=loss, size=Estimate(value=blur), unit="″")
+    finding = describe_blur("telemetry", loss, *evidence, size=Estimate(value=blur), blur=blur)
+    return replace(finding.as_variant("telemetry", **values), factors=[Factor.BLUR, Factor.CORE])
 
 
 @rule(CauseKind.ROTATOR)
@@ -38,7 +42,7 @@ def find_rotator_fault(signals: Signals) -> Finding | None:
     sources, state = signals.features.sources, signals.features.telescope
     if sources and (arcs := sources.arcs):
         evidence = make_evidence("Length of the arcs at the edge of the field", arcs.length_arcsec, unit="″")
-        return Finding("arcs", [evidence], {"angle": arcs.angle_deg, "length": arcs.length_arcsec}, loss=arcs.loss)
+        return describe_blur("arcs", arcs.loss, evidence, angle=arcs.angle_deg, length=arcs.length_arcsec)
     if state is None or not (rms := state.rotator_rms_arcsec):
         return None
     return _confirm_blur(signals, RMS_TO_BLUR * rms, make_evidence("Image motion from the rotator", rms, unit="″"))
@@ -69,4 +73,4 @@ def find_open_loop(signals: Signals) -> Finding | None:
         return None
     fitted = sum(budget.fraction(part) for part in (budget.focus, budget.tilt, budget.aberrations)) if budget else 0.0
     loss, evidence = 1.0 if has_rings(features) else fitted, Evidence(what="Loop of the active optics", value=str(loop))
-    return Finding(str(loop), [evidence], loss=loss) if loss >= MIN_SUBSYSTEM_LOSS else None
+    return describe_blur(str(loop), loss, evidence) if loss >= MIN_SUBSYSTEM_LOSS else None

@@ -1,9 +1,9 @@
 """The signals of blur: the usual FWHM, its growth, and the contributions to it that stand out."""
 
 import math
+from datetime import datetime
 from functools import cached_property
 from operator import attrgetter
-from typing import NamedTuple
 
 import numpy as np
 
@@ -43,15 +43,6 @@ N_RECENT_EXPOSURES, SEEING_STEP = 10, 0.15
 """Number of exposures among which one with about this FWHM shows that a blur lasts, and the relative tolerance."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
-
-
-class Widening(NamedTuple):
-    """A growth of the FWHM as observers see it: the ratio of the whole FWHM, and the added blur and area of the PSF."""
-
-    ratio: float
-    blur: float
-    area_fraction: float
-    is_within_night: bool
 
 
 class BlurSignals:
@@ -185,19 +176,22 @@ class BlurSignals:
         return max(growth, jump._replace(is_from_series=True), key=attrgetter("sigma"))
 
     @property
-    def widening(self) -> Widening:
-        """What the `growth` means for the whole FWHM, which other contributions may have raised too."""
-        remainder, total = (self.budget.undiagnosed_fwhm, self.budget.total) if self.budget else (1.0, 1.0)
-        added = remainder**2 * (1.0 - math.exp(-2.0 * self.growth.excess))
-        ratio = math.exp(self._usual.deviation(BaselineQuantity.LOG_FWHM).excess)
-        if self.growth.is_from_series:
-            ratio = self.fwhm / find_median(
-                self._night.table.fwhm[self._night.peers.recent], n_last=MIN_BASELINE_EXPOSURES
-            )
-        tonight = self._usual.tonight(BaselineQuantity.LOG_REMAINDER)
-        is_within_night = tonight is not None and tonight.n >= MIN_BASELINE_EXPOSURES and not self.growth.is_from_series
-        ratio, added = max(total / math.sqrt(total**2 - added), ratio), max(added, 0.0)
-        return Widening(ratio, math.sqrt(added), added / total**2, is_within_night)
+    def ratio(self) -> float:
+        """The FWHM relative to the `expected_fwhm`, which is what is graded."""
+        return self.fwhm / self.expected_fwhm.value if self.expected_fwhm else math.nan
+
+    @property
+    def added_blur(self) -> float:
+        """The blur that the `growth` has added to the FWHM, in quadrature."""
+        return self._night.own(self._night.table.remainder) * math.sqrt(
+            max(1.0 - math.exp(-2.0 * self.growth.excess), 0.0)
+        )
+
+    @property
+    def drift_start(self) -> datetime | None:
+        """When a slow growth beyond a good FWHM began; None without one. The fit of the optics measures the focus itself."""
+        is_wide = self.ratio >= MAX_GOOD_FWHM_RATIO and self.growth.excess >= math.log(MAX_GOOD_FWHM_RATIO) / 2
+        return self._focus.find_drift_start(self.fwhm / self.ratio) if is_wide and not self.is_fitted else None
 
     @cached_property
     def is_seeing_confirmed(self) -> bool:

@@ -5,17 +5,21 @@ from functools import cached_property
 
 import numpy as np
 
-from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, find_median, find_quantile, list_measured
+from payloads.verdict.estimators import (
+    MIN_BASELINE_EXPOSURES,
+    find_best_lasting,
+    find_median,
+    find_quantile,
+    list_measured,
+)
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Sources
 from payloads.verdict.peers import Night
 from payloads.verdict.signals.expected_background import predict_from_rows
 from payloads.verdict.star_shapes import has_rings
+from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS
 
 MIN_EXPECTED_STARS = 8
 """Number of stars that an exposure must be expected to show before their absence is a fault."""
-LOST_STAR_FRACTION, MAX_REMAINING_STARS = 0.4, 12
-"""Stars count as missing from an unrecognised field if fewer than this fraction of the expected ones, and fewer than
-this number, are found."""
 MIN_LOST_STAR_SIGMA = 2.4
 """Minimum number of stars that are missing from a recognised field, in units of the counting error of the expected ones."""
 UNMATCHED_STAR_FRACTION = 0.5
@@ -36,8 +40,8 @@ class CountSignals:
         Whether enough CCDs have a result to tell that stars are missing.
     is_starless
         Whether stars were looked for, and neither they nor rings were found.
-    n_usual
-        The number of stars in this night's better exposures of the same field, filter and depth; 0 without any.
+    has_lost_light
+        Whether so little light is left that the shapes of its sources are not believed.
     """
 
     def __init__(self, night: Night, *, excused_factor: float) -> None:
@@ -49,7 +53,14 @@ class CountSignals:
             features
         )
         self._similar = peers.comparable & peers.similar_length
-        self.n_usual = max(0.0, find_quantile(night.table.n_stars[self._similar & peers.same_field], 0.75))
+        self.has_lost_light = night.has_lost_light
+
+    @cached_property
+    def n_usual(self) -> float:
+        """The number of stars in this night's better exposures of the field that were no deeper; 0 without any."""
+        table = self._night.table
+        rows = self._night.peers.comparable & table.where(self._night.features.is_as_deep_in_field)
+        return max(0.0, find_quantile(table.n_stars[rows], 0.75))
 
     @cached_property
     def are_stars_expected(self) -> bool:
@@ -59,7 +70,7 @@ class CountSignals:
         n_recognised = np.count_nonzero(self._similar & night.peers.same_field & (table.is_recognised == 1))
         return not night.features.setup.is_defocused and (
             self._sources.n_known >= MIN_EXPECTED_STARS
-            or self.n_usual >= MIN_EXPECTED_STARS / 2
+            or self.n_usual >= MIN_USUAL_STARS
             or night.own(table.dark_level_e) > MIN_DEEP_SKY_E
             or bool(n_recognised >= MIN_BASELINE_EXPOSURES)
             or find_median(np.nan_to_num(table.n_stars[self._similar])) >= 3 * MIN_EXPECTED_STARS
@@ -73,7 +84,9 @@ class CountSignals:
 
     @property
     def source_ratio(self) -> float:
-        """The number of all detections, relative to the recent exposures that had stars."""
+        """The number of all detections, relative to the recent exposures that had stars; NaN if the light is lost."""
+        if self.has_lost_light:
+            return math.nan
         table = self._night.table
         return self._sources.n_sources / (
             find_median(table.n_sources[self._night.peers.recent & (table.n_stars > 0)]) or math.nan
@@ -99,7 +112,7 @@ class CountSignals:
         if night.features.sources is None or len(list_measured(n_per_ccd[rows])) < MIN_BASELINE_EXPOSURES:
             return False
         # The number of stars grows roughly with the square root of the effective exposure time.
-        n_expected = -night.find_best_lasting(-n_per_ccd, rows) * n_ccds * math.sqrt(self._excused_factor)
+        n_expected = -find_best_lasting(-n_per_ccd[rows]) * n_ccds * math.sqrt(self._excused_factor)
         return sources.n_star_like < min(
             LOST_STAR_FRACTION * n_expected, n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
         )
@@ -109,9 +122,7 @@ class CountSignals:
         """Whether far fewer stars are left than earlier exposures had, or than in those that matched the catalogue."""
         table, sources = self._night.table, self._sources
         n_expected = min(sources.n_known, self.n_usual)
-        if n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(
-            MAX_REMAINING_STARS, LOST_STAR_FRACTION * n_expected
-        ):
+        if n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(FEW_SOURCES, LOST_STAR_FRACTION * n_expected):
             return True
         fractions = (table.n_star_like / table.n_known)[self._similar & (table.system == CATALOGUE_SYSTEM)]
         if self._night.features.photometry is not None or len(list_measured(fractions)) < MIN_BASELINE_EXPOSURES:

@@ -9,8 +9,8 @@ from itertools import product
 
 import numpy as np
 
+from payloads.verdict.estimators import Array, find_best_lasting
 from payloads.verdict.peers import Night
-from payloads.verdict.table import Array
 
 MOON_EXPONENT = 1.5
 """Power of the predicted growth of moonlight that is allowed, because haze scatters more of it than the model has."""
@@ -64,7 +64,6 @@ def predict_background(night: Night) -> tuple[float, float, float]:
     kinds = product((peers.same_field, ~peers.same_field), (peers.similar_length, ~peers.similar_length))
     groups = [group for field, length in kinds if (group := rows & field & length).any()]
     level_e, variance, at_level = (
-        min(night.find_best_lasting(allowance * column, group) for group in groups)
-        for column in predict_from_rows(night)
+        min(find_best_lasting((allowance * column)[group]) for group in groups) for column in predict_from_rows(night)
     )
     return level_e, variance, at_level

@@ -1,6 +1,7 @@
 """The signals of the focus: whether a defocus is steady or declared, and what the focuser's positions show."""
 
 import math
+from datetime import datetime
 from functools import cached_property
 
 import numpy as np
@@ -9,23 +10,24 @@ from payloads.focus.advice import Advice, advise
 from payloads.focus.learning import learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.recognition import Sweep
-from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
     find_median,
-    fit_trend,
+    measure_jitter,
 )
 from payloads.verdict.focus_points import read_focus_points, read_focuser_unit
 from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import is_out_of_focus
 from payloads.verdict.table import Mask
+from rapid.definitions.exposure.target_names import normalise_target
 
-MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME_S = 12, 3600.0
-MIN_DRIFT_TO_SCATTER = 5.0
-"""Minimum growth in units of the scatter about the trend. It is above 3, because seeing is correlated over time."""
+MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME_S = 6, 1800.0
+"""Minimum number of exposures on the way from the usual FWHM to the present one, and minimum duration, of a drift."""
+MIN_DRIFT_TO_SCATTER = 7.0
+"""Minimum growth in units of the scatter between exposures. It is high, because seeing is correlated over time."""
 
 
 class FocusSignals:
@@ -43,14 +45,14 @@ class FocusSignals:
     def __init__(self, night: Night, fwhm_requirement: Requirement | None) -> None:
         self._night, table, peers, setup = night, night.table, night.peers, night.features.setup
         size, self.unit = night.own(table.star_size), read_focuser_unit(setup)
-        is_equal = peers.same_field & (table.is_out_of_focus == 1)
+        is_equal = table.is_out_of_focus == 1
         is_equal &= np.abs(np.log(table.star_size / size)) < math.log(MAX_GOOD_FWHM_RATIO)
         is_allowed = (
             fwhm_requirement and fwhm_requirement.is_declared and not (fwhm_requirement.limit or math.inf) < size / 2
         )
-        self.is_declared = bool(setup.is_deliberately_defocused or is_allowed or (night.accepted & is_equal).any())
+        self.is_declared = bool(setup.is_deliberately_defocused or is_allowed or self._is_accepted(is_equal))
         is_sharp = peers.same_field & (table.star_size < size / BAD_FWHM_RATIO) & (table.has_doubtful_psf == 0)
-        steady = peers.comparable & is_equal
+        steady = peers.comparable & peers.same_field & is_equal
         if (
             not is_out_of_focus(night.features)
             or steady.sum() < MIN_BASELINE_EXPOSURES
@@ -62,6 +64,12 @@ class FocusSignals:
             find_median(table.fwhm[steady]),
             find_median(table.ellipticity[steady]),
         )
+
+    def _is_accepted(self, rows: Mask) -> bool:
+        """Return whether an observer has graded one of some rows Good that shows this field, or names this target."""
+        night, accepted = self._night, self._night.accepted & rows
+        targets = {normalise_target(record.setup.target) for record in night.table.select(accepted)} - {""}
+        return bool(night.peers.same_field[accepted].any()) or normalise_target(night.features.setup.target) in targets
 
     def _read_focus(self, rows: Mask) -> NightFocus:
         rows[self._night.index] = True
@@ -92,27 +100,19 @@ class FocusSignals:
             return None
         return advise(self._so_far, learn_focus_model([self._so_far]), self.unit)
 
-    def fit_drift(self, *, without_last: bool = False) -> tuple[float, float, float] | None:
-        """Return the factor by which the FWHM has grown steadily since the last sweep, its log scatter, and the start [s]."""
+    def find_drift_start(self, usual_fwhm: float) -> datetime | None:
+        """Return when the FWHM was last usual, if it has grown gradually since, and no sweep has looked for the focus."""
         night, table, peers = self._night, self._night.table, self._night.peers
-        if not night.own(table.begin_s * table.remainder) > 0:
+        progress = np.log(table.fwhm / usual_fwhm) / math.log(night.own(table.fwhm) / usual_fwhm)
+        rows = peers.comparable & peers.earlier & np.isfinite(progress + table.begin_s)
+        if not len(usual := np.flatnonzero(rows & (progress < 0.1))):
             return None
-        rows = peers.comparable & peers.earlier & (table.begin_s * table.remainder > 0)
-        rows[night.index] = not without_last
-        # The FWHM of a setting target grows with the airmass, so the growth must show both as delivered and at the zenith.
-        columns = [
-            quantity.value.read(table)
-            for quantity in (BaselineQuantity.LOG_REMAINDER, BaselineQuantity.LOG_ZENITH_REMAINDER)
-        ]
-        min_growth = math.log(MAX_GOOD_FWHM_RATIO)
-        if not rows.any() or any(column[rows][-1] - column[rows].min() < min_growth for column in columns):
-            return None  # No fitted growth is larger than that from the lowest value to the last.
-        in_sweep = table.where(lambda record: record.exposure_id in self._so_far.sweep_by_exposure)
-        sweeps = np.flatnonzero(in_sweep | (peers.tonight & peers.earlier & (table.is_for_focus == 1)))
-        rows[: sweeps.max(initial=-1) + 1] = False
-        if len(times := table.begin_s[rows]) < MIN_DRIFT_EXPOSURES or times[-1] - times[0] < MIN_DRIFT_TIME_S:
+        rows[: usual[-1]] = False
+        is_gradual = np.count_nonzero(rows & (progress > 0.2) & (progress < 0.8)) >= MIN_DRIFT_EXPOSURES
+        is_steady = MIN_DRIFT_TO_SCATTER * measure_jitter(progress[rows].tolist()) <= 1.0
+        if not (is_gradual and is_steady and night.own(table.begin_s) - table.begin_s[usual[-1]] >= MIN_DRIFT_TIME_S):
             return None
-        growth, scatter = min(fit_trend(times, column[rows]) for column in columns)
-        return (
-            (math.exp(growth), scatter, times[0]) if growth >= max(min_growth, MIN_DRIFT_TO_SCATTER * scatter) else None
+        swept = table.where(lambda record: record.exposure_id in self._so_far.sweep_by_exposure) | (
+            table.is_for_focus == 1
         )
+        return None if swept[usual[-1] : night.index + 1].any() else table.records[usual[-1]].setup.begin

@@ -39,6 +39,13 @@ SHARPER_ERROR_MAG, WIDER_ERROR_MAG = 0.15, 0.05
 
 The aperture shrinks with the FWHM but the wings of stars do not, so that better seeing can look like thin cloud.
 """
+IMPORTED_WIDER_ERROR_MAG = 0.2
+"""The same for the zero points of other pipelines. Those that Rubin publishes fall by 0.1 to 0.3 mag."""
+NOISIER_ERROR_MAG = 0.15
+"""Error of an extinction per unit of the log noise that the clear exposures have beyond what their sky level explains.
+
+Hot pixels and particle hits add flux to every aperture, but not to the median background.
+"""
 MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
 """Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
 
@@ -61,9 +68,7 @@ class LightSignals:
         self._night, self._sky, self._field, self._thresholds = night, sky, field, thresholds
         photometry, peers = night.features.photometry, night.peers
         self.has_catalogue = photometry is not None and photometry.system == CATALOGUE_SYSTEM
-        self._rows = (
-            (peers.tonight if self.has_catalogue else night.field_history) & peers.same_setup & peers.same_system
-        )
+        self._rows = peers.same_setup & peers.same_system
         self.clear_level = self._find_clear_level() if photometry else None
         self.extinction = self.uniform_extinction = (
             self._measure_extinction(self.clear_level) if self.clear_level else None
@@ -98,11 +103,11 @@ class LightSignals:
         table, own = self._night.table, self._night.own
         clear = self._rows & (np.abs(table.dimming_mag - level.value) <= 2 * level.scatter)
         value = own(table.dimming_mag) - level.value
-        # With a catalogue, the scatter of the clear level is that of many fields and FWHMs, and includes the seeing's error.
-        widening = 0.0 if self.has_catalogue else math.log(own(table.fwhm) / find_median(table.fwhm[clear]))
-        seeing_error = max(0.0, -widening * SHARPER_ERROR_MAG, widening * WIDER_ERROR_MAG)
         error = math.hypot(
-            own(table.dimming_error_mag), level.scatter, self._estimate_airmass_error(clear), seeing_error
+            own(table.dimming_error_mag),
+            level.scatter,
+            self._estimate_airmass_error(clear),
+            self._estimate_aperture_error(clear),
         )
         is_new_clearest = not self.has_catalogue and value < -CLEARLY_FAINTER_MAG  # The others were cloudy.
         if is_new_clearest or (
@@ -111,6 +116,18 @@ class LightSignals:
             return None
         moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self._night.features), 0.01))
         return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
+
+    def _estimate_aperture_error(self, clear: Mask) -> float:
+        """Return the error from a FWHM or a noise that differs from that of the clear exposures."""
+        table, own = self._night.table, self._night.own
+        widening = math.log(own(table.fwhm) / find_median(table.fwhm[clear]))
+        if self.has_catalogue:  # The scatter of its clear level is that of many FWHMs, and includes our own errors.
+            is_imported = self._night.features.setup.corrections is None
+            return max(0.0, widening * IMPORTED_WIDER_ERROR_MAG) if is_imported else 0.0
+        noise_ratios = table.noise_e / own(table.noise_e) / np.sqrt(find_growth(table.sky_e, own(table.sky_e)))
+        rows = clear & self._night.peers.equal_length & (table.includes_offset == 0)
+        noise_error = NOISIER_ERROR_MAG * math.log(find_median(noise_ratios[rows]))
+        return max(0.0, -widening * SHARPER_ERROR_MAG, widening * WIDER_ERROR_MAG, noise_error)
 
     def _estimate_airmass_error(self, clear: Mask) -> float:
         """Return the error from assuming a typical extinction between the exposure and the clear ones."""
@@ -147,7 +164,7 @@ class LightSignals:
         """
         night, table, peers, own = self._night, self._night.table, self._night.peers, self._night.own
         max_clear_mag = self.clear_level.value + 3 * self.clear_level.scatter if self.clear_level else math.nan
-        rows = (peers.comparable | night.field_history) & peers.same_system & peers.same_calibs & peers.equal_length
+        rows = self._rows & peers.same_calibs & peers.equal_length
         rows &= (table.dimming_mag < max_clear_mag) & np.isfinite(table.level_e + own(table.level_e))
         # The bias brings the ratio of the levels closer to 1, and the read noise that of the variances.
         variance_ratio = np.where(table.includes_offset == 1, (own(table.noise_e) / table.noise_e) ** 2, math.nan)

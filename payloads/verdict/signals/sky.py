@@ -6,7 +6,13 @@ from functools import cached_property
 import numpy as np
 
 from payloads.verdict.baselines import BaselineQuantity
-from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, find_median, find_quantile, list_measured
+from payloads.verdict.estimators import (
+    MIN_BASELINE_EXPOSURES,
+    find_best_lasting,
+    find_median,
+    find_quantile,
+    list_measured,
+)
 from payloads.verdict.features.models import Background
 from payloads.verdict.peers import Night
 from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level
@@ -19,12 +25,19 @@ shadow, and the growth factor of its excess that shows stray light."""
 MIN_UNEVENNESS, DEFICIT_MARGIN = 0.01, 1.3
 """Minimum unevenness that is assumed for any background, as a fraction of its level; and the factor by which a pointing
 drift or a darker sky can raise the deficit that an extended target causes."""
+PATTERN_CHANGE = 0.2
+"""Change of the mean pattern of bias and dark between exposures, in units of a pixel's noise."""
 MAX_SHADOWED_SKY_RATIO = 2.0
 """Maximum level of the darker areas, relative to the brighter ones before, for a shadow. Above it, light was added."""
 STEADY_SKY_TOLERANCE = 0.04
 """Maximum rise of the unshadowed background, for a shadow that is found from the background alone."""
 MOON_MODEL_ERROR = 0.2
 """Relative error of the predicted moonlight. Haze scatters more of it."""
+BRIGHT_TWILIGHT_DEG = (-12.0, -3.0)
+"""Altitudes of the sun between which twilight at least doubles the sky. Stars under a higher sun mean a wrong clock."""
+MAX_READ_NOISE_E = 30.0
+MAX_SHORTER_RATIO = 0.8
+"""Maximum relative length of an exposure that counts as shorter."""
 
 
 class SkySignals:
@@ -34,6 +47,8 @@ class SkySignals:
     ----------
     moonlit, twilight
         The predicted background with the moon, and the most that twilight adds, relative to a dark sky.
+    min_twilight_ratio
+        The least factor by which the sun has brightened the sky, if no measurement shows how dark it can be; otherwise 1.
     level_ratio
         The level relative to the highest one that is no fault.
     sky_factor, noise_factor
@@ -49,9 +64,24 @@ class SkySignals:
         self.level_e, variance = night.own(table.level_e), night.own(table.noise_e) ** 2
         expected_level_e, expected_variance, variance_at_level = predict_background(night)
         self.level_ratio = self.level_e / expected_level_e
-        self.sky_factor = min(1.0, expected_variance / min(variance, variance_at_level))
+        self.min_twilight_ratio = self._predict_twilight()
+        # Twilight adds to all of the variance except the read noise.
+        night_variance = min(variance, MAX_READ_NOISE_E**2 + variance / self.min_twilight_ratio)
+        self.sky_factor = min(1.0, expected_variance / min(variance, variance_at_level), night_variance / variance)
         self.noise_factor = min(1.0, variance_at_level / variance)
         self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
+
+    def _predict_twilight(self) -> float:
+        """Return the least that twilight has brightened the sky, if neither a dark sky nor the night has been seen yet."""
+        night, table = self._night, self._night.table
+        has_seen_night = (table.sun_altitude_deg[night.peers.comparable] < BRIGHT_TWILIGHT_DEG[0]).any()
+        if (
+            has_seen_night
+            or self.is_dark_sky_known
+            or not BRIGHT_TWILIGHT_DEG[0] < self.sun_altitude_deg < BRIGHT_TWILIGHT_DEG[1]
+        ):
+            return 1.0
+        return 1.0 + predict_twilight_ratio(self.sun_altitude_deg) / predict_twilight_ratio(BRIGHT_TWILIGHT_DEG[0])
 
     @cached_property
     def over_dark_sky(self) -> float:
@@ -81,7 +111,9 @@ class SkySignals:
     @property
     def is_twilight(self) -> bool:
         """Whether the sky is brighter than the moon explains, and the sun is high enough to cause that."""
-        return self.twilight > 0 and self.moonlit < self.ratio <= 2.0 * self.moonlit + self.twilight
+        # A level that includes the bias hardly rises, so the noise must fit the twilight too.
+        ratio = self.ratio if self.is_dark_sky_known else max(self.ratio, 1.0 / self.sky_factor)
+        return self.twilight > 0 and self.ratio > self.moonlit and ratio <= 2.0 * self.moonlit + self.twilight
 
     @cached_property
     def unexplained(self) -> tuple[float, float, float]:
@@ -93,11 +125,10 @@ class SkySignals:
 
     @cached_property
     def noise_over_shorter(self) -> float:
-        """The noise of the first long exposure of a field, relative to what its last shorter exposures predict."""
+        """The noise relative to what the last shorter exposures of the field predict."""
         night, table = self._night, self._night.table
         series = night.peers.comparable & night.peers.earlier & night.peers.same_field
-        if (np.nan_to_num(table.exposure_time_s[series]) > 0.8 * np.nan_to_num(night.own(table.exposure_time_s))).any():
-            return math.nan
+        series &= table.exposure_time_s <= MAX_SHORTER_RATIO * night.own(table.exposure_time_s)
         variance = find_quantile(predict_variance_at_level(night)[series][-MIN_BASELINE_EXPOSURES:], 1.0)
         return night.own(table.noise_e) / math.sqrt(variance)
 
@@ -115,16 +146,17 @@ class SkySignals:
         The unevenness of those is attributed to an extended target, which scales with the exposure time, or to
         vignetting, which scales with the background. The larger of the two predictions is used.
         """
-        night, table, peers, own = self._night, self._night.table, self._night.peers, self._night.own
-        rows = (peers.comparable | night.field_history) & peers.same_field & peers.undimmed
+        table, peers, own = self._night.table, self._night.peers, self._night.own
+        rows = peers.same_setup & peers.same_field & peers.undimmed
         if not (rows := rows & (table.fwhm * table.floor_e * own(table.floor_e) > 0)).any():
             return None
         time_s = np.nan_to_num(table.exposure_time_s, nan=1.0)
         scale = np.maximum(own(time_s) / time_s, own(table.floor_e) / table.floor_e)
-        expected_e = night.find_best_lasting(np.maximum(table.excess_e, MIN_UNEVENNESS * table.floor_e) * scale, rows)
-        is_less_even = (
-            own(table.deficit) > DEFICIT_MARGIN * night.find_best_lasting(table.deficit, rows) + MIN_NEW_DEFICIT
-        )
+        expected_e = find_best_lasting((np.maximum(table.excess_e, MIN_UNEVENNESS * table.floor_e) * scale)[rows])
+        # A pattern of the bias or the dark keeps its size while the sky falls, and changes by a part of the noise.
+        deficit = find_best_lasting((table.deficit * find_growth(table.ceiling_e, own(table.ceiling_e)))[rows])
+        min_change = max(MIN_NEW_DEFICIT, PATTERN_CHANGE * own(table.noise_e) / own(table.ceiling_e))
+        is_less_even = own(table.deficit) > DEFICIT_MARGIN * deficit + min_change
         ceiling_e = find_quantile((table.ceiling_e * find_growth(own(time_s), time_s))[rows], 1.0)
         is_darker = is_less_even and own(table.floor_e) < MAX_SHADOWED_SKY_RATIO * ceiling_e
         return own(table.excess_e) > MIN_UNEVENNESS_GROWTH * expected_e, is_darker
@@ -143,7 +175,6 @@ class SkySignals:
         if own(table.ceiling_e) > (1.0 + STEADY_SKY_TOLERANCE) * ceiling_e:
             return 0.0, 0.0
         deficit, dark_fraction = (
-            max(own(column) - night.find_best_lasting(column, rows), 0.0)
-            for column in (table.deficit, table.dark_fraction)
+            max(own(column) - find_best_lasting(column[rows]), 0.0) for column in (table.deficit, table.dark_fraction)
         )
         return deficit, dark_fraction

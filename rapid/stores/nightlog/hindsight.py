@@ -3,31 +3,37 @@
 Nothing is stored. The verdicts that the observers saw stay in the summaries.
 """
 
+import re
 import threading
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import sqlalchemy as sa
 import structlog
 
+from payloads.verdict.features.units import find_factors, find_present_units
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.changes_schema import night_change
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.models import ExposureSummary, Scalar
 from rapid.stores.results.observer_input import read_observer_input
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import revise_verdicts
+from rapid.stores.results.verdicts import find_camera, revise_verdicts
 
 log = structlog.get_logger()
 
 MAX_CACHED_NIGHTS = 4
 MAX_BUSY_FRACTION = 0.05
 """Maximum fraction of the time that is spent on judging a night again because new exposures have arrived."""
+SIZE_METRICS = re.compile(r"(psf|fwhm|ee\d+|source|trail|double|displaced|best)_\w*arcsec(?!_per)")
+CHARGE_METRICS = re.compile(r"sky_(level|noise|gradient)_e")
+"""The metrics of an image of the sky that are proportional to the pixel scale, and to the gain."""
 
 
 @dataclass(frozen=True)
@@ -40,23 +46,43 @@ class Hindsight:
         The stored verdict and the one with hindsight, by exposure id, pipeline and run.
     problem
         Why the night could not be judged again; empty if it was.
+    unit_factors
+        The factors for sizes and for charges, by exposure id, where the pixel scale or the gain has since been corrected.
     """
 
     revisions: Mapping[tuple[int, str, str], tuple[Verdict | None, Verdict]] = field(default_factory=dict)
     problem: str = ""
+    unit_factors: Mapping[int, tuple[float, float]] = field(default_factory=dict)
 
     def revise(self, summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:
-        """Return copies of the summaries with their verdicts with hindsight.
+        """Return the summaries as `revise_one` gives them."""
+        return [self.revise_one(summary) for summary in summaries]
 
-        A summary keeps its verdict if it has no stored features, or has got a new verdict in the meantime.
+    def revise_one(self, summary: ExposureSummary) -> ExposureSummary:
+        """Return a summary with its verdict with hindsight, and with its metrics in the present units.
+
+        It stays as it is if it has no stored features, or has got a new verdict in the meantime.
         """
-        return [self._revise_one(summary) for summary in summaries]
-
-    def _revise_one(self, summary: ExposureSummary) -> ExposureSummary:
         stored, revised = self.revisions.get((summary.exposure, summary.pipeline, summary.run), (None, None))
         if revised is None or stored != summary.verdict:
             return summary
-        return summary.model_copy(update={"verdict": revised})
+        return summary.model_copy(
+            update={"verdict": revised, "metrics": self.convert(summary.exposure, summary.metrics)}
+        )
+
+    def convert(self, exposure_id: int, metrics: dict[str, Scalar]) -> dict[str, Scalar]:
+        """Return the metrics of an exposure, or of one of its detectors, for the present pixel scale and gain."""
+        if (factors := self.unit_factors.get(exposure_id)) is None:
+            return metrics
+        return metrics | {
+            name: factor * value
+            for pattern, factor in zip((SIZE_METRICS, CHARGE_METRICS), factors, strict=True)
+            for name, value in metrics.items()
+            if isinstance(value, float) and pattern.match(name)
+        }
+
+
+NO_HINDSIGHT = Hindsight()
 
 
 def judge_whole_night(
@@ -70,12 +96,22 @@ def judge_whole_night(
         Raised if the site's file of requirements is not valid.
     """
     summaries = load_compact_exposure_summaries(results, camera, day_obs, run=run)
-    return Hindsight(
-        {
-            (summary.exposure, summary.pipeline, summary.run): (summary.verdict, verdict)
-            for summary, verdict in revise_verdicts(summaries, results, requirements=requirements)
-        }
-    )
+    revisions = {
+        (summary.exposure, summary.pipeline, summary.run): (summary.verdict, verdict)
+        for summary, verdict in revise_verdicts(summaries, results, requirements=requirements)
+    }
+    return Hindsight(revisions, unit_factors=_find_unit_factors(results, summaries))
+
+
+def _find_unit_factors(results: ResultsStore, summaries: Sequence[ExposureSummary]) -> dict[int, tuple[float, float]]:
+    measured = {summary.exposure for summary in summaries if summary.imported_from is None}
+    if not measured or (camera := find_camera(summaries[0].camera)) is None:
+        return {}
+    records = FeatureStore(results.engine).night(summaries[0].camera, summaries[0].day_obs, run=summaries[0].run)
+    factors = {one.exposure_id: find_factors(one.setup.units, find_present_units(one.setup, camera)) for one in records}
+    return {
+        exposure_id: pair for exposure_id, pair in factors.items() if exposure_id in measured and pair != (1.0, 1.0)
+    }
 
 
 @dataclass(frozen=True)
@@ -125,7 +161,7 @@ class HindsightCache(SqlStore):
     def get_cached(self, day_obs: int) -> Hindsight:
         """Return the verdicts with which a night was last judged, without judging it; none if it has not been."""
         cached = self._nights.get(day_obs)
-        return cached.hindsight if cached is not None else Hindsight()
+        return cached.hindsight if cached is not None else NO_HINDSIGHT
 
     def _find_valid(self, day_obs: int, choices: object, n_changes: int) -> Hindsight | None:
         cached = self._nights.get(day_obs)

@@ -22,8 +22,8 @@ from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
 from payloads.verdict.estimators import N_LASTING_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
 from payloads.verdict.requirements import Requirements
+from payloads.verdict.star_shapes import is_out_of_focus
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
-from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.feature_listing import FeatureListing, NightListing
 from rapid.stores.results.feature_schema import (
@@ -49,6 +49,8 @@ N_NEWEST, N_SAMPLED = 40, 80
 """A verdict reads the `N_NEWEST` nearest exposures of its night, and a sample of at most `N_SAMPLED` others."""
 MAX_BASELINE_NIGHTS, MAX_SAME_FIELD_EXPOSURES = 200, 40
 """Maximum number of nights that are read for one filter, and of the clearest exposures of one field."""
+MAX_ACCEPTED = 200
+"""Number of the newest exposures that observers have graded Good, among which a declared defocus is looked for."""
 MAX_OTHER_BASELINES = 20
 """Maximum number of baselines that are read from other configurations (filter and readout mode)."""
 MAX_PARSED_DOCUMENTS = 512
@@ -106,10 +108,6 @@ def sample_night(n_others: int, n_earlier: int) -> list[int]:
     step = 2 ** math.ceil(math.log2(max((n_others - N_NEWEST) / N_SAMPLED, 1.0)))
     last = indices[-N_LASTING_EXPOSURES:] if start + N_NEWEST < n_others else ()
     return sorted({*indices[:N_LASTING_EXPOSURES], *indices[::step], *indices[start : start + N_NEWEST], *last})
-
-
-def _select_night(exposures: Iterable[int], day_obs: int) -> tuple[int, ...]:
-    return tuple(sorted(exposure for exposure in exposures if exposure_id_to_day_obs(exposure) == day_obs))
 
 
 # The key is the stored text, so a change by any process is noticed.
@@ -213,11 +211,13 @@ class FeatureStore(SqlStore):
                 "last_whole_night": summary.day_obs if with_hindsight else 0,
             }
             same_field = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES)
+        # An observer's grade declares the defocus of a target for all later nights too.
+        accepted = sorted(observer_input.accepted)[-MAX_ACCEPTED:] if is_out_of_focus(features) else []
         return ExposureHistory(
             tonight=self.tonight(summary, with_hindsight=with_hindsight),
             nights=self._read_baselines(summary, features),
             same_field=self._read_ids(summary, same_field),
-            accepted=self._read_ids(summary, _select_night(observer_input.accepted, summary.day_obs)),
+            accepted=self._read_ids(summary, accepted),
         )
 
     def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup, *, limit: int = 8) -> list[Features]:

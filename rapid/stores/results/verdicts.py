@@ -17,6 +17,7 @@ from payloads.verdict.dark_sky import with_dark_sky
 from payloads.verdict.features.extract import extract_features, read_setup
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.features.units import convert_to_camera
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import is_judged_by_features, select_science
@@ -25,7 +26,7 @@ from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
-from rapid.errors import StoreError
+from rapid.errors import NotFoundError, StoreError
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
@@ -187,9 +188,18 @@ def revise_verdicts(
         return
     forgotten = ForgettingStore(results.engine).list_forgotten(summaries[0].camera, first_day_obs=summaries[0].day_obs)
     kept = sorted((summary for summary in summaries if summary.exposure not in forgotten), key=_find_position)
-    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements):
+    camera = find_camera(summaries[0].camera)
+    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements, camera=camera):
         if verdict is not None and not _has_lost_comparison(verdict, summary.verdict):
             yield summary, verdict
+
+
+def find_camera(name: str) -> Camera | None:
+    """Return the present definition of a camera whose results are stored; None if it is not at hand."""
+    try:
+        return load_camera(name)
+    except NotFoundError:
+        return None
 
 
 def _find_position(summary: ExposureSummary) -> tuple[int, int]:
@@ -208,10 +218,24 @@ def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
 
 
 def judge_with_hindsight(
-    summaries: Iterable[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
+    summaries: Iterable[ExposureSummary],
+    results: ResultsStore,
+    *,
+    requirements: Path | None = None,
+    camera: Camera | None = None,
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
-    """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None."""
-    series = SeriesJudge(results.engine, load_requirements(requirements), with_hindsight=True)
+    """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None.
+
+    With a ``camera``, they are judged as if its present pixel scale and gain had been set from the start.
+    """
+    summaries, series = (
+        list(summaries),
+        SeriesJudge(results.engine, load_requirements(requirements), with_hindsight=True),
+    )
+    for summary in summaries:
+        stored = series.store.get(summary) if summary.imported_from is None else None
+        if camera and stored and (converted := convert_to_camera(stored, camera)) is not stored:
+            series.store.hold(summary, converted)
     for summary in summaries:
         features, verdict = series.store.get(summary), None
         try:

@@ -45,7 +45,7 @@ def test_the_worst_requirement_decides(values, judgement):
 
 def test_the_largest_loss_is_the_main_cause_even_if_only_a_smaller_one_is_actionable():
     motion = make_cause("motion", 0.2, text="Elongated stars", advice="Check guiding.")
-    verdict = decide(motion, make_cause("clouds", 0.96, text="Cloud"), ellipticity=0.3, transparency=0.2)
+    verdict = decide(make_cause("clouds", 0.96, text="Cloud"), motion, ellipticity=0.3, transparency=0.2)
     assert verdict.text == "Bad. Cloud. Transparency 20 % (limit 75 %). Also: Elongated stars. Check guiding."
     assert not verdict.advice
 
@@ -88,7 +88,7 @@ def test_a_lasting_cause_says_since_when():
 def test_a_request_judges_a_stored_verdict_by_its_own_limits():
     verdict = decide(make_cause("atmosphere", 0.0, text="Seeing", is_significant=False))
     strict = regrade_with_limits(verdict, {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
-    assert strict.text == "Bad. Seeing. FWHM 0.80″ (limit 0.60″)."
+    assert strict.text == "Bad. Seeing. FWHM 0.80″ (your limit 0.60″)."
     assert regrade_with_limits(strict, {LimitedQuantity.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
     assert (
         "relax the limit" in regrade_with_limits(decide(), {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice

@@ -34,14 +34,15 @@ def test_the_moon_and_the_sun_explain_only_the_light_that_they_can_give(ratio, b
     assert (verdict.judgement, reported(verdict)) == (("bad", [cause]) if cause else ("good", [])), verdict.text
 
 
-def test_a_missing_dark_is_advised_once_and_is_no_camera_fault():
+def test_a_missing_dark_is_advised_until_it_is_applied_and_is_no_camera_fault():
     short = {"corrections": ()}
     long = short | {"exposure_time_s": 120.0}
     records = [
         make_features(0, setup=short),
         *(make_features(index, sky=950.0, noise=55.0, setup=long) for index in (1, 2)),
     ]
-    assert [reported(verdict) for verdict in judge_records(records)] == [[], ["missing_dark"], []]
+    records.append(make_features(3, sky=950.0, setup=long | {"corrections": ("dark",)}))
+    assert [reported(verdict) for verdict in judge_records(records)] == [[], ["missing_dark"], ["missing_dark"], []]
 
 
 @pytest.mark.parametrize(

@@ -7,11 +7,14 @@ from itertools import combinations
 import numpy as np
 import pytest
 
+from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.features.models import Region
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.judge import judge_features
+from payloads.verdict.requirements import load_requirements
 from tests.support.features import make_features
 from tests.support.judged_series import StoredSeries, judge_records
+from tests.unit.payloads.verdict.series import load_site_requirements
 
 SKY_E, READ_VARIANCE, N_STARS = 900.0, 100.0, 150
 
@@ -218,3 +221,90 @@ def test_a_corrected_pixel_scale_and_gain_are_no_fault(system, night):
         setup={"gain": 1.2, "pixel_arcsec": 0.6 * 2.1},
     )
     assert list(judge_records([*guessed, corrected]))[-1].is_plain
+
+
+GRADUAL_FAULTS = ("blur", "drift", "cloud", "obstruction", "lamp", "noise", "tails", "shadow", "short readout")
+
+
+def make_random_scenes(seed, n):
+    """Return scenes with two moderate faults each."""
+    rng, scenes = np.random.default_rng(seed), []
+    for _ in range(n):
+        first, second = rng.choice(GRADUAL_FAULTS, 2, replace=False)
+        scenes.append(FAULTS[second](FAULTS[first](Scene(), rng.uniform(0.0, 0.45)), rng.uniform(0.0, 0.45)))
+    return scenes
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_loss_that_is_shown_is_the_loss_that_is_graded(seed):
+    limit = next(entry.limit for entry in load_requirements().requirements if entry.require == "effective_time")
+    for verdict in map(make_judge(seed), make_random_scenes(seed, 30)):
+        shown = math.prod(1.0 - (cause.cost or 0.0) for cause in verdict.causes)
+        graded = next((check.value for check in verdict.checks if check.requirement == "effective_time"), None)
+        if verdict.judgement == "good":
+            assert shown >= limit - 0.01, verdict.text
+        if graded is not None and not any(cause.grade == "bad" for cause in verdict.causes):
+            # A loss that is too small to have a cause is graded all the same.
+            assert graded - 0.01 <= shown <= (graded + 0.1 if verdict.judgement.is_miss else 1.0), verdict.text
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_leading_cause_is_the_reason_for_the_grade(seed):
+    verdicts = [verdict for verdict in map(make_judge(seed), make_random_scenes(seed, 30)) if verdict.judgement.is_miss]
+    for verdict in verdicts:
+        leading, decisive = (
+            verdict.causes[0],
+            [check for check in verdict.checks if check.judgement is verdict.judgement],
+        )
+        assert leading.grade is verdict.judgement or any(leading.explains(one.requirement) for one in decisive)
+        assert (verdict.main_cause, verdict.reason.startswith(leading.text)) == (leading.kind, True)
+    assert len(verdicts) > 10
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_limit_of_the_user_is_named_when_it_decides(seed, tmp_path):
+    limit = round(np.random.default_rng(seed).uniform(1.5, 2.0), 1)
+    requirements = load_site_requirements(
+        tmp_path, f"requirements: [{{require: image_quality, limit: {limit}, reason: r, source: s}}]"
+    )
+    verdict = list(judge_records(make_night(seed, [Scene()] * 8), requirements))[-1]
+    assert (verdict.judgement, f"your limit {limit}" in verdict.reason) == ("bad", True), verdict.text
+
+
+@pytest.mark.slow("judges many series of exposures")
+@pytest.mark.parametrize("strength", [0.3, 0.6])
+@pytest.mark.parametrize("name", ["blur", "cloud", "obstruction", "tails"])
+def test_a_slow_drift_ends_with_the_grade_of_a_sudden_change(name, strength):
+    seed, start, end = list(FAULTS).index(name), [Scene()] * 8, FAULTS[name](Scene(), strength)
+    drift = [FAULTS[name](Scene(), step) for step in np.linspace(0.0, strength, 60)]
+    grades = []
+    for scenes in ([*start, *drift], [*start, *[Scene()] * 59, end]):
+        *earlier, last = make_night(seed, scenes)
+        grades.append(StoredSeries(earlier).judge(last).judgement)
+    assert grades[0] == grades[1] != "good"
+
+
+@pytest.mark.slow("judges many series of exposures")
+@pytest.mark.parametrize("seed", range(6))
+def test_an_exposure_without_light_is_bad_blames_no_shape_and_changes_no_other_grade(seed):
+    rng = np.random.default_rng(seed)
+    records = make_night(seed, [*[Scene()] * 5, *make_random_scenes(seed, 9)])
+    # Dust and hot pixels can have any shape, and start a photometric system of their own.
+    shapes = [
+        {"double_fraction": 0.9, "double_distance_arcsec": 12.0},
+        {"displaced_fraction": 0.5, "displaced_distance_arcsec": 9.0},
+        {},
+    ]
+    index = int(rng.integers(len(records)))
+    remains = make_features(
+        index,
+        system=records[index].exposure_id,
+        fwhm=rng.uniform(0.8, 3.0),
+        sources={"n_sources": 6, "n_star_like": 2, "n_stars": 2, "is_recognised": None} | shapes[seed % 3],
+    )
+    others = records[:index] + records[index + 1 :]
+    verdicts = list(judge_records([*others[:index], remains, *others[index:]], with_hindsight=True))
+    verdict = verdicts.pop(index)
+    assert verdict.judgement == "bad"
+    assert not any(cause.kind.spec.group in SHAPE_GROUPS for cause in verdict.causes), verdict.text
+    assert list(map(rank, verdicts)) == list(map(rank, judge_records(others, with_hindsight=True)))

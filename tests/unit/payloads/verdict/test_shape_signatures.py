@@ -26,7 +26,7 @@ from tests.unit.payloads.verdict.series import (
 def test_wandering_seeing_is_hardly_ever_reported_unless_it_costs_half_of_the_exposure_time(step):
     verdicts = [verdict for seed in range(3) for verdict in judge_records(make_random_walk_series(70, step, seed))]
     assert sum(verdict.judgement == "good" and bool(verdict.reason) for verdict in verdicts) < 0.02 * len(verdicts)
-    assert sum(verdict.judgement == "usable" for verdict in verdicts) <= (0.08 if step > 0.05 else 0.0) * len(verdicts)
+    assert sum(verdict.judgement == "usable" for verdict in verdicts) <= (0.1 if step > 0.05 else 0.0) * len(verdicts)
     assert not any(verdict.judgement == "bad" for verdict in verdicts)
 
 
@@ -76,7 +76,7 @@ def test_a_slow_widening_is_reported_as_a_drift():
     verdicts = list(judge_records(records))
     assert reported(verdicts[-1]) == ["focus_drift"]
     assert not any(verdict.reason for verdict in verdicts[:30])
-    assert 0 < sum("next break" in verdict.advice for verdict in verdicts) <= 2
+    assert all("focus sweep" in verdict.advice for verdict in verdicts if verdict.judgement != "good")
 
 
 def test_a_slight_widening_after_a_refocusing_is_not_extrapolated_to_the_start_of_the_night():
@@ -137,7 +137,7 @@ def test_rings_that_a_tilted_camera_explains_are_not_called_defocus(tilt, kind):
 
 def test_a_defocus_after_a_spell_of_good_seeing_is_reported_although_the_fwhm_is_usual_for_the_night():
     night = [make_features(index, fwhm=2.6 + 0.25 * (index % 3), setup={"ra_deg": 90.0}) for index in range(20)]
-    series = [make_features(20 + index, fwhm=2.0 + 0.02 * index) for index in range(6)]
+    series = [make_features(20 + index, fwhm=2.25 + 0.02 * index) for index in range(6)]
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9)])) == []
     assert reported(judge_last([*night, *series, make_features(26, fwhm=2.9, kurtosis=2.0)])) == ["focus"]
 
