@@ -10,9 +10,17 @@ from itertools import pairwise
 from pydantic import Field
 
 from payloads.measured import as_finite_float
-from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
+from payloads.night.exposures import (
+    NightExposure,
+    begin_utc,
+    find_check,
+    get_exposure_time,
+    get_filter,
+    measured_transparency,
+)
 from payloads.night.models import ReportModel
 from payloads.night.totals import DEGRADED_GRADES, Night, format_cause
+from payloads.night.wording import format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 
 PERIOD = timedelta(hours=1)
@@ -25,8 +33,6 @@ MIN_CHANGE_IN_STEPS = 3.0
 
 MAX_CAUSES = 2
 """Maximum number of causes that are named."""
-
-DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 
 
 class LastHour(ReportModel):
@@ -65,11 +71,6 @@ def format_fwhm(fwhm: float, *, has_pixel_scale: bool) -> str:
     return f"{fwhm:.2f}{'″' if has_pixel_scale else ' px'}"
 
 
-def _get_checked_value(exposure: NightExposure, name: LimitedQuantity) -> float | None:
-    checks = exposure.verdict.checks if exposure.verdict is not None else ()
-    return next((check.value for check in checks if check.requirement == name), None)
-
-
 def _list_quantities(last: NightExposure, *, has_pixel_scale: bool) -> list[_Quantity]:
     def read_sky(exposure: NightExposure) -> float | None:
         """Return the sky level of an exposure that is comparable with the last one."""
@@ -79,15 +80,10 @@ def _list_quantities(last: NightExposure, *, has_pixel_scale: bool) -> list[_Qua
 
     return [
         _Quantity("FWHM", get_fwhm, lambda fwhm: format_fwhm(fwhm, has_pixel_scale=has_pixel_scale), min_fraction=0.1),
-        _Quantity(
-            "Transparency",
-            lambda exposure: _get_checked_value(exposure, LimitedQuantity.TRANSPARENCY),
-            lambda fraction: f"{100 * fraction:.0f} %",
-            min_change=0.1,
-        ),
+        _Quantity("Transparency", measured_transparency, format_percent, min_change=0.1),
         _Quantity(
             "Ellipticity",
-            lambda exposure: _get_checked_value(exposure, LimitedQuantity.ELLIPTICITY),
+            lambda exposure: check.value if (check := find_check(exposure, LimitedQuantity.ELLIPTICITY)) else None,
             "{:.2f}".format,
             min_change=0.05,
         ),
@@ -138,20 +134,12 @@ def _describe_grades(exposures: Sequence[NightExposure], night: Night[NightExpos
     return f"{counts} ({titles})" if titles else counts or f"{len(exposures)} exposures"
 
 
-def _is_defocused_on_purpose(exposure: NightExposure) -> bool:
-    return exposure.image_type in DEFOCUSED_TYPES or (exposure.verdict is not None and exposure.verdict.is_in_sweep)
-
-
 def describe_last_hour(night: Night[NightExposure], *, has_pixel_scale: bool = True) -> LastHour | None:
     """Describe the hour up to the newest exposure of the sky; None if it has fewer than two with a start time.
 
     Exposures that are out of focus on purpose are left out.
     """
-    dated = [
-        (begin, exposure)
-        for exposure in night.sky
-        if (begin := begin_utc(exposure)) is not None and not _is_defocused_on_purpose(exposure)
-    ]
+    dated = [(begin, exposure) for exposure in night.in_focus if (begin := begin_utc(exposure)) is not None]
     dated.sort(key=lambda pair: pair[0])
     recent = [(begin, exposure) for begin, exposure in dated if dated[-1][0] - begin <= PERIOD]
     if len(recent) < 2:
@@ -160,6 +148,8 @@ def describe_last_hour(night: Night[NightExposure], *, has_pixel_scale: bool = T
     quantities = _list_quantities(exposures[-1], has_pixel_scale=has_pixel_scale)
     changes = [text for quantity in quantities if (text := _describe_change(quantity, exposures, night))]
     is_measured = any(sum(quantity.read(one) is not None for one in exposures) > 1 for quantity in quantities)
-    sentences = changes or (["The conditions were steady."] if is_measured else [])
+    # A slow drift changes little within an hour, but its cause still stands.
+    is_degraded = night.get_grade(exposures[-1]) in DEGRADED_GRADES
+    sentences = changes or (["The conditions were steady."] if is_measured and not is_degraded else [])
     text = " ".join([f"{begin:%H:%M}–{end:%H:%M} UTC: {_describe_grades(exposures, night)}.", *sentences])
     return LastHour(begin=begin, end=end, changes=changes, text=text)

@@ -6,14 +6,16 @@ from collections.abc import Sequence
 
 from pydantic import Field
 
+from payloads.focus.sweep import MIN_SWEEP_POINTS
+from payloads.night.efficiency import list_gaps
 from payloads.night.exposures import NightExposure
 from payloads.night.graded import ReportedExposure, list_reported_exposures
-from payloads.night.models import LostTime, ReportModel
+from payloads.night.models import Gap, LostTime, ReportModel
 from payloads.night.story import Chapter, make_chapters
 from payloads.night.targets import FOCUS_ROW, UNNAMED_ROW, TargetTime, add_up_targets, is_survey
 from payloads.night.totals import Night
 from payloads.night.wording import format_duration, format_fwhm, format_percent, join_with_and, uncapitalise
-from payloads.verdict.verdict import Judgement
+from payloads.verdict.verdict import CauseKind, Judgement
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 
@@ -24,6 +26,9 @@ MAX_NAMED = 2
 """Number of targets, or of further causes, that a sentence names."""
 
 MIN_VALUES_FOR_RANGE = 5
+
+MIN_STOP_MINUTES = 30.0
+"""Time without an exposure of the sky above which observing has stopped."""
 
 
 class NightDigest(ReportModel):
@@ -61,7 +66,17 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
     if exposures and all(exposure.is_for_focus for exposure in exposures):
         digest.sentences = _describe_focus_run(digest, night)
     elif exposures:
-        digest.sentences = [_describe_yield(digest), _describe_losses(digest), _describe_conditions(digest)]
+        stops = [gap for gap in list_gaps(night.sky) if gap.minutes > MIN_STOP_MINUTES]
+        losses = (
+            _describe_losses(digest, has_stops=bool(stops)),
+            _describe_stops(stops),
+            _suggest_setting(digest, night),
+        )
+        digest.sentences = [
+            _describe_yield(digest),
+            f"{'; '.join(filter(None, losses))}.",
+            _describe_conditions(digest),
+        ]
     elif night.exposures:
         digest.sentences = [
             f"The night has {pluralize(len(night.exposures), 'calibration exposure')}, and none of the sky."
@@ -75,8 +90,7 @@ def _describe_focus_run(digest: NightDigest, night: Night[NightExposure]) -> lis
     """Describe a night whose exposures all measured the focus. Their grades say nothing about the night."""
     sentences = [f"A focus run: {pluralize(len(digest.exposures), 'exposure')} measured the focus."]
     causes = (cause for exposure in night.sky if exposure.verdict is not None for cause in exposure.verdict.causes)
-    if results := [cause.text.partition(": ")[2] for cause in causes if cause.is_focus_sweep]:
-        sentences.append(f"Result of the last sweep: {results[-1]}.")
+    sentences += [f"{cause.text}." for cause in causes if cause.is_focus_sweep][-1:]
     if fwhms := [exposure.fwhm for exposure in digest.exposures if exposure.fwhm]:
         sentences.append(f"The smallest FWHM was {format_fwhm(min(fwhms), digest.fwhm_unit)}.")
     return sentences
@@ -123,19 +137,16 @@ def _rate(exposures: Sequence[ReportedExposure]) -> str:
     return "A good night" if is_good else "A mixed night"
 
 
-def _describe_losses(digest: NightDigest) -> str:
+def _describe_losses(digest: NightDigest, *, has_stops: bool) -> str:
     losses = [loss for loss in digest.lost if loss.n_bad]
     if not losses:
-        if not digest.lost:
-            longest = max(digest.story, key=lambda chapter: len(chapter.exposures), default=None)
-            if longest is None:
-                return "No time was lost."
-            affected = pluralize(len(longest.exposures), "exposure")
-            return (
-                f"No time was lost, although {uncapitalise(longest.text)} affected {affected}{_describe_time(longest)}."
-            )
-        main_loss = max(digest.lost, key=lambda loss: loss.n_usable)
-        return f"No time was lost, and the main problem of the Usable ones was {_name_cause(main_loss)}."
+        if main_loss := max(digest.lost, key=lambda loss: loss.n_usable, default=None):
+            return f"No exposure was Bad, and the main problem of the Usable ones was {_name_cause(main_loss)}"
+        if longest := max(digest.story, key=lambda chapter: len(chapter.exposures), default=None):
+            affected = f"{pluralize(len(longest.exposures), 'exposure')}{_describe_time(longest)}"
+            return f"No exposure was Bad, although {uncapitalise(longest.text)} affected {affected}"
+        is_all_good = all(one.grade is Judgement.GOOD or one.is_for_focus for one in digest.exposures)
+        return "No time was lost" if is_all_good and not has_stops else "No exposure was found to be Bad"
     main_loss, *others = losses
     periods = [
         chapter
@@ -149,7 +160,29 @@ def _describe_losses(digest: NightDigest) -> str:
     further = [f"{_name_cause(loss)} ({_describe_amount(loss)})" for loss in others[:MAX_NAMED]]
     further += [pluralize(len(others) - MAX_NAMED, "smaller one")] if len(others) > MAX_NAMED else []
     ending = f"; next came {join_with_and(further)}" if further else ""
-    return f"The main problem was {_name_cause(main_loss)}, which cost {_describe_amount(main_loss)}{when}{ending}."
+    return f"The main problem was {_name_cause(main_loss)}, which cost {_describe_amount(main_loss)}{when}{ending}"
+
+
+def _describe_stops(stops: Sequence[Gap]) -> str:
+    if not stops:
+        return ""
+    longest = max(stops, key=lambda stop: stop.minutes)
+    when = f"for {format_duration(longest.minutes / 60)} from {longest.begin:%H:%M} UTC"
+    return (
+        f"observing stopped {when}" if len(stops) == 1 else f"observing stopped {len(stops)} times, the longest {when}"
+    )
+
+
+def _suggest_setting(digest: NightDigest, night: Night[NightExposure]) -> str:
+    """Return how to say that a defocus, which has degraded exposures, was intended; empty without one."""
+    defocused = [exposure for exposure in night.in_focus if night.find_main_cause(exposure) == CauseKind.FOCUS]
+    if not any(loss.cause == CauseKind.FOCUS for loss in digest.lost):
+        return ""
+    if any(cause.variant == "steady" for one in defocused if one.verdict for cause in one.verdict.causes_to_correct):
+        return "if the steady defocus is deliberate, grade one of its exposures Good, or set a limit on the FWHM that allows it"
+    if len(defocused) >= MIN_SWEEP_POINTS and all(exposure.metadata.focus_z_mm is None for exposure in defocused):
+        return "if that was a focus sweep, name the focuser's keyword under `headers.focus` in the camera's definition"
+    return ""
 
 
 def _describe_time(period: Chapter | None) -> str:

@@ -42,7 +42,6 @@ def find_check(summary: NightExposure, quantity: LimitedQuantity) -> Check | Non
 
 
 def measured_transparency(summary: NightExposure) -> float | None:
-    """Return an exposure's transparency: from the catalogue, or else from its verdict, which uses other exposures."""
-    from_catalogue = as_finite_float(summary.metrics.get("transparency_median"))
-    check = find_check(summary, LimitedQuantity.TRANSPARENCY)
-    return check.value if from_catalogue is None and check is not None else from_catalogue
+    """Return the transparency that was graded, or without one the flux relative to the catalogue's prediction."""
+    graded = check.value if (check := find_check(summary, LimitedQuantity.TRANSPARENCY)) else None
+    return as_finite_float(summary.metrics.get("transparency_median")) if graded is None else graded

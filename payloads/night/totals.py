@@ -1,6 +1,5 @@
 """The totals of a night, computed once for all reports."""
 
-import re
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -12,7 +11,7 @@ from payloads.night.exposures import NightExposure, get_exposure_time, get_filte
 from payloads.night.models import LostTime
 from payloads.night.wording import join_with_and, uncapitalise
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import Judgement, Verdict, find_explanation
+from payloads.verdict.verdict import Judgement, Verdict, capitalise
 from rapid.definitions.exposure.models import ImageType
 
 DEFOCUSED_IMAGE_TYPES = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
@@ -40,10 +39,10 @@ def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
     with_numbers
         Whether to keep the sentences after the first, which compare numbers with their limits.
     """
-    reason = re.sub(r" Since [\d:]+ UTC\.", "", verdict.reason)
-    reason = reason if with_numbers or ". " not in reason else f"{reason.partition('. ')[0]}."
+    is_short = not with_numbers and verdict.causes_to_correct
+    reason = f"{verdict.causes_to_correct[0].text}." if is_short else verdict.undated_reason
     further = list(dict.fromkeys(uncapitalise(cause.kind.spec.title) for cause in verdict.further_causes))
-    return reason[:1].upper() + reason[1:] + (f" Also {join_with_and(further)}." if further else "")
+    return capitalise(reason) + (f" Also {join_with_and(further)}." if further else "")
 
 
 def format_cause(cause: str) -> str:
@@ -108,19 +107,7 @@ class Night(Generic[ExposureT]):
         verdict = exposure.verdict
         if exposure.exposure in self.observer_overrides and (verdict is None or verdict.judgement is Judgement.GOOD):
             return OBSERVER_OVERRIDE
-        if verdict is None or verdict.main_cause is None:
-            return ""
-        # Causes are sorted by loss, but the largest loss need not be the cause that made the exposure fail a requirement.
-        failed_check_causes = (
-            find_explanation(check, verdict.causes) for check in verdict.checks if check.judgement is Judgement.BAD
-        )
-        failed_check_kinds = [cause.kind.value for cause in failed_check_causes if cause is not None]
-        is_top_cause_bad = verdict.causes_to_correct[0].grade is Judgement.BAD
-        return (
-            verdict.main_cause
-            if is_top_cause_bad or not failed_check_kinds or verdict.main_cause in failed_check_kinds
-            else failed_check_kinds[0]
-        )
+        return "" if verdict is None else verdict.main_cause or ""
 
     @property
     def verdicts(self) -> dict[str, int]:

@@ -14,6 +14,19 @@
   during: [observing, paused]
   message: "Cloud in {n} exposures. Exposure {exposure}: {detail}"
 
+- name: lasting_loss
+  description: It fires when five exposures in a row are not Good because of wide or elongated stars, or a bright sky.
+  group: exposures
+  formula: verdict
+  by_cause: true
+  causes: [image_quality, tracking, sky_background]
+  when: [usable, bad]
+  in_a_row: 5
+  resolve_after: 3
+  episode_gap_s: 1860
+  during: [observing, paused]
+  message: "A loss has lasted for {n} exposures. Exposure {exposure}: {detail}"
+
 - name: bad_exposure
   description: It fires when an on-sky exposure is graded Bad.
   group: exposures

@@ -33,16 +33,12 @@ def _read(results_url: str, camera: str, day_obs: int) -> RecentResults:
         return RecentResults()
     from payloads.last_hour import describe_last_hour, format_fwhm, get_fwhm
     from rapid.definitions.camera.store import load_camera
-    from rapid.stores.nightlog.models import collect_overrides
-    from rapid.stores.nightlog.night import Night
-    from rapid.stores.nightlog.store import NightLog
+    from rapid.stores.nightlog.night import grade_night
     from rapid.stores.results.store import open_results
 
     has_pixel_scale = load_camera(camera).has_pixel_scale
     with contextlib.closing(open_results(results_url)) as results:
-        summaries = results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES)
-        overrides = collect_overrides(NightLog(results.engine).entries(camera, day_obs=day_obs))
-    night = Night.of(summaries, observer_overrides=overrides)
+        night = grade_night(results, camera, day_obs, results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES))
     last_hour = describe_last_hour(night, has_pixel_scale=has_pixel_scale)
     fwhms = {
         exposure.exposure: format_fwhm(fwhm, has_pixel_scale=has_pixel_scale)

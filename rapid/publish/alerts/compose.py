@@ -13,6 +13,7 @@ from urllib.parse import quote
 import structlog
 
 from payloads.measured import as_finite_float
+from payloads.night.exposures import measured_transparency
 from rapid.alerts.messages import Message, Status
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.times import as_utc
@@ -190,8 +191,10 @@ def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[s
     numbers["Exposure"] = ", ".join(str(part) for part in (summary.exposure, *details) if part)
     if header.file_name:
         numbers["File"] = one_line(header.file_name)
+    metrics = summary.metrics | {"transparency_median": measured_transparency(summary)}
     for name in KEY_METRICS:
-        if (value := as_finite_float(summary.metrics.get(f"{name}_median", summary.metrics.get(name)))) is not None:
+        if (value := as_finite_float(metrics.get(f"{name}_median", metrics.get(name)))) is not None:
             metric = describe(name)
-            numbers[metric.title] = f"{value:.{metric.decimals or 0}f} {metric.symbol}".strip().replace(" ″", "″")
+            unit = summary.verdict.size_unit if summary.verdict and metric.unit == "arcsec" else metric.symbol
+            numbers[metric.title] = f"{value:.{metric.decimals or 0}f} {unit}".strip().replace(" ″", "″")
     return numbers | ({"Airmass": f"{header.airmass:.2f}"} if header.airmass else {})

@@ -70,6 +70,36 @@ def test_a_night_of_focus_exposures_is_not_rated():
     ]
 
 
+@pytest.mark.parametrize(
+    ("numbers", "sentence"),
+    [
+        ((0, 1, 2), "No time was lost."),
+        ((0, 1, 122), "No exposure was found to be Bad; observing stopped for 4.0 h from 02:29 UTC."),
+        (
+            (0, 20, 60),
+            "No exposure was found to be Bad; observing stopped 2 times, the longest for 79 min from 03:07 UTC.",
+        ),
+    ],
+)
+def test_long_stops_are_named(numbers, sentence):
+    assert digest_night(Night.of(map(expose, numbers)), ONE_CCD).sentences[1] == sentence
+
+
+@pytest.mark.parametrize(
+    ("variant", "info", "ending"),
+    [
+        ("steady", {}, "grade one of its exposures Good, or set a limit on the FWHM that allows it."),
+        ("rings", {}, "under `headers.focus` in the camera's definition."),
+        ("rings", {"focus_z_mm": 1.0}, "the main problem of the Usable ones was defocus."),
+    ],
+)
+def test_a_defocus_is_named_with_the_way_to_declare_it(variant, info, ending):
+    cause = Cause(kind=FOCUS, variant=variant, text="Defocus", evidence=(Evidence(what="A number", value=1.0),))
+    verdict = Verdict(judgement=Judgement.USABLE, causes=(cause,))
+    night = Night.of(expose(n, **info).model_copy(update={"verdict": verdict}) for n in range(4))
+    assert digest_night(night, ONE_CCD).sentences[1].endswith(ending)
+
+
 def test_a_period_begins_with_its_first_degraded_exposure():
     thin = Cause(kind=CLOUDS, text="Thin", cost=0.2, evidence=(Evidence(what="A number", value=1.0),))
     first = expose(0).model_copy(update={"verdict": Verdict(judgement=Judgement.GOOD, causes=(thin,))})

@@ -62,7 +62,7 @@ def test_a_bad_exposure_counts_once_for_the_cause_that_made_it_bad():
         for k in (CauseKind.FOCUS, CauseKind.CLOUDS)
     )
     item = make_exposure(1, CauseKind.CLOUDS)
-    item.verdict = item.verdict.model_copy(update={"causes": (focus, clouds)})
+    item.verdict = item.verdict.model_copy(update={"causes": (clouds, focus)})
     night = Night.of([item])
     assert [lost.cause for lost in night.lost] == ["clouds"]
     assert {item.cause: 3600 * item.hours for item in make_chapters(night)} == {"clouds": pytest.approx(15), "focus": 0}
@@ -83,7 +83,7 @@ def test_different_and_recurring_problems_get_separate_chapters():
     night = Night.of(
         [
             make_exposure(1, clouds),
-            make_exposure(2, focus, clouds),
+            make_exposure(2, clouds, focus),
             *(make_exposure(n) for n in range(3, 7)),
             make_exposure(7, clouds, judgement=Judgement.USABLE),
             make_exposure(8, clouds, minutes=120),
