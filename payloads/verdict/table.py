@@ -192,7 +192,7 @@ class ExposureTable:
 
     def _find_remains(self, rows: Mask) -> Mask:
         """Return those rows that have only a few unrecognised sources, although no blur hides the stars of their field."""
-        has_few = rows & (self.is_tied == 0) & (self.n_stars < FEW_SOURCES)
+        has_few: Mask = rows & (self.is_tied == 0) & (self.n_stars < FEW_SOURCES)
         has_few &= self.n_stars < LOST_STAR_FRACTION * find_quantile(self.n_stars, 1.0)
         for index in np.flatnonzero(has_few):
             field = rows & self.where(self.records[index].is_as_deep_in_field)

@@ -82,7 +82,6 @@ from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, ServedCamera, make_other_camera_settings
 from rapid.errors import MAX_NAME, ConfigurationError, RapidError
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.orders.store import ClusterOrderStore
@@ -271,7 +270,7 @@ def create_app(
     # Routes are tried in order, and most requests of a page are for its scripts.
     app.mount("/static", SmallFiles(directory=STATIC_FOLDER), name="static")
     nightlog = NightLog(results.engine)
-    app.include_router(api_routes(settings, archive, reader, broadcaster, nightlog))
+    app.include_router(api_routes(settings, archive, reader, broadcaster, results))
     app.include_router(image_routes(image_service))
     app.include_router(viewer_routes(image_service, prefetcher))
     app.include_router(detector_routes(image_service))
@@ -321,11 +320,8 @@ def create_app(
     )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
     app.include_router(calibration_routes(reader, results, settings.run))
-    hindsight = HindsightCache(results, camera.name, run=settings.run, requirements=settings.requirements)
     app.include_router(
-        report_routes(
-            reader, results, products, run=settings.run, hindsight=hindsight, requirements=settings.requirements
-        ),
+        report_routes(reader, results, products, run=settings.run, requirements=settings.requirements),
         dependencies=[Depends(make_url_validator(archive))],
     )
     app.include_router(handover_routes(settings, archive, reader, results, control_store))

@@ -250,7 +250,8 @@ class VerdictView(NoExtraFieldsModel):
 
     exposure_id: int
     headline: Headline
-    verdict: Verdict | None = Field(default=None, description="Null if there is none yet.")
+    verdict: Verdict | None = Field(default=None, description="With hindsight; null if there is none yet.")
+    verdict_at_the_time: Verdict | None = Field(default=None, description="The stored one, which the observers saw.")
     explanations: list[Explanation] = Field(
         description="Explanations of the causes, worst first, then of the missed requirements."
     )

@@ -38,10 +38,10 @@ from rapid.display.models import (
     VerdictView,
 )
 from rapid.display.settings import DisplaySettings
-from rapid.stores.nightlog.models import collect_overrides
-from rapid.stores.nightlog.night import Night
+from rapid.stores.nightlog.night import grade_night
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
 
 DayObs = Annotated[
     int,
@@ -63,7 +63,7 @@ def api_routes(
     archive: NightArchive,
     reader: EventReader,
     broadcaster: EventBroadcaster,
-    nightlog: NightLog,
+    results: ResultsStore,
 ) -> APIRouter:
     """Return the routes below ``/api``, and the health checks."""
     router = APIRouter(responses=COMMON_ERROR_RESPONSES)
@@ -103,7 +103,9 @@ def api_routes(
     async def night_csv(day_obs: DayObs) -> Response:
         """Return all columns of all exposures, oldest first, with the night log's flags and comments."""
         view = await archive.night(day_obs)
-        log_entries = await reader.query_results(lambda: nightlog.entries(archive.camera.name, day_obs=day_obs))
+        log_entries = await reader.query_results(
+            lambda: NightLog(results.engine).entries(archive.camera.name, day_obs=day_obs)
+        )
         unmeasured = await archive.list_unmeasured_metrics(view.exposures)
         text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries, unmeasured)
         name = f"{archive.camera.name}_{day_obs}.csv"
@@ -143,8 +145,7 @@ def api_routes(
         summaries = await read_night_summaries(reader, day_obs)
 
         def describe() -> LastHour | None:
-            overrides = collect_overrides(nightlog.entries(archive.camera.name, day_obs=day_obs))
-            night = Night.of(summaries, observer_overrides=overrides)
+            night = grade_night(results, archive.camera.name, day_obs, summaries)
             return describe_last_hour(night, has_pixel_scale=archive.camera.has_pixel_scale)
 
         return await reader.query_results(describe)

@@ -27,7 +27,7 @@ from rapid.display.live.night import LiveNight
 from rapid.display.live.processing_timeline import Timeline, make_timeline
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
-from rapid.display.live.summaries import read_night_summaries
+from rapid.display.live.summaries import read_night_summaries, wait_for_hindsight
 from rapid.display.live.twilight import find_sun_crossings
 from rapid.display.models import (
     CameraView,
@@ -48,6 +48,7 @@ from rapid.display.models import (
 )
 from rapid.display.settings import DisplaySettings
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.nightlog.rollup import roll_up
 from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore
@@ -77,7 +78,7 @@ class NightArchive:
         self._reader = reader
         self._results = results
         self._products = products
-        self._past_night_rows: LruCache[int, tuple[tuple[int, int, int], list[ExposureRow]]] = LruCache(
+        self._past_night_rows: LruCache[int, tuple[tuple[int, int, int], Hindsight, list[ExposureRow]]] = LruCache(
             MAX_CACHED_NIGHTS
         )
         self._live_responses, self._past_responses = SingleFlightCache(), SingleFlightCache()
@@ -129,7 +130,7 @@ class NightArchive:
     async def night(self, day_obs: int) -> NightView:
         """Return a night, newest exposure first; an unknown one is empty."""
         all_days = sorted(count.day_obs for count in await self.nights())
-        live_night = self._reader.night
+        hindsight, live_night = await wait_for_hindsight(self._reader, day_obs), self._reader.night
         is_live = day_obs == live_night.day_obs
         return NightView(
             as_of=self._reader.last_event_id,
@@ -138,7 +139,7 @@ class NightArchive:
             previous=max((other_day for other_day in all_days if other_day < day_obs), default=None),
             next=min((other_day for other_day in all_days if other_day > day_obs), default=None),
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
-            exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs),
+            exposures=await _make_live_rows(live_night) if is_live else await self._read_past_rows(day_obs, hindsight),
         )
 
     async def find_meant_night(self, day: int) -> int | None:
@@ -183,7 +184,8 @@ class NightArchive:
         live_night = self._reader.night
         if day_obs != live_night.day_obs:
             return await self._past_responses.get(day_obs, lambda: self._compress_night(day_obs))
-        version = (id(live_night), self._reader.last_event_id, live_night.available_roles)
+        hindsight = await wait_for_hindsight(self._reader, day_obs)
+        version = (id(live_night), id(hindsight), self._reader.last_event_id, live_night.available_roles)
         return await self._live_responses.get(day_obs, lambda: self._compress_night(day_obs), version=version)
 
     async def _compress_night(self, day_obs: int) -> bytes:
@@ -220,6 +222,10 @@ class NightArchive:
             Raised if the exposure is neither in memory nor in the results store.
         """
         live_night = self._reader.night
+        # The newest exposure has no later ones to be compared with, and must not wait.
+        is_past = exposure_id != live_night.newest
+        day_obs = exposure_id_to_day_obs(exposure_id)
+        hindsight = await wait_for_hindsight(self._reader, day_obs) if is_past else live_night.hindsight
         if exposure_id in live_night.exposures:
             view = live_night.view(exposure_id)
             if view.detectors and all(
@@ -231,9 +237,8 @@ class NightArchive:
         camera, run = self.camera.name, self._settings.run
         summary_versions = await self._reader.query_results(lambda: self._results.summary_versions(camera, exposure_id))
         results = await self._reader.query_results(lambda: self._results.results(exposure_id, camera=camera, run=run))
-        night_from_store = LiveNight(
-            self._reader.detector_names, day_obs=exposure_id_to_day_obs(exposure_id), camera=self._reader.camera
-        )
+        night_from_store = LiveNight(self._reader.detector_names, day_obs=day_obs, camera=self._reader.camera)
+        night_from_store.hindsight = hindsight
         for summary in summary_versions:
             if summary.run == run:
                 night_from_store.put_summary(summary)
@@ -259,11 +264,12 @@ class NightArchive:
         """Return the verdict on an exposure, with explanations of its causes; raises `NotFoundError`."""
         view = await self.exposure(exposure_id)
         summary = next((candidate for candidate in view.summaries if candidate.pipeline == view.row.pipeline), None)
-        verdict = summary.verdict if summary is not None else None
+        verdict = self._reader.hindsight.get_cached(view.row.day_obs).revise_one(summary).verdict if summary else None
         return VerdictView(
             exposure_id=exposure_id,
             headline=view.row.headline,
             verdict=verdict,
+            verdict_at_the_time=summary.verdict if summary else None,
             explanations=explain(verdict, self._settings.troubleshooting) if verdict else [],
         )
 
@@ -363,14 +369,14 @@ class NightArchive:
             viewers=n_browsers,
         )
 
-    async def _read_past_rows(self, day_obs: int) -> list[ExposureRow]:
+    async def _read_past_rows(self, day_obs: int, hindsight: Hindsight) -> list[ExposureRow]:
         camera, run = self.camera.name, self._settings.run
         night_version = await self._reader.query_results(
             lambda: self._results.night_stamp(camera, day_obs=day_obs, run=run)
         )
         cached = self._past_night_rows.get(day_obs)
-        if cached is not None and cached[0] == night_version:
-            return cached[1]
+        if cached is not None and cached[0] == night_version and cached[1] is hindsight:
+            return cached[2]
         summaries = await self._reader.read_summaries(day_obs)
         quarantined_raws = await self._reader.query_results(
             lambda: self._results.quarantined(camera, limit=None, day_obs=day_obs, are_errors=True)
@@ -381,10 +387,11 @@ class NightArchive:
             for summary in summaries:
                 night.put_summary(summary)
             night.put_quarantined(quarantined_raws)
+            night.hindsight = hindsight
             return night.rows()
 
         rows = await asyncio.to_thread(make_rows)  # This is too slow for the event loop.
-        self._past_night_rows[day_obs] = (night_version, rows)
+        self._past_night_rows[day_obs] = (night_version, hindsight, rows)
         return rows
 
 

@@ -24,6 +24,7 @@ from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
 from rapid.errors import NOT_A_RAW_CODES, WrongCameraError
+from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, QuarantineRecord, Scalar
 
@@ -83,6 +84,8 @@ class LiveNight:
         self.now = datetime(9000, 1, 1, tzinfo=UTC)
         """The current time in UTC. An exposure dated later than tomorrow does not start a new night."""
         self.exposures: dict[int, LiveExposure] = {}
+        self.hindsight = Hindsight()
+        """The verdicts that rows show in place of the stored ones."""
         self._unassigned_raw: QuarantineRecord | None = None
         """The newest quarantined file that cannot be assigned to an exposure."""
         self._ids_with_detector_data: set[int] = set()
@@ -256,7 +259,24 @@ class LiveNight:
         self._evict_old_detector_data(summary.exposure)
         return changed_statuses
 
+    def put_hindsight(self, hindsight: Hindsight) -> set[int]:
+        """Record new verdicts with hindsight; return the exposures whose grade or sentences change."""
+        earlier, self.hindsight = self.hindsight, hindsight
+        if earlier is hindsight:
+            return set()
+        self._cached_rows.clear()
+        pairs = ((earlier.revise_one(summary), hindsight.revise_one(summary)) for summary in self.summaries)
+        return {
+            old.exposure for old, new in pairs if old.verdict and new.verdict and old.verdict.text != new.verdict.text
+        }
+
     # -- Queries -----------------------------------------------------------------------------------
+
+    @property
+    def summaries(self) -> list[ExposureSummary]:
+        """The stored summary of every exposure and pipeline."""
+        batches = (batch for live_exposure in self.exposures.values() for batch in live_exposure.batches.values())
+        return [batch.summary for batch in batches if batch.summary is not None]
 
     @property
     def newest(self) -> int | None:
@@ -338,6 +358,7 @@ class LiveNight:
             self._camera,
             available_roles=self.available_roles,
             time_order=self._sort_key(exposure_id)[0],
+            hindsight=self.hindsight,
         )
 
     def get_cached_row(self, exposure_id: int) -> ExposureRow:
@@ -362,6 +383,11 @@ class LiveNight:
                 continue
             for detector, detector_status in batch.detector_statuses.items():
                 detector_statuses.setdefault(detector, detector_status)
+        if exposure_id in self.hindsight.unit_factors:
+            detector_statuses = {
+                detector: status.model_copy(update={"metrics": self.hindsight.convert(exposure_id, status.metrics)})
+                for detector, status in detector_statuses.items()
+            }
         products: dict[str, str] = {}
         for batch in (
             *(other_batch for other_batch in live_exposure.batches.values() if other_batch is not main_batch),
@@ -369,13 +395,7 @@ class LiveNight:
         ):
             products.update(batch.summary.products if batch.summary is not None else {})
         return ExposureView(
-            row=make_row(
-                live_exposure,
-                self._detector_names,
-                self._camera,
-                available_roles=self.available_roles,
-                time_order=self._sort_key(exposure_id)[0],
-            ),
+            row=self.row(exposure_id),
             info=main_batch.info,
             products=products,
             detectors=[detector_statuses[detector] for detector in sorted(detector_statuses)],

@@ -38,6 +38,7 @@ from rapid.display.models import BackendHealth, ExposureUpdate, LastImage, LiveD
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
+from rapid.stores.nightlog.hindsight import Hindsight, HindsightCache
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries
@@ -136,6 +137,7 @@ class EventReader:
         self._broadcaster = broadcaster
         self.detector_names = {detector.id: detector.name for detector in camera.detectors}
         self.night = LiveNight(self.detector_names, camera=self.camera)
+        self.hindsight = HindsightCache(results, camera.name, run=settings.run, requirements=settings.requirements)
         self.last_event_id = EVENT_ID_NOT_LOADED
         """Id of the last event that `night` contains."""
         self.backend_monitor = BackendMonitor(job_queue, results, broadcaster)
@@ -255,6 +257,12 @@ class EventReader:
             lambda: load_compact_exposure_summaries(self._results, self.camera.name, day_obs, run=run)
         )
 
+    def show_hindsight(self, hindsight: Hindsight) -> None:
+        """Show the current night with new verdicts with hindsight, and send the rows whose words change to the browsers."""
+        if changed := self.night.put_hindsight(hindsight):
+            updates = [ExposureUpdate(row=self.night.row(exposure_id), cells=[]) for exposure_id in changed]
+            self._broadcaster.publish(ServerSentEvent.make("exposures", self._make_message(updates)))
+
     # -- Helpers -----------------------------------------------------------------------------------
 
     async def _rebuild_night(self) -> None:
@@ -284,7 +292,7 @@ class EventReader:
         self.last_event_id = newest_event_id
         self._broadcaster.start_at(newest_event_id)
         self._is_night_loaded = True
-        self._publish_reset("rebuilt")
+        self.publish_reset("rebuilt")
         self.on_request(None)
         log.info("night rebuilt", day_obs=night.day_obs, n_exposures=len(night.exposures))
 
@@ -307,14 +315,14 @@ class EventReader:
             await asyncio.to_thread(lambda: [night.put_summary(summary) for summary in summaries])
         return night
 
-    def _publish_reset(self, reason: str) -> None:
+    def publish_reset(self, reason: str) -> None:
         """Tell the browsers to load their data again."""
         last_image = self.last_image
         data = {"reason": reason, "last": None if last_image is None else last_image.model_dump(mode="json")}
         self._broadcaster.publish(ServerSentEvent.make("reset", data))
 
     def _set_current_night(self, night: LiveNight) -> None:
-        night.available_roles = self._available_roles
+        night.available_roles, night.hindsight = self._available_roles, self.night.hindsight
         self.night = night
 
     async def _show_stored_night(self) -> None:
@@ -325,7 +333,7 @@ class EventReader:
             # A page that was loaded while the night was still empty, and connects only now, must reload its data.
             self.last_event_id = EVENT_ID_STORE_ONLY
             self._broadcaster.start_at(EVENT_ID_STORE_ONLY)
-            self._publish_reset("stored results only")
+            self.publish_reset("stored results only")
             log.info("stored night shown while Redis is unavailable", day_obs=self.night.day_obs)
 
     async def _load_metrics(self) -> None:

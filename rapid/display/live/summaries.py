@@ -1,10 +1,54 @@
-"""Read the summaries of a night: from memory for the current night, otherwise from the results store."""
+"""Read a night as all pages show it: with hindsight, and from memory if it is the current one."""
+
+import asyncio
+import contextlib
 
 from rapid.display.live.reader import EventReader
+from rapid.errors import StoreError
+from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.results.models import ExposureSummary
 
+MAX_REJUDGED_WHILE_OBSERVING = 200
+"""Number of summaries above which only the report judges the newest night with hindsight.
 
-async def read_night_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:
+Open pages ask for the night's story after every exposure, and judging a long night again would delay their verdicts.
+They then show the grades of the last report, and the stored ones of later exposures. An imported night does not grow,
+so it is always judged.
+"""
+HINDSIGHT_TIMEOUT_S = 5.0
+"""Time after which a table is shown with the stored verdicts. Pages are updated when the night has been judged."""
+
+
+def is_too_long_to_judge(reader: EventReader, day_obs: int) -> bool:
+    """Return whether a night is being observed, and has more than `MAX_REJUDGED_WHILE_OBSERVING` summaries."""
+    summaries = reader.night.summaries if day_obs == reader.night.day_obs else ()
+    return sum(summary.imported_from is None for summary in summaries) > MAX_REJUDGED_WHILE_OBSERVING
+
+
+async def read_hindsight(reader: EventReader, day_obs: int, *, is_for_report: bool = False) -> Hindsight:
+    """Return the verdicts of a night with hindsight, and show them on the open pages. Raises `StoreError`."""
+    if is_for_report or not is_too_long_to_judge(reader, day_obs):
+        await reader.query_results(lambda: reader.hindsight.get(day_obs))
+    if day_obs == reader.night.day_obs:
+        reader.show_hindsight(reader.hindsight.get_cached(day_obs))
+    return reader.hindsight.get_cached(day_obs)
+
+
+async def wait_for_hindsight(reader: EventReader, day_obs: int) -> Hindsight:
+    """Return `read_hindsight`, or the last known verdicts if that takes long or the results store is unavailable."""
+
+    async def read() -> None:
+        with contextlib.suppress(StoreError):
+            await read_hindsight(reader, day_obs)
+
+    task = asyncio.create_task(read())
+    await asyncio.wait([task], timeout=HINDSIGHT_TIMEOUT_S)
+    if not task.done() and day_obs != reader.night.day_obs:
+        task.add_done_callback(lambda _: reader.publish_reset("hindsight"))
+    return reader.hindsight.get_cached(day_obs)
+
+
+async def read_stored_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:
     """Return the newest summary of every exposure and pipeline of a night; none for an unknown night.
 
     Raises
@@ -12,8 +56,9 @@ async def read_night_summaries(reader: EventReader, day_obs: int) -> list[Exposu
     StoreError
         Raised if the results store is unavailable for a past night.
     """
-    live_night = reader.night
-    if day_obs == live_night.day_obs:
-        batches = (batch for live_exposure in live_night.exposures.values() for batch in live_exposure.batches.values())
-        return [batch.summary for batch in batches if batch.summary is not None]
-    return await reader.read_summaries(day_obs)
+    return reader.night.summaries if day_obs == reader.night.day_obs else await reader.read_summaries(day_obs)
+
+
+async def read_night_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:
+    """Return `read_stored_summaries` with hindsight."""
+    return (await wait_for_hindsight(reader, day_obs)).revise(await read_stored_summaries(reader, day_obs))

@@ -7,8 +7,8 @@ from typing import Any
 
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import as_finite_float
+from payloads.night.exposures import measured_transparency
 from payloads.verdict.models import CauseKind
-from payloads.verdict.verdict import LimitedQuantity
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -27,6 +27,7 @@ from rapid.display.headline import (
 from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.models import CheckedValue, ExposureRow, ExposureState, MissingDetector
+from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.results.models import DetectorState, ExposureSummary, Scalar
 
 WAVEFRONT_PREFIX = "wavefront_"
@@ -40,6 +41,7 @@ def make_row(
     *,
     available_roles: AvailableRoles | None = None,
     time_order: int = 0,
+    hindsight: Hindsight | None = None,
 ) -> ExposureRow:
     """Return an exposure's table row, from its newest summary or, until there is one, from the finished detectors.
 
@@ -49,6 +51,8 @@ def make_row(
         The roles that are running, or None for a past exposure.
     time_order
         The key that sorts the night's exposures by time.
+    hindsight
+        The verdicts to show in place of the stored ones. A grade that differs from the stored one gets a note.
     """
     main_batch = live_exposure.main_batch
     detector_statuses = main_batch.detector_statuses.values()
@@ -62,7 +66,8 @@ def make_row(
         n_finished, n_failed = states.count(DetectorState.FINISHED), states.count(DetectorState.FAILED)
         n_excluded = states.count(DetectorState.EXCLUDED)
         n_expected = len(states) - n_excluded - states.count(DetectorState.SUPERSEDED)
-    summary = main_batch.summary
+    stored = main_batch.summary
+    summary = hindsight.revise_one(stored) if hindsight and stored else stored
     state = get_exposure_state(main_batch, n_finished=n_finished, n_expected=n_expected)
     missing_detectors = _list_missing_detectors(main_batch, detector_names)
     names_not_read_out = (
@@ -77,6 +82,9 @@ def make_row(
     )
     if summary is not None and (summary.n_finished or not summary.n_expected):
         headline = make_verdict_headline(summary.verdict, missing_notes)
+        if stored and stored.verdict and summary.verdict and stored.verdict.judgement is not summary.verdict.judgement:
+            note = f"This is the grade with hindsight. At the time, it was {stored.verdict.judgement.word}."
+            headline = headline.model_copy(update={"also": [*headline.also, note]})
         if main_batch.image_type == ImageType.FOCUS.value and not (summary.verdict and summary.verdict.is_in_sweep):
             size_unit = "″" if camera is None or camera.has_pixel_scale else " px"
             headline = make_sweep_headline(headline, summary.metrics, summary.info, size_unit=size_unit)
@@ -170,16 +178,11 @@ def _add_verdict_metrics(metrics: dict[str, Scalar], summary: ExposureSummary | 
     if summary is None or summary.verdict is None:
         return metrics
     evidence = (item for cause in summary.verdict.causes if cause.kind is CauseKind.FOCUS for item in cause.evidence)
-    transparencies = (
-        check.value for check in summary.verdict.checks if check.requirement == LimitedQuantity.TRANSPARENCY
-    )
-    verification_metrics: dict[str, Scalar] = {
-        "star_focus_offset_um": next((item.value for item in evidence if item.unit == "µm"), None),
-        "transparency_median": next(transparencies, None),
-    }
-    return metrics | {
-        name: value for name, value in verification_metrics.items() if value is not None and metrics.get(name) is None
-    }
+    offset_um = next((item.value for item in evidence if item.unit == "µm"), None)
+    if offset_um is not None and metrics.get("star_focus_offset_um") is None:
+        metrics = metrics | {"star_focus_offset_um": offset_um}
+    transparency = measured_transparency(summary)
+    return metrics if transparency is None else metrics | {"transparency_median": transparency}
 
 
 def _collect_wavefront_metrics(live_exposure: LiveExposure) -> dict[str, Scalar]:

@@ -11,9 +11,8 @@ from rapid.base.text.plurals import pluralize
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.expired_products import prune_story
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import read_night_summaries
+from rapid.display.live.summaries import is_too_long_to_judge, read_hindsight, read_stored_summaries
 from rapid.display.pages.url_parameters import get_page_parameters
-from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.night import grade_night, select_main_pipeline_summaries
 from rapid.stores.nightlog.page import render_report
 from rapid.stores.nightlog.report import list_regraded, night_report
@@ -22,14 +21,6 @@ from rapid.stores.nightlog.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.store import ResultsStore
 
-MAX_REJUDGED_WHILE_OBSERVING = 200
-"""Number of summaries above which only the report judges the newest night with hindsight.
-
-Open pages ask for the night's story after every exposure, and judging a long night again would delay their verdicts.
-They then show the grades of the last report, and the stored ones of later exposures. An imported night does not grow,
-so it is always judged.
-"""
-
 
 def report_routes(
     reader: EventReader,
@@ -37,35 +28,34 @@ def report_routes(
     products: ProductsStore,
     *,
     run: str,
-    hindsight: HindsightCache,
     requirements: Path | None,
 ) -> APIRouter:
     """Return the routes of night reports."""
     router = APIRouter(tags=["night log"], responses=COMMON_ERROR_RESPONSES)
 
-    def make_report(day_obs: int) -> NightReport:
-        return night_report(
-            reader.camera, results, day_obs, run=run, hindsight=hindsight.get(day_obs), requirements=requirements
+    async def make_report(day_obs: int) -> NightReport:
+        hindsight = await read_hindsight(reader, day_obs, is_for_report=True)
+        return await reader.query_results(
+            lambda: night_report(
+                reader.camera, results, day_obs, run=run, hindsight=hindsight, requirements=requirements
+            )
         )
 
     @router.get("/api/nights/{day_obs}/report", summary="The report of a night")
     async def report(day_obs: DayObs) -> NightReport:
         """Return the current report: efficiency, counts, quality, missing results, calibrations, comments."""
-        report_data = await reader.query_results(lambda: make_report(day_obs))
+        report_data = await make_report(day_obs)
         return report_data.model_copy(update={"story": await prune_story(products, report_data.story)})
 
     async def read_digest(day_obs: int) -> NightDigest:
-        summaries, camera = await read_night_summaries(reader, day_obs), reader.camera
-        n_observed = sum(summary.imported_from is None for summary in summaries)
-        is_costly = day_obs == reader.night.day_obs and n_observed > MAX_REJUDGED_WHILE_OBSERVING
+        hindsight, is_costly = await read_hindsight(reader, day_obs), is_too_long_to_judge(reader, day_obs)
+        summaries, camera = await read_stored_summaries(reader, day_obs), reader.camera
 
         def read() -> NightDigest:
-            verdicts = hindsight.get_cached(day_obs) if is_costly else hindsight.get(day_obs)
-            night = grade_night(results, camera.name, day_obs, verdicts.revise(summaries))
+            night = grade_night(results, camera.name, day_obs, hindsight.revise(summaries))
             shown = digest_night(night, camera)
             if regraded := list_regraded(night, select_main_pipeline_summaries(summaries)):
-                changed = f"Hindsight has changed {pluralize(len(regraded), 'grade')} in these counts"
-                shown.sentences.append(f"{changed}; the table has the grades at the time.")
+                shown.sentences.append(f"Hindsight has changed {pluralize(len(regraded), 'grade')}.")
             if is_costly:
                 shown.sentences.append("The report judges the whole night with hindsight, so its counts can differ.")
             return shown
@@ -90,9 +80,9 @@ def report_routes(
     async def report_page(request: Request, day_obs: DayObs, download: str = "") -> Response:  # noqa: ARG001 - parsed by the router's dependency
         url_parameters = get_page_parameters()
         is_download = url_parameters.values.get("download") == "true"
+        report_data = await make_report(day_obs)
 
         def render() -> str:
-            report_data = make_report(day_obs)
             return render_report(
                 report_data,
                 # A saved page is opened elsewhere, so its links must be absolute.

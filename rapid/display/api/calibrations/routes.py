@@ -23,7 +23,7 @@ from rapid.display.api.calibrations.verification_views import (
 from rapid.display.api.query_checks import check_day, check_kind
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, DetectorId, ExposureId
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import read_night_summaries
+from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -59,7 +59,7 @@ def calibration_routes(reader: EventReader, results: ResultsStore, run: str) -> 
     async def night(day_obs: DayObs) -> CalibrationNight:
         """Return calibration exposures and builds of masters with their verification outcomes, newest first."""
         check_day("day_obs", day_obs)
-        summaries = await read_night_summaries(reader, day_obs)
+        summaries = await read_stored_summaries(reader, day_obs)
         verified_items = [
             verified_item for summary in summaries if (verified_item := make_verified_item_view(summary)) is not None
         ]

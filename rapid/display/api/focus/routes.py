@@ -12,7 +12,7 @@ from rapid.display.api.focus.models import FocusNight, WavefrontDetail
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs, ExposureId
 from rapid.display.expired_products import find_expired, prune_records
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import read_night_summaries
+from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.focus import FocusAdvice, FocusStore
@@ -60,7 +60,7 @@ def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsS
     @router.get("/api/focus/{day_obs}", summary="Focus and wavefront of a night")
     async def focus(day_obs: DayObs) -> FocusNight:
         """Return the focuser, sweeps, donut pairs, wavefronts and the history of the focus; empty if there are none."""
-        summaries = await read_night_summaries(reader, day_obs)
+        summaries = await read_stored_summaries(reader, day_obs)
         night = await reader.query_results(lambda: read_night(day_obs, summaries))
         expired = await find_expired(products, (sweep.plot for sweep in night.sweeps))
         sweeps = [sweep.model_copy(update={"plot": None}) if sweep.plot in expired else sweep for sweep in night.sweeps]

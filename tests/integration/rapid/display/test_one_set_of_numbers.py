@@ -1,0 +1,32 @@
+"""Every route gives the same grade and transparency for a past exposure: those with hindsight."""
+
+import csv
+import io
+
+import httpx
+import pytest
+
+from tests.support.waiting import TIMEOUT_S, wait_until
+from tests.unit.rapid.stores.nightlog.test_hindsight import CAMERA, DAY_OBS, expose
+
+
+@pytest.mark.parametrize("is_newest_night", [True, False])
+def test_all_routes_agree_on_a_night_that_began_under_cloud(make_stage, serve, is_newest_night):
+    stage = make_stage(CAMERA)
+    first, *_, last = (expose(stage.results, n, loss_mag=loss) for n, loss in enumerate((1.0, 0.0, 0.0, 0.0), start=1))
+    if not is_newest_night:
+        stage.results.put_summary(last.model_copy(update={"exposure": last.exposure + 100_000, "day_obs": DAY_OBS + 1}))
+    with httpx.Client(base_url=f"{serve(stage.settings)}/api", timeout=TIMEOUT_S) as client:
+        wait_until(lambda: client.get("/now").json()["exposure"], "the night to be loaded")
+        report = client.get(f"/nights/{DAY_OBS}/report").json()
+        row = client.get(f"/nights/{DAY_OBS}").json()["exposures"][-1]
+        details = client.get(f"/exposures/{first.exposure}/verdict").json()
+        handover = client.get(f"/nights/{DAY_OBS}/handover").json()
+        table = list(csv.DictReader(io.StringIO(client.get(f"/nights/{DAY_OBS}/csv").text)))
+    assert {report["exposures"][0]["grade"], row["headline"]["mark"], details["verdict"]["judgement"]} == {"bad"}
+    assert details["verdict_at_the_time"]["judgement"] == "good"
+    assert "At the time, it was Good." in row["headline"]["also"][-1]
+    transparency = report["exposures"][0]["transparency"]
+    assert transparency == pytest.approx(0.4, abs=0.03)
+    assert row["metrics"]["transparency_median"] == handover["min_transparency"]["value"] == transparency
+    assert table[0]["verdict"].lower() == "bad"
