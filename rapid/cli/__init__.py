@@ -7,7 +7,7 @@ from typing import Annotated, TextIO, cast
 import typer
 
 from rapid.base.text.plain_text import PlainOutput, format_error_message
-from rapid.cli.commands import COMMAND_WORDS, RapidGroup
+from rapid.cli.commands import COMMAND_WORDS, SHOWS_ALL_COMMANDS, RapidGroup
 from rapid.cli.config_option import use_settings_file
 from rapid.cli.options import parse_path
 from rapid.errors import RapidError
@@ -26,6 +26,7 @@ app = typer.Typer(
     name="rapid",
     cls=RapidGroup,
     no_args_is_help=True,
+    epilog="`rapid --help-all` also lists the commands for focus, calibration, reprocessing and operations.",
     add_completion=False,
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
@@ -37,6 +38,13 @@ def _print_version(is_requested: bool) -> None:
         from rapid import __version__
 
         print(f"rapid {__version__}")
+        raise typer.Exit
+
+
+def _print_all_commands(context: typer.Context, is_requested: bool) -> None:
+    if is_requested:
+        context.meta[SHOWS_ALL_COMMANDS], context.command.epilog = True, None
+        print(context.get_help())
         raise typer.Exit
 
 
@@ -54,13 +62,17 @@ def rapid(
     version: Annotated[
         bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and exit.")
     ] = False,
+    help_all: Annotated[
+        bool,
+        typer.Option("--help-all", callback=_print_all_commands, is_eager=True, help="List all commands and exit."),
+    ] = False,
 ) -> None:
     """Quick-look analysis for telescopes: whether an exposure is good, seconds after the shutter closes.
 
     To begin, run `rapid up FOLDER` during the night, or `rapid judge FOLDER` after it. `rapid COMMAND --help` explains a
     command.
     """
-    del version
+    del version, help_all
     context.with_resource(use_settings_file(config, command=context.meta.get(COMMAND_WORDS, ())))
 
 

@@ -38,7 +38,9 @@ COMMANDS = {
     "status": CommandEntry("Show the newest verdict and what needs attention.", "rapid.cli.status:status"),
     "alerts": CommandEntry("Show, acknowledge and silence alerts; test rules.", "rapid.cli.alerts:alerts_app"),
     "jobs": CommandEntry("List and retry failed jobs.", "rapid.cli.jobs:jobs_app"),
-    "night": CommandEntry("Pause or end the night; print its report and its log.", "rapid.cli.night:night_app"),
+    "night": CommandEntry(
+        "Report on nights and targets; collect the files worth keeping.", "rapid.cli.night:night_app"
+    ),
     "focus": CommandEntry("Advise where to set the focuser.", "rapid.cli.focus:focus"),
     "baselines": CommandEntry(
         "Show what the verdict has learned; forget a part of it.", "rapid.cli.baselines:baselines_app"
@@ -72,6 +74,9 @@ COMMANDS = {
     "ingest": CommandEntry("Ingest raws into a Butler repository.", "rapid.cli.ingest:ingest"),
 }
 
+SHOWS_ALL_COMMANDS = "rapid.shows_all_commands"
+"""The key in a context's ``meta`` that makes the help list the sections after the first as well."""
+
 SECTIONS = {
     "Everyday commands": ("up", "judge", "status", "night", "alerts", "config", "demo"),
     "Telescope and camera": ("focus", "camera", "baselines"),
@@ -80,7 +85,7 @@ SECTIONS = {
     "Operations": ("cleanup", "cluster", "sinks", "replay", "acl", "warm-up"),
     "Roles": ("head", "worker", "gather", "display", "publish", "ingest"),
 }
-"""The commands under each heading of `rapid --help`. A role is a long-running process with one task."""
+"""The commands under each heading of `rapid --help-all`. A role is a long-running process with one task."""
 
 
 class FullSummaryGroup(TyperGroup):
@@ -96,15 +101,15 @@ class FullSummaryGroup(TyperGroup):
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Write the list of commands that ``--help`` shows."""
-        del ctx
-        sections = {heading: names for heading, names in self.list_sections().items() if names}
+        sections = {heading: names for heading, names in self.list_sections(ctx).items() if names}
         width = max((len(name) for names in sections.values() for name in names), default=0)
         for heading, names in sections.items():
             with formatter.section(heading):
                 formatter.write_dl([(name.ljust(width), self.get_summary(name)) for name in names])
 
-    def list_sections(self) -> dict[str, list[str]]:
+    def list_sections(self, ctx: Any) -> dict[str, list[str]]:
         """Return the names of the commands under each heading. Former spellings are hidden."""
+        del ctx
         return {"Commands": [name for name, command in self.commands.items() if not command.hidden]}
 
 
@@ -172,9 +177,10 @@ class RapidGroup(FullSummaryGroup):
         ctx.meta[COMMAND_WORDS] = args[2:] if args[:1] == [OPTION] else list(args)
         return super().parse_args(ctx, args)
 
-    def list_sections(self) -> dict[str, list[str]]:
+    def list_sections(self, ctx: Any) -> dict[str, list[str]]:
         """Return the names of the commands under each heading; those that other programs add come last."""
-        sections = {heading: [name for name in names if name in self.commands] for heading, names in SECTIONS.items()}
+        shown = list(SECTIONS.items())[: None if ctx.meta.get(SHOWS_ALL_COMMANDS) else 1]
+        sections = {heading: [name for name in names if name in self.commands] for heading, names in shown}
         listed = {name for names in SECTIONS.values() for name in names}
         return sections | {"Other commands": [name for name in self.commands if name not in listed]}
 

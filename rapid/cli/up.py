@@ -13,6 +13,7 @@ import typer
 
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.known_names import find_misspelled
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import CameraName, DataFolderOption, Host, Port
 from rapid.errors import ConfigurationError
 
@@ -116,9 +117,13 @@ def up(
         camera_name = load_and_register_camera(settings.camera).name
     elif folders:
         from rapid.cli.up_camera import find_folder_camera
+        from rapid.cli.up_waiting import serve_while_empty
 
         _make_raws_folder(folders[0])
-        camera_name = load_and_register_camera(find_folder_camera(folders[0], settings.data)).name
+        with serve_while_empty(folders[0], settings.host, settings.port) as display_port:
+            camera_name = load_and_register_camera(find_folder_camera(folders[0], settings.data)).name
+        if display_port != settings.port:
+            settings = settings.model_copy(update={"port": display_port})
     else:
         raise typer.BadParameter("give --camera or set RAPID_CAMERA: it is inferred only from raws in a folder")
     workers = settings.workers or min(os.cpu_count() or 2, len(load_and_register_camera(camera_name).detectors))
@@ -163,10 +168,8 @@ def up(
         signal.signal(signal_number, lambda *_: stop.set())
     pool_note = "".join(f", {n} for {pool}" for pool, n in pool_workers.items() if n)
     scaler = WorkerScaler(supervisor, camera_name, max_workers=max(max_workers or get_max_workers(workers), workers))
-    ingest_note = ", ingest" if needs_ingest(settings) else ""
-    _print_line(
-        f"rapid: starting head, gather{ingest_note}, {workers} worker{'s' * (workers != 1)}{pool_note} and display for {camera_name}; data in {settings.data}"
-    )
+    worker_note = f"{pluralize(workers, 'worker')}{pool_note}"
+    _print_line(f"rapid: starting the analysis of {camera_name} with {worker_note}; data in {settings.data}")
     with contextlib.ExitStack() as exit_stack:
         exit_stack.callback(supervisor.stop)
         exit_stack.callback(scaler.stop)
@@ -200,8 +203,11 @@ def up(
         _print_line(f"raws      {hide_known_secrets(str(raws))}")
         if needs_ingest(settings):
             _print_line(f"butler    {hide_known_secrets(settings.butler)}")
-        _print_line(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}")
-        _print_line("Ctrl-C stops all roles.")
+        if not (
+            should_start_redis and sys.stdout.isatty()
+        ):  # Scripts read it. Commands find our own server without it.
+            _print_line(f"redis     {hide_known_secrets(strip_credentials(supervisor.redis_url))}")
+        _print_line("Ctrl-C stops the analysis.")
         has_printed_addresses.set()
         end_startup()
         stop.wait()

@@ -6,6 +6,7 @@ day_obs: 20260614
 seed: 2026
 cadence_s: 60
 stars_per_detector: 400
+header_cards: {PROGRAM: Deep fields}
 blocks:
   - {kind: bias, n: 2}
   - {kind: flat, n: 2, physical_filter: r_03, level_e: 30000}

@@ -5,12 +5,15 @@ Directions are those of the focal plane, x to the right and y up.
 
 import math
 from operator import not_
+from typing import Annotated
 
 from pydantic import Field
 
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.documents import FiniteFrozenModel
 
+DetectorKey = Annotated[int | str, Field(union_mode="left_to_right")]
+"""A detector's id, or in a plan also its name."""
 Pair = tuple[float, float]
 ZERO_PAIR: Pair = (0.0, 0.0)
 STRAY_LIGHT_SCALE_DEG = 1.0
@@ -63,13 +66,13 @@ class InjectedCauses(FiniteFrozenModel):
         default=False, description="The telescope points at a different field from that in the header."
     )
     cover_closed: bool = Field(default=False, description="No light from the sky reaches the camera.")
-    dead_amps: dict[int, tuple[str, ...]] = Field(
+    dead_amps: dict[DetectorKey, tuple[str, ...]] = Field(
         default_factory=dict, description="Amplifiers without signal, by detector."
     )
-    noisy_amps: dict[int, tuple[str, ...]] = Field(
+    noisy_amps: dict[DetectorKey, tuple[str, ...]] = Field(
         default_factory=dict, description="Amplifiers with excess noise, by detector."
     )
-    jumping_amps: dict[int, tuple[str, ...]] = Field(
+    jumping_amps: dict[DetectorKey, tuple[str, ...]] = Field(
         default_factory=dict, description="Amplifiers whose bias level jumps during readout, by detector."
     )
     light_factor: float = Field(

@@ -278,6 +278,10 @@ class NightPlan(FiniteFrozenModel):
                     "detectors": tuple(detector for detector in detectors if detector not in missing_detectors),
                     **block_values,
                 }
+                if "causes" in values:
+                    values["causes"] = _resolve_amps(
+                        f"blocks.{block_index}.{block.kind}.causes", values["causes"], camera
+                    )
                 interval_s = max(self.cadence_s, values["exposure_time_s"] + 4)
                 if values.get("sees_sky"):
                     # Reuse the stars of a field. Stars have no colours here, so each filter gets a different set of stars.
@@ -359,6 +363,20 @@ def _check_filter(field: str, name: str | None, camera: Camera) -> None:
 def choose_default_filter(camera: Camera) -> str:
     """Return the default filter: the camera's first filter of band r, or else its first filter."""
     return next((name for name in camera.filters if filter_to_band(name) == "r"), next(iter(camera.filters), "r_57"))
+
+
+def _resolve_amps(field: str, causes: InjectedCauses, camera: Camera) -> InjectedCauses:
+    """Return the faults with the id of each detector in place of its name."""
+    changes = {
+        fault: {
+            detector: amps
+            for name, amps in getattr(causes, fault).items()
+            for detector in _resolve_detectors(f"{field}.{fault}", [name], camera)
+        }
+        for fault in ("dead_amps", "noisy_amps", "jumping_amps")
+        if getattr(causes, fault)
+    }
+    return causes.model_copy(update=changes) if changes else causes
 
 
 def _resolve_detectors(field: str, names: Iterable[int | str], camera: Camera) -> tuple[int, ...]:

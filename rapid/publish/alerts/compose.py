@@ -16,6 +16,7 @@ from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from rapid.alerts.messages import Message, Status
 from rapid.base.text.plain_text import one_line
+from rapid.definitions.exposure.names import has_real_seq_num, short_name_exposure
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import describe
 from rapid.errors import RapidError
@@ -188,7 +189,9 @@ def _format_key_metrics(alert: Alert, summary: ExposureSummary | None) -> dict[s
         return numbers
     header = summary.metadata
     details = (header.object_name, header.physical_filter, header.exposure_time_s and f"{header.exposure_time_s:g} s")
-    numbers["Exposure"] = ", ".join(str(part) for part in (summary.exposure, *details) if part)
+    # An id that we have made from the time means nothing to the observer.
+    label = summary.exposure if has_real_seq_num(summary.info) else short_name_exposure(summary.exposure, summary.info)
+    numbers["Exposure"] = one_line(", ".join(str(part) for part in (label, *details) if part))
     if header.file_name:
         numbers["File"] = one_line(header.file_name)
     metrics = summary.metrics | {"transparency_median": measured_transparency(summary)}

@@ -31,6 +31,25 @@ def write(path, after_s, image_type, electrons, **keys):
     fits.PrimaryHDU(np.rint(counts).astype(np.uint16), fits.Header(header)).writeto(path)
 
 
+@pytest.mark.slow("starts all roles")
+def test_an_empty_folder_has_a_page_that_gives_way_to_the_display(tmp_path):
+    (tmp_path / "night").mkdir()
+    log = tmp_path / "up.log"
+    with log.open("w") as output:
+        command = [*RAPID, "up", "night", "--port", "0", "--workers", "1", "--redis", ""]
+        system = ForkedProcess(command, cwd=tmp_path, stdout=output, stderr=output)
+    try:
+        wait_until(lambda: "waiting for the first raw" in log.read_text() or system.poll() is not None)
+        url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
+        assert "Waiting for the first image" in httpx.get(url, timeout=TIMEOUT_S).text
+        write(tmp_path / "night/light.fits", 600, "LIGHT", make_sky((300, 400), fwhm_px=5.0, n_stars=30))
+        wait_until(lambda: "Ctrl-C" in log.read_text() or system.poll() is not None)
+        assert "Small" in httpx.get(url, timeout=TIMEOUT_S, follow_redirects=True).text
+    finally:
+        system.send_signal(signal.SIGINT)
+        system.wait(120)
+
+
 @pytest.mark.slow("starts all roles, and waits for the end of two series of biases")
 def test_a_mixed_folder_needs_no_set_up(tmp_path):
     raws, log = tmp_path / "night", tmp_path / "up.log"

@@ -229,3 +229,14 @@ def test_the_day_on_the_command_line_overrides_that_of_a_plan(tmp_path):
 def test_options_that_a_plan_leaves_without_effect_are_named(tmp_path, capsys):
     simulate(NIGHTS / "small_telescope.yaml", exposures=3, seeing=2.0, recording=tmp_path / "night.zip")
     assert "ignored without --camera: --exposures, --seeing." in capsys.readouterr().err
+
+
+def test_a_faulty_amplifier_may_be_given_by_the_name_of_its_detector():
+    def read_dead_amps(detector):
+        block = {"kind": "science", "n": 1, "physical_filter": "r_03", "causes": {"dead_amps": {detector: ["C10"]}}}
+        plan = NightPlan.model_validate({"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [block]})
+        return plan.exposures()[0].causes.dead_amps
+
+    assert read_dead_amps("R22_S11") == read_dead_amps(4) == {4: ("C10",)}
+    with pytest.raises(ConfigurationError, match="dead_amps"):
+        read_dead_amps("R99_S11")

@@ -22,7 +22,7 @@ def test_a_command_that_is_listed_can_be_used(name: str) -> None:
 def test_each_command_is_listed_once_under_a_heading_and_each_line_fits_a_terminal() -> None:
     lines = [
         "Everyday commands:",
-        *CliRunner().invoke(app, []).output.partition("Everyday commands:\n")[2].splitlines(),
+        *CliRunner().invoke(app, ["--help-all"]).output.partition("Everyday commands:\n")[2].splitlines(),
     ]
     headings = [line for line in lines if line[:1].isalpha()]
     assert headings == [
@@ -35,6 +35,11 @@ def test_each_command_is_listed_once_under_a_heading_and_each_line_fits_a_termin
     ]
     assert sorted(line.split()[0] for line in lines if line.startswith(" ")) == sorted(COMMANDS)
     assert max(map(len, lines)) <= 80
+
+
+def test_the_default_help_has_the_everyday_commands_and_says_where_the_others_are() -> None:
+    listed = CliRunner().invoke(app, ["--help"]).output.partition("Everyday commands:\n")[2]
+    assert ("judge" in listed, "worker" in listed, "rapid --help-all" in listed) == (True, False, True)
 
 
 def test_an_unknown_command_is_refused_with_a_suggestion() -> None:
