@@ -4,6 +4,9 @@
 
 The time is that of the whole command: reading, judging, storing, and trying the alert rules. ``--ccds`` adds the 189 rows
 of each visit's CCDs, to which the optics are fitted. ``--keep DIR`` keeps the tables and the data folder.
+
+It then opens the season twice with `rapid night report all`. The first time judges every night with hindsight, and the
+second reads the cached grades. ``--per-night 300`` makes 100 nights of the 30000 visits.
 """
 
 import argparse
@@ -20,17 +23,17 @@ from pathlib import Path
 
 import numpy as np
 
-VISITS_PER_NIGHT, VISITS_PER_FILTER, CADENCE_S, N_CCDS = 800, 50, 40.0, 189
+VISITS_PER_FILTER, CADENCE_S, N_CCDS = 50, 40.0, 189
 FIRST_NIGHT, FIRST_MJD = date(2026, 2, 1), 61073.02
 BANDS = {"g": (28.6, 20.0), "r": (28.5, 44.0), "i": (28.3, 70.0), "z": (27.9, 100.0)}
 """The zero point [mag for an electron per second] and the sky [electron/s] of each band."""
 
 
-def invent_rows(n_visits: int, *, with_ccds: bool) -> Iterator[tuple[str, dict[str, object]]]:
+def invent_rows(n_visits: int, *, with_ccds: bool, per_night: int = 800) -> Iterator[tuple[str, dict[str, object]]]:
     """Yield the name of a table with each of its rows. The seeing wanders, and one visit in a hundred is out of focus."""
     rng, log_seeing = np.random.default_rng(1), 0.0
     for index in range(n_visits):
-        night, step = divmod(index, VISITS_PER_NIGHT)
+        night, step = divmod(index, per_night)
         visit = int(f"{FIRST_NIGHT + timedelta(days=night):%Y%m%d}") * 100_000 + step + 1
         band, airmass = list(BANDS)[index // VISITS_PER_FILTER % len(BANDS)], rng.uniform(1.0, 1.5)
         log_seeing = 0.9 * log_seeing + rng.normal(0.0, 0.09)
@@ -57,12 +60,12 @@ def invent_rows(n_visits: int, *, with_ccds: bool) -> Iterator[tuple[str, dict[s
                 yield "ccdvisit1_quicklook", {"ccdvisit_id": visit * 1000 + detector} | values
 
 
-def write_tables(folder: Path, n_visits: int, *, with_ccds: bool) -> None:
+def write_tables(folder: Path, n_visits: int, *, with_ccds: bool, per_night: int = 800) -> None:
     """Write one CSV file for each table."""
     folder.mkdir(parents=True)
     writers: dict[str, csv.DictWriter] = {}
     with ExitStack() as stack:
-        for table, row in invent_rows(n_visits, with_ccds=with_ccds):
+        for table, row in invent_rows(n_visits, with_ccds=with_ccds, per_night=per_night):
             if table not in writers:
                 writers[table] = csv.DictWriter(
                     stack.enter_context((folder / f"{table}.csv").open("w", newline="")), row
@@ -71,35 +74,35 @@ def write_tables(folder: Path, n_visits: int, *, with_ccds: bool) -> None:
             writers[table].writerow(row)
 
 
+def time_command(folder: Path, *arguments: str | Path) -> tuple[float, float]:
+    """Run a command on the data folder, and return its wall time and its CPU time [s]."""
+    command = [sys.executable, "-m", "rapid", *arguments, "--camera", "LSSTCam", "--data", folder / "data"]
+    start_s, cpu_before_s = time.perf_counter(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    return time.perf_counter() - start_s, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu_before_s
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--visits", type=int, default=30_000)
+    parser.add_argument("--per-night", type=int, default=800)
     parser.add_argument("--ccds", action="store_true")
     parser.add_argument("--keep", type=Path, metavar="DIR")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:
         folder = arguments.keep or Path(temporary)
-        write_tables(folder / "tables", arguments.visits, with_ccds=arguments.ccds)
-        command = [
-            sys.executable,
-            "-m",
-            "rapid",
-            "import",
-            folder / "tables",
-            "--camera",
-            "LSSTCam",
-            "--data",
-            folder / "data",
-        ]
-        start_s = time.perf_counter()
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-        wall_s, usage = time.perf_counter() - start_s, resource.getrusage(resource.RUSAGE_CHILDREN)
+        write_tables(folder / "tables", arguments.visits, with_ccds=arguments.ccds, per_night=arguments.per_night)
+        wall_s, cpu_s = time_command(folder, "import", folder / "tables")
+        print(
+            f"{arguments.visits} visits: {wall_s:.0f} s, {cpu_s:.0f} s of CPU ({1000 * cpu_s / arguments.visits:.1f} ms each)"
+        )
         stored_mb = sum(path.stat().st_size for path in (folder / "data").iterdir()) / 1e6
-    cpu_s = usage.ru_utime + usage.ru_stime
-    print(
-        f"{arguments.visits} visits: {wall_s:.0f} s, {cpu_s:.0f} s of CPU ({1000 * cpu_s / arguments.visits:.1f} ms each)"
-    )
-    print(f"{usage.ru_maxrss / 1024:.0f} MB of memory, {stored_mb:.0f} MB stored")
+        print(
+            f"{resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024:.0f} MB of memory, {stored_mb:.0f} MB stored"
+        )
+        for attempt in ("first", "second"):
+            wall_s, cpu_s = time_command(folder, "night", "report", "all")
+            print(f"{attempt} report of all nights: {wall_s:.1f} s, {cpu_s:.1f} s of CPU")
 
 
 if __name__ == "__main__":

@@ -48,7 +48,7 @@ class ReportedExposure(ReportModel):
 
 def list_reported_exposures(night: Night[NightExposure], *, has_pixel_scale: bool) -> list[ReportedExposure]:
     """Return the exposures of the sky in the order in which they were taken."""
-    exposures = [_describe(exposure, night, has_pixel_scale=has_pixel_scale) for exposure in night.sky]
+    exposures = [describe_exposure(exposure, night, has_pixel_scale=has_pixel_scale) for exposure in night.sky]
     # A counter may have been set back during the night.
     is_dated = all(exposure.begin is not None for exposure in exposures)
     return sorted(exposures, key=lambda exposure: str(exposure.begin)) if is_dated else exposures
@@ -62,7 +62,10 @@ def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | 
     return sigma_px and SIGMA_TO_FWHM * sigma_px
 
 
-def _describe(exposure: NightExposure, night: Night[NightExposure], *, has_pixel_scale: bool) -> ReportedExposure:
+def describe_exposure(
+    exposure: NightExposure, night: Night[NightExposure], *, has_pixel_scale: bool
+) -> ReportedExposure:
+    """Return one exposure of a night as the reports list it."""
     metadata, grade = exposure.metadata, night.get_grade(exposure)
     fwhm = measured_fwhm(exposure, has_pixel_scale=has_pixel_scale)
     fwhm_check = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)

@@ -8,6 +8,7 @@ from pydantic import Field
 from payloads.night.graded import ReportedExposure
 from payloads.night.models import ReportModel
 from payloads.verdict.verdict import Judgement
+from rapid.definitions.exposure.target_names import normalise_target
 
 MAX_TARGETS_OF_A_PROGRAM = 12
 """Number of targets per program above which they are the fields of a survey, which nobody follows one by one."""
@@ -37,7 +38,7 @@ class TargetTime(ReportModel):
 def is_survey(exposures: Sequence[ReportedExposure], *, is_mosaic: bool) -> bool:
     """Whether most exposures belong to programs, and their targets are mere fields: unnamed, many, or of a mosaic."""
     in_programs = [exposure for exposure in exposures if exposure.program]
-    n_targets = len({exposure.target for exposure in in_programs if exposure.target})
+    n_targets = len({normalise_target(exposure.target) for exposure in in_programs if exposure.target})
     n_programs = len({exposure.program for exposure in in_programs})
     are_fields = is_mosaic or not n_targets or n_targets > MAX_TARGETS_OF_A_PROGRAM * n_programs
     return 2 * len(in_programs) > len(exposures) and are_fields
@@ -51,11 +52,16 @@ def name_target(exposure: ReportedExposure, *, by_program: bool) -> str:
 
 
 def add_up_targets(exposures: Sequence[ReportedExposure], *, by_program: bool) -> list[TargetTime]:
-    """Return the times by target and filter: targets in the order of the night, programs by their time, focus last."""
+    """Return the times by target and filter: targets in the order of the night, programs by their time, focus last.
+
+    A target has the first of its spellings.
+    """
+    spellings: dict[str, str] = {}
     groups: dict[str, dict[str | None, list[ReportedExposure]]] = {}
     for exposure in exposures:
         physical_filter = (exposure.band if by_program else None) or exposure.physical_filter
-        by_filter = groups.setdefault(name_target(exposure, by_program=by_program), {})
+        name = name_target(exposure, by_program=by_program)
+        by_filter = groups.setdefault(spellings.setdefault(normalise_target(name), name), {})
         by_filter.setdefault(physical_filter, []).append(exposure)
     rows = {
         target: [_add_up(target, physical_filter, members) for physical_filter, members in by_filter.items()]

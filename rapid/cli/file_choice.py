@@ -3,7 +3,7 @@
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
@@ -48,11 +48,23 @@ LinkOption = Annotated[
         help="Link to the chosen files from this folder, and remove the links of earlier runs.",
     ),
 ]
-SkyOnlyOption = Annotated[
+ByTargetOption = Annotated[
     bool,
+    typer.Option("--by-target", help="Arrange the links by target and filter, beside their biases, darks and flats."),
+]
+SkyOnlyOption = Annotated[
+    bool | None,
     typer.Option("--sky-only/--with-calibrations", help="Whether biases, darks and flats are left out of the list."),
 ]
 AsCsv = Annotated[bool, typer.Option("--csv", help="Print as CSV.")]
+
+
+def check_options(*formats: bool, link: Path | None, by_target: bool) -> None:
+    """Refuse options that contradict each other."""
+    if sum(formats) > 1:
+        raise typer.BadParameter("choose only one of --null, --csv and --json")
+    if by_target and link is None:
+        raise typer.BadParameter("--by-target arranges links, so add --link FOLDER")
 
 
 def choose_grades(texts: Sequence[str] | None, *, keep: bool, rejects: bool) -> frozenset[Grade]:
@@ -112,7 +124,7 @@ class ChosenFileList(FileList):
             print(one_line(f"{files[0]}{others}: {grade.word}. {reason}"), file=stream)
 
 
-def link_files(files: Sequence[str], folder: Path) -> None:
+def link_files(files: Sequence[str] | Mapping[str, Sequence[str]], folder: Path) -> None:
     """Make a folder of links match a list of files, and say what else has changed or is in it."""
     from rapid.outside.arrival.link_folders import update_links
 

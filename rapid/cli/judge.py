@@ -1,11 +1,9 @@
 """`rapid judge`: grade the exposures in files or folders, without a server or a camera definition."""
 
-import contextlib
 import os
 import signal
-import sys
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -16,16 +14,19 @@ from rapid.base.runtime.process_start import with_startup
 from rapid.cli.file_choice import (
     KEPT_GRADES,
     AsCsv,
+    ByTargetOption,
     GradesOption,
     KeepOption,
     LinkOption,
     RejectsOption,
     SkyOnlyOption,
+    check_options,
     choose_grades,
     link_files,
 )
 from rapid.cli.file_lists import NullOption
 from rapid.cli.output_files import ForceOption, check_output, is_own_output
+from rapid.cli.progress import show_progress, show_status
 from rapid.cli.stores import register_site_camera
 
 if TYPE_CHECKING:
@@ -61,8 +62,9 @@ def judge(
     keep: KeepOption = False,
     rejects: RejectsOption = False,
     grades: GradesOption = None,
-    sky_only: SkyOnlyOption = False,
+    sky_only: SkyOnlyOption = None,
     link: LinkOption = None,
+    by_target: ByTargetOption = False,
     null: NullOption = False,
     as_csv: AsCsv = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print JSON, with the complete verdicts.")] = False,
@@ -73,7 +75,7 @@ def judge(
         int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")
     ] = None,
 ) -> None:
-    """Grade the exposures in files or folders: one line each, and three sentences on each night.
+    """Grade the exposures in files or folders: one line each, three sentences on each night, and the totals.
 
     Example: rapid judge /data/tonight --report
 
@@ -82,14 +84,13 @@ def judge(
     """
     from rapid.cli.camera_new import describe_other_files
     from rapid.cli.judge_cameras import sort_by_camera
-    from rapid.cli.judge_nights import describe_nights
-    from rapid.cli.judge_output import CsvOutput, FileListOutput, GradeOutput, JsonOutput, TableOutput, print_note
+    from rapid.cli.judge_nights import arrange_judged, describe_nights
+    from rapid.cli.judge_output import FileListOutput, GradeOutput, RowOutput, TableOutput, print_note
     from rapid.system.limit_files import check_fwhm_limit, check_requirements
     from rapid.system.logs import configure_logs
     from rapid.system.settings import make_settings
 
-    if as_csv + as_json + null > 1:
-        raise typer.BadParameter("choose only one of --null, --csv and --json")
+    check_options(null, as_csv, as_json, link=link, by_target=by_target)
     chosen_grades = choose_grades(grades, keep=keep, rejects=rejects) or (KEPT_GRADES if null or link else None)
     # A pattern such as tonight/* may add other pages to the one that the user has typed after --report.
     pages = [path for path in paths if path.suffix.lower() in {".html", ".htm"} and (report or is_own_output(path))]
@@ -103,7 +104,7 @@ def judge(
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     others: list[Path] = []
     with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
-        with _show_status("Reading headers"):
+        with show_status("Reading headers"):
             cameras, file_problems = sort_by_camera(
                 paths, Path(temporary_folder) / "cameras", camera=camera, others=others
             )
@@ -114,7 +115,7 @@ def judge(
             check_fwhm_limit(settings, camera_files.camera)
         output: GradeOutput
         if as_csv or as_json:
-            output = (CsvOutput if as_csv else JsonOutput)(sky_only=sky_only, grades=chosen_grades)
+            output = RowOutput(cameras, as_csv=as_csv, sky_only=sky_only, grades=chosen_grades)
         elif chosen_grades:
             output = FileListOutput(null=null, sky_only=sky_only, grades=chosen_grades)
         else:
@@ -132,13 +133,18 @@ def judge(
         is_described = report or isinstance(output, TableOutput)
         descriptions = [lines for of_camera in judged if is_described for lines in describe_nights(*of_camera)]
         nights = _report_nights(judged, settings) if report else []
+        arranged: dict[str, list[str]] = {}
+        for of_camera in judged if by_target else ():
+            parent = f"{of_camera[0].name}/" if len(judged) > 1 else ""
+            folders = arrange_judged(*of_camera, grades=chosen_grades or ())
+            arranged |= {parent + name: files for name, files in folders.items()}
     output.finish(descriptions)
     if nights:
         from rapid.cli.judge_report import write_report
 
         print_note(f"the report is in {write_report(nights, output.problems, report_path, force=force)}")
     if link is not None:
-        link_files(output.chosen_files, link)
+        link_files(arranged if by_target else output.chosen_files, link)
     if output.has_errors:
         raise typer.Exit(1)
 
@@ -147,37 +153,6 @@ def _report_nights(judged: "Sequence[JudgedCamera]", settings: "RoleSettings") -
     from rapid.cli.judge_report import report_nights
 
     return [night for of_camera in judged for night in report_nights(*of_camera, requirements=settings.requirements)]
-
-
-def _show_status(text: str) -> contextlib.AbstractContextManager[object]:
-    """Show a text with a spinner if standard error is a terminal."""
-    if not sys.stderr.isatty():
-        return contextlib.nullcontext()
-    from rich.console import Console
-
-    return Console(stderr=True).status(text)
-
-
-@contextlib.contextmanager
-def _show_progress(n_exposures: int) -> Iterator[Callable[[], None]]:
-    """Show a progress bar if standard error is a terminal, and yield the function that advances it."""
-    if not sys.stderr.isatty():
-        yield lambda: None
-        return
-    from rich.console import Console
-    from rich.progress import MofNCompleteColumn, Progress
-
-    progress = Progress(
-        *Progress.get_default_columns(),
-        MofNCompleteColumn(),
-        console=Console(stderr=True, soft_wrap=True),
-        transient=True,
-        auto_refresh=False,  # with its thread, the payload processes could not be forked
-        redirect_stdout=sys.stdout.isatty(),  # lines then appear above the bar
-    )
-    task = progress.add_task("Judging", total=n_exposures)
-    with progress:
-        yield partial(progress.update, task, advance=1, refresh=True)
 
 
 def _judge_cameras(
@@ -202,7 +177,7 @@ def _judge_cameras(
     if cameras and not store.count_kernels(limit=1):
         print_note("Kernels are compiled once on this machine, which takes a minute or so.")
     judged: list[JudgedCamera] = []
-    with _show_progress(sum(len(camera_files.exposures) for camera_files in cameras)) as advance:
+    with show_progress("Judging", sum(len(camera_files.exposures) for camera_files in cameras)) as advance:
         for camera_files in cameras:
             add_exposure = partial(output.add_exposure, has_pixel_scale=camera_files.camera.has_pixel_scale)
             callbacks = ResultCallbacks(add_exposure, output.add_problem, advance, print_note)

@@ -2,22 +2,43 @@
 
 import contextlib
 import os
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from payloads.night.digest import digest_night
+from payloads.night.season import GradedExposure, add_up_season, grade_exposures
 from payloads.night.wording import format_night_title
+from rapid.cli.stack_folders import arrange_for_stacking
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.stores.nightlog.night import Night, load_compact_exposure_summaries
+from rapid.stores.nightlog.text import describe_season, wrap_sentences
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.standalone.judge import JudgedExposure
 
 
-def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Path) -> Iterator[list[str]]:
-    """Yield the title and the sentences of each night that has exposures of the sky.
+def grade_judged(camera: Camera, judged: Sequence[JudgedExposure]) -> dict[int, list[GradedExposure]]:
+    """Return the exposures of each night, as `rapid night keep` has them."""
+    nights = defaultdict(list)
+    for exposure in judged:
+        nights[exposure.summary.day_obs].append(exposure.summary)
+    return {day_obs: grade_exposures(Night.of(summaries), camera) for day_obs, summaries in nights.items()}
+
+
+def arrange_judged(
+    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, grades: Collection[str]
+) -> dict[str, list[str]]:
+    """Return the files of each folder for a stacker. The parameters are those of `describe_nights`."""
+    files = {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged}
+    chosen = [one for night in grade_judged(camera, judged).values() for one in night if one.grade.value in grades]
+    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+        return arrange_for_stacking(results, camera.name, chosen, lambda exposure_id: files.get(exposure_id, []))
+
+
+def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Path) -> Iterator[str]:
+    """Yield a paragraph on each night that has exposures of the sky, and then the time of each target.
 
     Parameters
     ----------
@@ -27,7 +48,10 @@ def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Pa
     with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
         for day_obs, summaries in read_nights(camera, judged, results):
             if (digest := digest_night(Night.of(summaries), camera)).exposures:
-                yield [format_night_title(camera.name, day_obs), *digest.sentences]
+                yield wrap_sentences([format_night_title(camera.name, day_obs), *digest.sentences])
+    season = add_up_season(grade_judged(camera, judged), camera)
+    if sum(len(night.targets or ()) for night in season.nights) > 1:  # Otherwise the sentences have said it all.
+        yield describe_season(season, with_nights=False)
 
 
 def read_nights(

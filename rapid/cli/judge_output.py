@@ -1,6 +1,5 @@
 """The output formats of `rapid judge`. Results go to standard output, notes and totals to standard error."""
 
-import csv
 import os
 import shutil
 import sys
@@ -13,22 +12,24 @@ from typing import Any
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
 from payloads.night.exposures import begin_utc, measured_transparency
+from payloads.night.season import weigh_exposures
 from payloads.night.totals import summarise_reason
 from payloads.night.wording import format_fwhm, format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
-from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
+from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import ChosenFileList, Grade, describe_choice, describe_grades
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge_cameras import CameraFiles
-from rapid.cli.output import print_json
-from rapid.stores.nightlog.text import wrap_sentences
+from rapid.cli.judge_nights import grade_judged
+from rapid.cli.output import print_csv, print_json
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
     "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency", "begin_utc",
+    "effective_time_s", "weight",
 )  # fmt: skip
 """Columns of the CSV output, and the first fields of the JSON output."""
 
@@ -82,6 +83,8 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "ellipticity": ellipticity and round(ellipticity, 3),
         "transparency": transparency and round(transparency, 3),
         "begin_utc": start.isoformat(timespec="milliseconds") if (start := begin_utc(summary)) else None,
+        "effective_time_s": None,  # `RowOutput` fills in these two
+        "weight": None,
         "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
         "calib_choices": [asdict(use) for use in judged_exposure.calib_choices],
@@ -134,7 +137,7 @@ class GradeOutput(ABC):
         The files of the exposures that are printed.
     """
 
-    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None = None) -> None:
+    def __init__(self, *, sky_only: bool | None, grades: frozenset[Grade] | None = None) -> None:
         self._sky_only, self._grades, self._n_chosen = sky_only, grades, 0
         self.exposures: list[JudgedExposure] = []
         self.problems: list[FileProblem] = []
@@ -167,13 +170,11 @@ class GradeOutput(ABC):
         else:
             self._leave_out(describe_problem(problem))
 
-    def finish(self, nights: Sequence[Sequence[str]]) -> None:
-        """Print the sentences on each night, and the totals."""
+    def finish(self, nights: Sequence[str]) -> None:
+        """Print the paragraphs on the nights, and the totals."""
         sys.stdout.flush()
-        for sentences in nights:
-            print(f"\n{wrap_sentences(sentences)}", file=sys.stderr)
         if nights:
-            print(file=sys.stderr)
+            print("", *(f"{paragraph}\n" for paragraph in nights), sep="\n", file=sys.stderr)
         sky, calibrations = (
             [one.verdict.judgement.value for one in self.exposures if one.summary.is_sky is is_sky]
             for is_sky in (True, False)
@@ -200,9 +201,12 @@ class GradeOutput(ABC):
 
 
 class TableOutput(GradeOutput):
-    """Prints an aligned table, without the advice of the verdicts, which comes too late. Files are named within their folder."""
+    """Prints an aligned table, without the advice of the verdicts, which comes too late. Files are named within their folder.
 
-    def __init__(self, cameras: Sequence[CameraFiles], *, sky_only: bool) -> None:
+    A reason that repeats is shortened. Good calibrations are only counted, unless they are asked for or are all there is.
+    """
+
+    def __init__(self, cameras: Sequence[CameraFiles], *, sky_only: bool | None) -> None:
         super().__init__(sky_only=sky_only)
         exposures = [exposure.files for camera in cameras for exposure in camera.exposures]
         parents = [files[0].parent for files in exposures]
@@ -211,6 +215,9 @@ class TableOutput(GradeOutput):
         names = [self._format_name(files[0], len(files)) for files in exposures]
         self._file_column_width = max(len(name) for name in ("File", *names))
         self._is_empty = not exposures
+        has_sky = any(exposure.info.image_type.is_sky for camera in cameras for exposure in camera.exposures)
+        self._hides_good_calibrations = has_sky and sky_only is None
+        self._last_problem: object = None
         if exposures:
             self._print_line("File", "Grade", ("FWHM", "Ellip.", "Transp."), "Reason")
 
@@ -234,7 +241,8 @@ class TableOutput(GradeOutput):
         if verdict is None:
             self._print_line(name, grade, ("", "", ""), row["cause"])
         elif row["image_type"] in {"bias", "dark", "flat"}:
-            self._print_line(name, grade, (f"({row['image_type']})", "", ""), row["cause"], cut=True)
+            if verdict.reason or row["grade"] != Grade.GOOD or not self._hides_good_calibrations:
+                self._print_line(name, grade, (f"({row['image_type']})", "", ""), row["cause"], cut=True)
         else:
             fwhm, unit = (row["fwhm_arcsec"], "″") if row["fwhm_arcsec"] else (row["fwhm_px"], "px")
             numbers = (
@@ -244,44 +252,49 @@ class TableOutput(GradeOutput):
             )
             needs_limit = not _is_explained_by_columns(verdict)
             reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
+            kinds = [cause.kind for cause in verdict.causes_to_correct]
+            problem = kinds if kinds and not needs_limit else reason
+            if problem == self._last_problem:
+                reason = min(reason, f"{kinds[0].spec.title}, as above." if kinds else "As above.", key=len)
+            self._last_problem = problem
             self._print_line(name, grade, numbers, reason, cut=not needs_limit)
 
 
-class CsvOutput(GradeOutput):
-    """Prints CSV with a header line."""
+class RowOutput(GradeOutput):
+    """Prints CSV or JSON at the end, because a weight depends on the target's exposures in all nights."""
 
-    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None) -> None:
+    def __init__(
+        self, cameras: Sequence[CameraFiles], *, as_csv: bool, sky_only: bool | None, grades: frozenset[Grade] | None
+    ) -> None:
         super().__init__(sky_only=sky_only, grades=grades)
-        self._write(COLUMNS)
-
-    @staticmethod
-    def _write(cells: Sequence[object]) -> None:
-        csv.writer(sys.stdout, lineterminator="\n").writerow(map(spreadsheet_safe_cell, cells))
-
-    def _print(self, row: Row, _verdict: Verdict | None) -> None:
-        self._write([row[column] for column in COLUMNS])
-
-
-class JsonOutput(GradeOutput):
-    """Prints one JSON list at the end."""
-
-    def __init__(self, *, sky_only: bool, grades: frozenset[Grade] | None) -> None:
-        super().__init__(sky_only=sky_only, grades=grades)
+        self._cameras, self._as_csv = [camera_files.camera for camera_files in cameras], as_csv
         self._rows: list[Row] = []
 
     def _print(self, row: Row, _verdict: Verdict | None) -> None:
         self._rows.append(row)
 
-    def finish(self, nights: Sequence[Sequence[str]]) -> None:
-        """Print the list and the totals."""
-        print_json(self._rows)
+    def finish(self, nights: Sequence[str]) -> None:
+        """Print the rows and the totals."""
+        added = {}
+        for camera in self._cameras:
+            judged = [one for one in self.exposures if one.summary.camera == camera.name]
+            graded = [one for night in grade_judged(camera, judged).values() for one in night]
+            weights = weigh_exposures(graded)
+            for one in graded:
+                numbers = {"effective_time_s": one.effective_time_s, "weight": weights.get(one.exposure_id)}
+                added[camera.name, one.exposure_id] = numbers
+        rows = [row | added.get((row["camera"], row["exposure_id"]), {}) for row in self._rows]
+        if self._as_csv:
+            print_csv(COLUMNS, rows)
+        else:
+            print_json(rows)
         super().finish(nights)
 
 
 class FileListOutput(GradeOutput):
     """Prints the exact names of the chosen files, as `rapid night keep` does."""
 
-    def __init__(self, *, null: bool, sky_only: bool, grades: frozenset[Grade]) -> None:
+    def __init__(self, *, null: bool, sky_only: bool | None, grades: frozenset[Grade]) -> None:
         super().__init__(sky_only=sky_only, grades=grades)
         self._file_list = ChosenFileList(null=null)
 

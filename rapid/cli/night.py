@@ -2,21 +2,32 @@
 
 import sys
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.night_choice import OptionalDayObs, choose_night, find_requirements
+from rapid.cli.night_choice import (
+    NightsArgument,
+    OptionalDayObs,
+    TargetOption,
+    choose_night,
+    find_requirements,
+    grade_nights,
+    read_nights,
+)
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_list
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup
-from rapid.cli.stores import DataStores
+from rapid.cli.stores import DataStores, Stores
 from rapid.errors import RefusedError
+
+if TYPE_CHECKING:
+    from rapid.stores.nightlog.report_models import NightReport
 
 night_app = CommandGroup("Pause or end the night; print its report, its log, and its good or rejected raws.")
 night_app.add_typer(night_state_app)
@@ -26,7 +37,8 @@ night_app.command("keep")(keep)
 @night_app.command("report")
 def report(
     stores: DataStores,
-    day_obs: OptionalDayObs = None,
+    day_obs: NightsArgument = None,
+    target: TargetOption = None,
     html: Annotated[
         Path | None, typer.Option(help="Write the report, with its timeline and the rejects, to this HTML file.")
     ] = None,
@@ -37,36 +49,48 @@ def report(
     """Print how a night went: the good time of each target, the time lost by cause, and the periods with problems.
 
     Example: rapid night report 20261120 --camera LSSTCam --html report.html
+
+    For several nights or one target, it prints the time of each target and filter, in all and by night.
     """
-    from rapid.stores.nightlog.hindsight import HindsightCache
-    from rapid.stores.nightlog.page import render_report
-    from rapid.stores.nightlog.report import night_report
-    from rapid.stores.nightlog.text import describe_report
+    from payloads.night.season import add_up_season
+    from rapid.stores.nightlog.page import IllustratedReport, render_reports
+    from rapid.stores.nightlog.text import describe_report, describe_season
     from rapid.stores.nightlog.thumbnails import make_thumbnails
     from rapid.stores.products.store import open_products
 
-    day_obs = choose_night(stores, day_obs)
-    if day_obs not in (nights := [day for day, _ in stores.results.nights(stores.camera.name)]):
-        known = f" (known: {', '.join(map(str, nights[:10]))})" if nights else ""
-        print(f"rapid: the night of {day_obs} has no exposures{known}", file=sys.stderr)
-        if html is not None and html.exists() and not force:
-            raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
+    nights, season = read_nights(stores, day_obs, target=target), None
+    if isinstance(nights, int) and target is None:
+        if nights not in (known := [day for day, _ in stores.results.nights(stores.camera.name)]):
+            hint = f" (known: {', '.join(map(str, known[:10]))})" if known else ""
+            print(f"rapid: the night of {nights} has no exposures{hint}", file=sys.stderr)
+            if html is not None and html.exists() and not force:
+                raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
+        reports = [_report_night(stores, nights)]
+    else:
+        season = add_up_season(grade_nights(stores, nights, target=target), stores.camera, target=target)
+        reports = [_report_night(stores, night.day_obs) for night in season.nights if html is not None]
+    if html is not None:
+        html.parent.mkdir(parents=True, exist_ok=True)
+        products = open_products(stores.settings.products)
+        illustrated = [IllustratedReport(one, make_thumbnails(one, products)) for one in reports]
+        write_output(html, render_reports(illustrated, link_to=link_to.rstrip("/")), force=force)
+    if as_json:
+        print_json(season or reports[0])
+    elif html is not None:
+        print(f"report of {pluralize(len(reports), 'night') if season else nights} written to {html}")
+    else:
+        print(describe_season(season) if season else describe_report(reports[0]))
+
+
+def _report_night(stores: Stores, day_obs: int) -> "NightReport":
+    from rapid.stores.nightlog.hindsight import HindsightCache
+    from rapid.stores.nightlog.report import night_report
+
     requirements = find_requirements(stores)
     hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
     if hindsight.problem:
         print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
-    report_data = night_report(stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements)
-    if html is not None:
-        html.parent.mkdir(parents=True, exist_ok=True)
-        thumbnails = make_thumbnails(report_data, open_products(stores.settings.products))
-        write_output(html, render_report(report_data, link_to=link_to.rstrip("/"), pictures=thumbnails), force=force)
-    if as_json:
-        print_json(report_data)
-        return
-    if html is not None:
-        print(f"report of {day_obs} written to {html}")
-        return
-    print(describe_report(report_data))
+    return night_report(stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements)
 
 
 @night_app.command("log")

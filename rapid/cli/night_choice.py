@@ -1,16 +1,31 @@
-"""The night that the commands of `rapid night` are about."""
+"""The nights and the target that the commands of `rapid night` are about."""
 
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.plurals import pluralize
 from rapid.cli.options import read_day
+from rapid.cli.progress import show_progress
 from rapid.cli.stores import Stores
 from rapid.errors import NotFoundError
 
+if TYPE_CHECKING:
+    from payloads.night.season import GradedExposure
+
+MAX_KNOWN_SHOWN = 10
+
+NightsArgument = Annotated[
+    str | None,
+    typer.Argument(
+        metavar="NIGHTS",
+        help="An observing day, a range such as 20261120..20261130, or all. By default the newest, or all with --target.",
+    ),
+]
+TargetOption = Annotated[str | None, typer.Option(help='Only this target or program; "M 13" and m13 are the same.')]
 OptionalDayObs = Annotated[
     int | None,
     typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day, such as 20261120; the newest by default."),
@@ -41,6 +56,53 @@ def choose_night(stores: Stores, day_obs: int | None) -> int:
         return day_obs
     print(f"rapid: the exposures dated {day_obs} belong to the night of {night}", file=sys.stderr)
     return day_obs if day_obs in nights else night
+
+
+def read_nights(stores: Stores, text: str | None, *, target: str | None) -> int | range:
+    """Return the one night, or the range of observing days, that a `NightsArgument` means."""
+    from rapid.definitions.exposure.identifier_parsing import parse_days
+
+    if text is None and target is None:
+        return choose_night(stores, None)
+    if text is None or text.strip().lower() == "all":
+        return range(sys.maxsize)
+    try:
+        first, last = sorted(parse_days(text))
+    except ValueError as error:
+        raise typer.BadParameter(f"{error}, a range such as 20261120..20261130, or all", param_hint="NIGHTS") from None
+    return choose_night(stores, first) if first == last else range(first, last + 1)
+
+
+def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> "dict[int, list[GradedExposure]]":
+    """Return the exposures of each night, oldest first.
+
+    Raises
+    ------
+    NotFoundError
+        Raised if the nights have no exposure, or none of the target.
+    """
+    from rapid.definitions.exposure.target_names import normalise_target
+    from rapid.stores.nightlog.keepers import GradedNights
+    from rapid.stores.products.store import open_products
+
+    known = [day for day, _ in stores.results.nights(stores.camera.name)]
+    if not known:
+        choose_night(stores, None)  # This raises the error, which says where else to look.
+    if not (days := {day for day in known if (day == nights if isinstance(nights, int) else day in nights)}):
+        label = nights if isinstance(nights, int) else f"{nights[0]}..{nights[-1]}"
+        raise NotFoundError("night", label, ", ".join(map(str, known[:MAX_KNOWN_SHOWN])))
+    products, requirements = open_products(stores.settings.products), find_requirements(stores)
+    cache = GradedNights(stores.results, products, stores.camera, requirements=requirements)
+    graded = {day_obs: exposures for day_obs, exposures in cache.read(days).items() if exposures is not None}
+    with show_progress(f"Judging {pluralize(len(days) - len(graded), 'night')}", len(days) - len(graded)) as advance:
+        for day_obs, exposures in cache.judge(days - graded.keys()):
+            graded[day_obs] = exposures
+            advance()
+    sky = [one for exposures in graded.values() for one in exposures if one.is_sky]
+    if target is not None and not any(one.is_of(target) for one in sky):
+        names = {normalise_target(name): name for one in sky if (name := one.target or one.program)}
+        raise NotFoundError("target", target, ", ".join(list(names.values())[-MAX_KNOWN_SHOWN:]))
+    return dict(sorted(graded.items()))
 
 
 def find_requirements(stores: Stores) -> Path | None:

@@ -1,17 +1,18 @@
-"""`rapid night keep`: list or link the raws of a night by their grade. Raws are never moved or changed."""
+"""`rapid night keep`: list or link the raws of some nights by their grade. Raws are never moved or changed."""
 
-import csv
 import sys
+from functools import cache
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
+from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import (
     KEPT_GRADES,
     AsCsv,
+    ByTargetOption,
     ChosenFileList,
     Grade,
     GradesOption,
@@ -19,31 +20,37 @@ from rapid.cli.file_choice import (
     LinkOption,
     RejectsOption,
     SkyOnlyOption,
+    check_options,
     choose_grades,
     describe_choice,
     describe_grades,
     link_files,
 )
 from rapid.cli.file_lists import NullOption
-from rapid.cli.night_choice import OptionalDayObs, choose_night, find_requirements
+from rapid.cli.night_choice import NightsArgument, TargetOption, grade_nights, read_nights
 from rapid.cli.options import AsJson, parse_path
-from rapid.cli.output import print_json
+from rapid.cli.output import print_csv, print_json
 from rapid.cli.stores import DataStores
-from rapid.errors import NotFoundError
 
-CSV_COLUMNS = ("file", "grade", "cause", "exposure_id", "filter", "target")
+CSV_COLUMNS = (
+    "file", "grade", "cause", "exposure_id", "filter", "target", "exposure_time_s", "fwhm_arcsec", "fwhm_px",
+    "transparency", "effective_time_s", "weight",
+)  # fmt: skip
 
-MAX_MISSING_SHOWN = 10
+MAX_SHOWN = 10
+"""Number of missing raws, and of changed grades, that are named."""
 
 
 def keep(
     stores: DataStores,
-    day_obs: OptionalDayObs = None,
+    day_obs: NightsArgument = None,
+    target: TargetOption = None,
     keepers: KeepOption = False,
     rejects: RejectsOption = False,
     grades: GradesOption = None,
     sky_only: SkyOnlyOption = True,
     link: LinkOption = None,
+    by_target: ByTargetOption = False,
     archives: Annotated[
         list[Path] | None,
         typer.Option(
@@ -54,61 +61,75 @@ def keep(
     as_csv: AsCsv = False,
     as_json: AsJson = False,
 ) -> None:
-    """Print the raws of a night that are worth keeping, or the rejects with their reasons.
+    """Print the raws of some nights that are worth keeping, or the rejects with their reasons.
 
-    Each exposure is graded with hindsight, against the whole night. A grade set by an observer replaces the computed one.
+    Each exposure is graded with hindsight, against its whole night. A grade set by an observer replaces the computed one.
     Raws are recognised by their content, also after a move. The exit status is 1 if the list or the links lack one.
 
-    Example: rapid night keep 20261120 --link keepers
+    Example: rapid night keep all --target M13 --link keepers --by-target
     """
+    from payloads.night.season import weigh_exposures
     from rapid.cli.raw_search import open_locator
-    from rapid.stores.nightlog.keepers import graded_exposures
+    from rapid.cli.stack_folders import arrange_for_stacking
 
-    if null + as_csv + as_json > 1:
-        raise typer.BadParameter("choose only one of --null, --csv and --json")
+    check_options(null, as_csv, as_json, link=link, by_target=by_target)
     chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
-    results, camera_name, day_obs = stores.results, stores.camera.name, choose_night(stores, day_obs)
-    if day_obs not in (nights := [day for day, _ in results.nights(camera_name)]):
-        raise NotFoundError("night", day_obs, ", ".join(map(str, nights[:10])))
-    exposures = graded_exposures(
-        results, camera_name, day_obs, requirements=find_requirements(stores), sky_only=sky_only
+    nights = grade_nights(stores, read_nights(stores, day_obs, target=target), target=target)
+    exposures = [
+        one
+        for of_night in nights.values()
+        for one in of_night
+        if (target is None or one.is_of(target) if one.is_sky else not sky_only)
+    ]
+    chosen = [one for one in exposures if one.grade.value in chosen_grades]
+    locator = open_locator(stores, archives or ())
+    missing: dict[int, list[str]] = {}
+
+    @cache
+    def find_files(exposure_id: int) -> list[str]:
+        found = [(raw, locator.locate(raw)) for raw in locator.list_measured(exposure_id)]
+        missing[exposure_id] = sorted({raw.file for raw, file in found if not file})
+        return sorted({file for _, file in found if file})
+
+    files = {one.exposure_id: find_files(one.exposure_id) for one in chosen}
+    if link is not None and by_target:
+        link_files(arrange_for_stacking(stores.results, stores.camera.name, chosen, find_files), link)
+    elif link is not None:
+        link_files([file for exposure_files in files.values() for file in exposure_files], link)
+    file_list, weights = ChosenFileList(null=null), weigh_exposures(exposures)
+    fwhm_column = "fwhm_arcsec" if stores.camera.has_pixel_scale else "fwhm_px"
+    rows = (
+        one.model_dump(mode="json")
+        | {"object_name": one.target, "is_regraded": one.is_regraded, "effective_time_s": one.effective_time_s}
+        | {"weight": weights.get(one.exposure_id), fwhm_column: one.fwhm and round(one.fwhm, 3)}
+        | {"files": files[one.exposure_id], "missing_files": missing[one.exposure_id]}
+        for one in chosen
     )
-    locator, chosen, missing = open_locator(stores, archives or ()), {}, {}
-    for exposure in (one for one in exposures if one.grade.value in chosen_grades):
-        found = [(raw, locator.locate(raw)) for raw in locator.list_measured(exposure.exposure_id)]
-        chosen[exposure] = sorted({file for _, file in found if file})
-        missing[exposure] = sorted({raw.file for raw, file in found if not file})
-    if link is not None:
-        link_files([file for exposure_files in chosen.values() for file in exposure_files], link)
-    file_list = ChosenFileList(null=null)
     if as_json:
-        print_json([{**vars(one), "files": files, "missing_files": missing[one]} for one, files in chosen.items()])
+        print_json(list(rows))
     elif as_csv:
-        rows = (
-            (file, one.grade.value, one.reason, one.exposure_id, one.physical_filter, one.object_name)
-            for one, exposure_files in chosen.items()
-            for file in exposure_files or [""]
-        )
-        writer = csv.writer(sys.stdout, lineterminator="\n")
-        writer.writerows(map(spreadsheet_safe_cell, row) for row in (CSV_COLUMNS, *rows))
+        renamed = (row | {"cause": row["reason"], "filter": row["physical_filter"]} for row in rows)
+        print_csv(CSV_COLUMNS, (row | {"file": file} for row in renamed for file in row["files"] or [""]))
     else:
-        for exposure, exposure_files in chosen.items():
-            file_list.add_exposure(exposure_files, Grade(exposure.grade.value), exposure.reason)
+        for one in chosen:
+            file_list.add_exposure(files[one.exposure_id], Grade(one.grade.value), one.reason)
+    regraded = [one for one in exposures if one.is_regraded]
     notes = [
         f"{one.name} is {one.grade.word} with hindsight, and was {one.grade_at_the_time.word} at the time"
-        for one in exposures
-        if one.is_regraded
+        for one in regraded[:MAX_SHOWN]
     ]
-    if missing_files := [file for files in missing.values() for file in files]:
+    if regraded[MAX_SHOWN:]:
+        notes.append(f"hindsight has also changed {pluralize(len(regraded) - MAX_SHOWN, 'other grade')}")
+    if missing_files := [file for of_exposure in missing.values() for file in of_exposure]:
         notes += [
             f"{file} {'has been replaced by another file' if Path(file).exists() else 'is missing'}"
-            for file in missing_files[:MAX_MISSING_SHOWN]
+            for file in missing_files[:MAX_SHOWN]
         ]
         notes.append(
             f"cannot find {pluralize(len(missing_files), 'raw')}; name the folder to which you have moved your files "
             "with --archive, or list all that are missing with --json"
         )
-    if n_without_raws := sum(not chosen[one] and not missing[one] for one in chosen):
+    if n_without_raws := sum(not files[one] and not missing[one] for one in files):
         notes.append(f"no raw is known for {pluralize(n_without_raws, 'exposure')}; --csv lists their ids and reasons")
     totals = describe_grades((one.grade.value for one in exposures), "sky exposure" if sky_only else "exposure")
     sys.stdout.flush()

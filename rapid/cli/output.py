@@ -1,9 +1,12 @@
 """Print the output of commands as text or as JSON."""
 
+import csv
 import json
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
+
+from rapid.base.text.plain_text import spreadsheet_safe_cell
 
 _Item = TypeVar("_Item")
 
@@ -25,3 +28,10 @@ def print_list(items: Sequence[_Item], format_item: Callable[[_Item], str], *, a
         print_json(list(items))
     else:
         print("\n".join(map(format_item, items)) or if_empty)
+
+
+def print_csv(columns: Sequence[str], rows: Iterable[Mapping[str, object]]) -> None:
+    """Print some columns of rows, below a header line. No cell can act as a formula in a spreadsheet."""
+    writer = csv.writer(sys.stdout, lineterminator="\n")
+    writer.writerow(columns)
+    writer.writerows([spreadsheet_safe_cell(row.get(column)) for column in columns] for row in rows)

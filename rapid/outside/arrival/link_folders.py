@@ -18,8 +18,10 @@ from rapid.outside.arrival.decide import FileKind, classify_file
 RECORD_NAME = ".rapid-links.json"
 
 
-def update_links(files: Sequence[str], folder: Path) -> tuple[list[Path], list[Path]]:
+def update_links(files: Sequence[str] | Mapping[str, Sequence[str]], folder: Path) -> tuple[list[Path], list[Path]]:
     """Link to each file from a folder, and remove our other links. If names repeat, the links get subfolders too.
+
+    ``files`` may be a mapping, which has the files of each subfolder.
 
     Returns
     -------
@@ -33,13 +35,12 @@ def update_links(files: Sequence[str], folder: Path) -> tuple[list[Path], list[P
     RefusedError
         Raised before anything is changed, if a file is not on this machine or a link would replace something else.
     """
-    if remote := next((file for file in files if not Path(file).is_file()), None):
-        raise RefusedError(f"{remote} is not a local file; nothing is linked")
-    targets = list(dict.fromkeys(Path(file).absolute() for file in files))
-    has_duplicate_names = len({target.name for target in targets}) < len(targets)
-    root = os.path.commonpath(targets) if has_duplicate_names else None
-    # The targets are resolved, because a link to another link, such as latest.fits, would change with it.
-    wanted = {str(target.relative_to(root)) if root else target.name: str(target.resolve()) for target in targets}
+    by_subfolder = files if isinstance(files, Mapping) else {"": files}
+    wanted = {
+        str(Path(sub, name)): target
+        for sub, members in by_subfolder.items()
+        for name, target in _name_links(members, is_flat=bool(sub))
+    }
     ours = {name: target for name, target in _read_record(folder).items() if _is_link(folder, name, target)}
     stale = {name for name, target in ours.items() if wanted.get(name) != target}
     new = {
@@ -70,6 +71,19 @@ def update_links(files: Sequence[str], folder: Path) -> tuple[list[Path], list[P
         [folder / name for name in sorted(stale) if ours[name] not in wanted.values()],
         sorted(path for path in others if classify_file(path.name) is FileKind.RAW),
     )
+
+
+def _name_links(files: Sequence[str], *, is_flat: bool) -> list[tuple[str, str]]:
+    """Return the name and the target of each link. In a flat folder, which stackers need, subfolders become prefixes."""
+    if remote := next((file for file in files if not Path(file).is_file()), None):
+        raise RefusedError(f"{remote} is not a local file; nothing is linked")
+    targets = list(dict.fromkeys(Path(file).absolute() for file in files))
+    has_duplicate_names = len({target.name for target in targets}) < len(targets)
+    root = os.path.commonpath(targets) if has_duplicate_names else None
+    names = (("_" if is_flat else os.sep).join(one.relative_to(root or one.parent).parts) for one in targets)
+    # The targets are resolved, because a link to another link, such as latest.fits, would change with it.
+    links = {name: str(target.resolve()) for name, target in zip(names, targets, strict=True)}
+    return list(links.items()) if len(links) == len(targets) else _name_links(files, is_flat=False)
 
 
 def find_link_folder(path: Path) -> Path | None:

@@ -4,11 +4,13 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from payloads.night.wording import bind_units, format_duration, format_minutes
+from payloads.night.targets import TargetTime
+from payloads.night.wording import bind_units, format_duration, format_fwhm, format_minutes
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 
 if TYPE_CHECKING:  # `rapid judge` wraps sentences without a report
+    from payloads.night.season import Season
     from rapid.stores.nightlog.report_models import NightReport
 
 WIDTH = 100
@@ -32,7 +34,7 @@ def describe_report(report: "NightReport") -> str:
         wrap_sentences(report.sentences),
         report.goal_note,
         wrap_sentences([f"Needs attention: {warning}" for warning in report.list_warnings()]),
-        "\n".join(_describe_targets(report)),
+        _describe_targets([((), row) for row in report.targets], report),
         "\n".join(_describe_losses(report)),
         "\n".join(_describe_periods(report)),
         "\n".join(_describe_regraded(report)),
@@ -49,18 +51,35 @@ def _align(rows: Sequence[Sequence[str]], *, n_text_columns: int) -> Iterator[st
         yield "  ".join(aligned).rstrip()
 
 
-def _describe_targets(report: "NightReport") -> Iterator[str]:
-    header = (*(("Program", "Band") if report.is_survey else ("Target", "Filter")), "Good [min]", "Usable", "Bad")
-    largest = max((row.minutes for row in report.targets), default=0.0)
+def describe_season(season: "Season", *, with_nights: bool = True) -> str:
+    """Return the time of each target over some nights, and then what each night has added."""
+    days = [night.day_obs for night in season.nights]
+    by_night = [((str(night.day_obs),), row) for night in season.nights for row in night.targets or ()]
+    sections = [
+        f"{season.camera} {days[0]}" + (f"..{days[-1]}: {len(days)} nights" if len(days) > 1 else ""),
+        _describe_targets([((), row) for row in season.targets], season) or "There is no exposure of the sky.",
+        _describe_targets(by_night, season, "Night") if with_nights and len(days) > 1 else "",
+    ]
+    return "\n\n".join(filter(None, sections))
+
+
+def _describe_targets(
+    targets: Sequence[tuple[Sequence[str], TargetTime]], report: "NightReport | Season", *titles: str
+) -> str:
+    """Return a table of times. Each row begins with its own cells, whose columns have the ``titles``."""
+    titles += ("Program", "Band") if report.is_survey else ("Target", "Filter")
+    largest = max((row.minutes for _, row in targets), default=0.0)
     rows = [
         (
+            *cells,
             row.target,
             row.physical_filter or "–",
             *(format_minutes(minutes, largest) for minutes in (row.good_minutes, row.usable_minutes, row.bad_minutes)),
+            format_fwhm(row.median_fwhm, report.fwhm_unit) if row.median_fwhm else "–",
         )
-        for row in report.targets
+        for cells, row in targets
     ]
-    return _align([header, *rows], n_text_columns=2)
+    return "\n".join(_align([(*titles, "Good [min]", "Usable", "Bad", "FWHM"), *rows], n_text_columns=len(titles)))
 
 
 def _describe_losses(report: "NightReport") -> Iterator[str]:

@@ -1,0 +1,148 @@
+"""Add up and compare the exposures of a target over several nights."""
+
+import math
+import statistics
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+
+from pydantic import Field
+
+from payloads.night.exposures import NightExposure, find_check
+from payloads.night.graded import ReportedExposure, describe_exposure
+from payloads.night.models import ReportModel
+from payloads.night.targets import TargetTime, add_up_targets, is_survey
+from payloads.night.totals import Night
+from payloads.verdict.verdict import Judgement, LimitedQuantity
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.target_names import normalise_target
+
+
+class GradedExposure(ReportedExposure):
+    """An exposure of any type, with the numbers of its verdict from which its weight follows."""
+
+    grade: Judgement = Field(description="The observer's grade, else the one with hindsight.")
+    is_sky: bool
+    is_overridden: bool
+    grade_at_the_time: Judgement = Field(description="The grade of the stored verdict, which the observers saw.")
+    effective_fraction: float | None = Field(description="The effective exposure time over the exposure time.")
+    usual_fwhm: float | None = Field(description="The FWHM to which `effective_fraction` refers.")
+
+    @property
+    def is_regraded(self) -> bool:
+        """Whether hindsight has changed the grade, and no observer has overridden it."""
+        return not self.is_overridden and self.grade is not self.grade_at_the_time
+
+    @property
+    def effective_time_s(self) -> float | None:
+        """The effective exposure time."""
+        return self.effective_fraction and round(self.effective_fraction * self.exposure_time_s, 3)
+
+    def is_of(self, target: str) -> bool:
+        """Return whether it belongs to a target or program, in any spelling."""
+        return normalise_target(target) in {normalise_target(name) for name in (self.target, self.program) if name}
+
+
+class NightYield(ReportModel):
+    """What one night has added."""
+
+    day_obs: int
+    targets: list[TargetTime] | None = Field(description="Null while the night has not been graded with hindsight.")
+
+
+class Season(ReportModel):
+    """The time of each target over several nights."""
+
+    camera: str
+    is_survey: bool = Field(description="Whether the targets are programs, and the filters bands.")
+    fwhm_unit: str = Field(description="Unit of the FWHM: ″, or px if the pixel scale is unknown.")
+    targets: list[TargetTime] = Field(description="Time by target and filter, over all graded nights.")
+    nights: list[NightYield] = Field(description="Oldest first. Each target is spelled as in `targets`.")
+
+
+def grade_exposures(
+    night: Night[NightExposure], camera: Camera, stored: Iterable[NightExposure] = ()
+) -> list[GradedExposure]:
+    """Return the exposures of a night in the order of their start. ``stored`` have the verdicts that observers saw."""
+    at_the_time = {exposure.exposure: exposure for exposure in stored}
+    graded = []
+    for exposure in night.exposures:
+        reported = describe_exposure(exposure, night, has_pixel_scale=camera.has_pixel_scale)
+        grade, fwhm = reported.grade or Judgement.CANNOT_TELL, reported.fwhm
+        on_fwhm = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)
+        usual_ratio = on_fwhm.baseline / on_fwhm.value if on_fwhm and on_fwhm.baseline and on_fwhm.value else 1.0
+        graded.append(
+            GradedExposure(
+                **dict(reported) | {"grade": grade},
+                is_sky=exposure.is_sky,
+                is_overridden=grade is not _read_grade(exposure),
+                grade_at_the_time=_read_grade(at_the_time.get(exposure.exposure, exposure)),
+                effective_fraction=_read_effective_fraction(exposure),
+                usual_fwhm=fwhm and fwhm * usual_ratio,
+            )
+        )
+    return sorted(graded, key=lambda exposure: str(exposure.begin or ""))
+
+
+def _read_effective_fraction(exposure: NightExposure) -> float | None:
+    if check := find_check(exposure, LimitedQuantity.EFFECTIVE_TIME):
+        return check.value
+    # A verdict omits this check if another one gives the same grade. Its causes still have their losses.
+    costs = [cause.cost for cause in exposure.verdict.causes if cause.cost] if exposure.verdict else []
+    return math.prod(1.0 - cost for cost in costs) if costs else None
+
+
+def _read_grade(exposure: NightExposure) -> Judgement:
+    return exposure.verdict.judgement if exposure.verdict else Judgement.CANNOT_TELL
+
+
+def add_up_season(
+    nights: Mapping[int, Sequence[GradedExposure] | None], camera: Camera, *, target: str | None = None
+) -> Season:
+    """Return the time of all targets, or of one in the nights that have it. A night that is None is not graded yet."""
+    sky = {
+        day_obs: [one for one in exposures or () if one.is_sky and (target is None or one.is_of(target))]
+        for day_obs, exposures in sorted(nights.items())
+    }
+    exposures = [exposure for of_night in sky.values() for exposure in of_night]
+    by_program = is_survey(exposures, is_mosaic=len(camera.detectors) > 1)
+    if target is not None:
+        by_program = normalise_target(target) not in {normalise_target(exposure.target) for exposure in exposures}
+    targets = add_up_targets(exposures, by_program=by_program)
+    spellings = {normalise_target(row.target): row.target for row in targets}
+    yields = []
+    for day_obs, of_night in sky.items():
+        rows = add_up_targets(of_night, by_program=by_program)
+        for row in rows:
+            row.target = spellings[normalise_target(row.target)]
+        if rows or target is None:
+            yields.append(NightYield(day_obs=day_obs, targets=None if nights[day_obs] is None else rows))
+    unit = "″" if camera.has_pixel_scale else "px"
+    return Season(camera=camera.name, is_survey=by_program, fwhm_unit=unit, targets=targets, nights=yields)
+
+
+def weigh_exposures(exposures: Iterable[GradedExposure]) -> dict[int, float]:
+    """Return the weights for a stack, by exposure id. The best keeper of each target and filter has the weight 1.
+
+    A weight is proportional to the effective exposure time. The verdict gives that for the FWHM that was usual at the
+    time, so it is converted to one FWHM for all nights. An exposure without an effective exposure time has no weight.
+    """
+    groups = defaultdict(list)
+    for exposure in exposures:
+        if exposure.effective_fraction is not None:
+            groups[normalise_target(exposure.target), exposure.physical_filter].append(exposure)
+    return {exposure_id: weight for group in groups.values() for exposure_id, weight in _weigh_group(group).items()}
+
+
+def _weigh_group(exposures: Sequence[GradedExposure]) -> dict[int, float]:
+    typical_fwhm = statistics.median([one.usual_fwhm for one in exposures if one.usual_fwhm] or [1.0])
+    depths = {}
+    for one in exposures:
+        fwhm, usual_fwhm = one.fwhm or typical_fwhm, one.usual_fwhm or typical_fwhm
+        # The verdict gives no credit for stars that are sharper than usual. It also leaves out a loss on which the user
+        # has set a limit, so the measured FWHM and transparency bound the result.
+        light = 1.0 if one.transparency is None else min(one.transparency, 1.0) ** 2
+        per_second = min((one.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light / fwhm**2)
+        depths[one.exposure_id] = (one.exposure_time_s or 1.0) * per_second
+    kept = [depths[one.exposure_id] for one in exposures if one.grade in {Judgement.GOOD, Judgement.USABLE}]
+    best = max(kept or depths.values()) or 1.0
+    return {exposure_id: round(min(depth / best, 1.0), 3) for exposure_id, depth in depths.items()}

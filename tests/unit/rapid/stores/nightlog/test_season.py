@@ -1,0 +1,89 @@
+"""One target over several nights: its total time, its keepers with their weights, and the cache of the grades."""
+
+import csv
+import io
+import json
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner
+
+from rapid.cli import app
+from rapid.definitions.camera.store import load_camera
+from rapid.errors import NotFoundError
+from rapid.stores.nightlog.keepers import GradedNights
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.products.store import open_products
+from rapid.stores.results.store import open_results
+from rapid.stores.results.verdicts import judge_summary
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, GOOD, NOW, run_night
+
+DAYS = FIRST, SECOND, THIRD = 20261120, 20261121, 20261122
+
+
+def expose(results, day_obs, seq_num, target, *, fwhm_arcsec=1.0, loss_mag=0.0):
+    summary, result = make_summary_and_result(seq_num, loss_mag=loss_mag, object_name=target, exposure_time_s=60.0)
+    for record, ending in ((result, ""), (summary, "_median")):
+        record.day_obs, record.exposure = day_obs, day_obs * 100_000 + seq_num
+        record.metrics |= {f"psf_fwhm{kind}_arcsec{ending}": fwhm_arcsec for kind in ("", "_zenith")}
+    results.put_result(result)
+    summary.verdict = judge_summary(summary, results)
+    results.put_summary(summary)
+
+
+@pytest.fixture
+def results(tmp_path):
+    """M 13 in good seeing with one cloudy exposure, again in poor seeing, and then another target."""
+    store = open_results(str(tmp_path / "results.sqlite"))
+    for seq_num in (1, 2, 3):
+        expose(store, FIRST, seq_num, "M 13", loss_mag=float(seq_num == 3))
+    for seq_num in (1, 2):
+        expose(store, SECOND, seq_num, "m13", fwhm_arcsec=1.25)
+    expose(store, THIRD, 1, "M92")
+    yield store
+    store.close()
+
+
+def test_the_spellings_of_a_target_have_one_total(results, tmp_path):
+    lines = [line.split() for line in run_night(tmp_path, "report", "all").stdout.splitlines()]
+    assert lines[0] == ["LATISS", "20261120..20261122:", "3", "nights"]
+    assert [line[:2] + line[3:6] for line in lines if line[:1] == ["M"]] == [["M", "13", "4.0", "–", "1.0"]]
+    season = json.loads(run_night(tmp_path, "report", "20261121..20261130", "--target", "M_13", "--json").stdout)
+    assert [(row["target"], row["good_minutes"]) for row in season["targets"]] == [("m13", 2.0)]
+    assert [night["day_obs"] for night in season["nights"]] == [SECOND]
+    run_night(tmp_path, "report", "--target", "m13", "--html", str(tmp_path / "m13.html"))
+    assert [day in (tmp_path / "m13.html").read_text() for day in ("11-20", "11-21")] == [True, True]
+
+
+def test_a_whole_night_of_poor_seeing_gets_lower_weights(results, tmp_path):
+    table = run_night(tmp_path, "keep", "--target", "M13", "--grade", "good,bad", "--csv").stdout
+    rows = list(csv.DictReader(io.StringIO(table)))
+    assert [float(row["weight"]) for row in rows] == pytest.approx([1, 1, 10**-0.8, 0.64, 0.64], abs=0.02)
+    assert [rows[3][name] for name in ("grade", "exposure_time_s", "fwhm_arcsec")] == ["good", "60.0", "1.25"]
+
+
+@pytest.mark.parametrize(("arguments", "known"), [("--target M31", "M92"), ("20250101..20250301", "20261122")])
+def test_a_choice_without_exposures_says_what_there_is(results, tmp_path, arguments, known):
+    command = ["night", "keep", *arguments.split(), "--camera", CAMERA, "--data", str(tmp_path)]
+    with pytest.raises(NotFoundError, match=known):
+        CliRunner().invoke(app, command, catch_exceptions=False)
+
+
+def test_a_change_outdates_the_cached_grades_of_its_night_and_the_later_ones(results, tmp_path):
+    def list_outdated(requirements: Path | None = None):
+        nights = GradedNights(results, products, load_camera(CAMERA), requirements=requirements)
+        return [day for day, _ in nights.judge([day for day, cached in nights.read(DAYS).items() if cached is None])]
+
+    products = open_products(str(tmp_path / "products"))
+    assert (list_outdated(), list_outdated()) == ([FIRST, SECOND, THIRD], [])
+    expose(results, THIRD, 2, "M92")
+    assert list_outdated() == [THIRD]
+    override = {"exposure_id": SECOND * 100_000 + 1, "verdict": BAD, "judged": GOOD}
+    NightLog(results.engine).write(CAMERA, SECOND, author="Observer", now=NOW, **override)
+    assert list_outdated() == [SECOND, THIRD]
+    first_key = min(products.list())
+    products.put(first_key, products.get(first_key)[:-50])
+    assert list_outdated() == [FIRST]
+    (tmp_path / "limits.yaml").write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]")
+    assert list_outdated(tmp_path / "limits.yaml") == [FIRST, SECOND, THIRD]
