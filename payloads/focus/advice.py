@@ -34,6 +34,12 @@ N_RECENT, MIN_JUMP_TO_STEP = 10, 3.0
 
 This applies until a sweep has measured the depth of focus.
 """
+MAX_COUNTER_FRACTION = 0.5
+"""A move by more than this fraction of a focuser's count of steps is taken to blur stars beyond `MIN_WIDTH_MISMATCH`.
+
+This applies until a sweep has measured the depth of focus.
+"""
+_RESET = "Was the focuser's counter reset?"
 
 
 class FocusAction(StrEnum):
@@ -254,7 +260,7 @@ def advise(
         in_filter = f" in {physical_filter}" if physical_filter else ""
         return replace(unknown, message=f"No exposure{in_filter} is known to be in focus. Run a focus sweep.")
     if follower.mismatch < 1 / MIN_SHARPNESS_MISMATCH:
-        return replace(unknown, message=_describe_mismatch(follower.mismatch, "Was the focuser's counter reset?"))
+        return replace(unknown, message=_describe_mismatch(follower.mismatch, _RESET))
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
     is_wrong, good_size = history.is_wrong and is_measured, expected.reference.point.size
@@ -268,6 +274,8 @@ def advise(
     if is_wrong or abs(newest.position - expected.position) > tolerance:
         if is_same_filter and follower.mismatch > MIN_WIDTH_MISMATCH and not newest.ring_diameter:
             return replace(advice, message=_describe_mismatch(follower.mismatch, "A move would not explain that."))
+        if not (model.depth or newest.ring_diameter) and _is_counter_reset(advice, unit):
+            return replace(unknown, message=f"The stars are too sharp for so large a move. {_RESET} Run a focus sweep.")
         return replace(
             advice, action=FocusAction.MOVE, message=f"Set the focuser to {unit.format(expected.position)}. {basis}"
         )
@@ -280,6 +288,13 @@ def advise(
     return replace(
         advice, action=FocusAction.STAY, message=f"Leave the focuser at {unit.format(newest.position)}. {basis}"
     )
+
+
+def _is_counter_reset(advice: Advice, unit: FocuserUnit) -> bool:
+    """Return whether a move spans much of the focuser's travel, although the stars show no large defocus."""
+    current, best = advice.current_position or 0.0, advice.position or 0.0
+    is_far = abs(current - best) > MAX_COUNTER_FRACTION * max(abs(current), abs(best))
+    return unit.name == "steps" and is_far and (advice.growth or math.inf) < MIN_WIDTH_MISMATCH
 
 
 def _describe_mismatch(mismatch: float, remark: str) -> str:

@@ -108,7 +108,6 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     )
     if header_preset == "decam":
         filters = sorted({filter_name.split()[0] for filter_name in filters})
-    rig = read_rig(values).model_dump(mode="json", exclude_defaults=True)
     lines = [
         f"# Written from the header of {json.dumps(path.name)}. Lines with {GUESS_MARKER} are guesses: check them.",
         f"name: {json.dumps(name)}",
@@ -116,7 +115,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",
         *format_header_lines(files, values, header_preset, instrument_preset),
         _readout_line(files, layout, values),
-        *([f"rig: {to_flow_yaml(rig)}  # raws with other names are set aside"] if has_rig and rig else []),
+        *(format_rig_lines(values) if has_rig else []),
         *format_optics_lines(values, instrument_preset, pixel_um),
         format_value_line(
             "parity", _read_parity(values, layout), 1, "with +y to the north, +x is to the east (1) or to the west (-1)"
@@ -171,6 +170,12 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         *(["amps:", *(f"  - {to_flow_yaml(row)}" for row in amp_rows)] if amp_rows else []),
     ]
     return "\n".join(lines) + "\n"
+
+
+def format_rig_lines(values: HeaderValues) -> list[str]:
+    """Return the line that names the telescope and the camera of a header, if it has their names."""
+    rig = read_rig(values).model_dump(mode="json", exclude_defaults=True)
+    return [f"rig: {to_flow_yaml(rig)}  # raws with other names are set aside"] if rig else []
 
 
 def _readout_line(files: Sequence[SampleRaw], layout: InferredLayout, values: HeaderValues) -> str:

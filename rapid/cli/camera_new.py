@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from payloads.raw.camera_definition import infer_definition, make_camera_name
+from payloads.raw.camera_definition import format_rig_lines, infer_definition, make_camera_name
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
@@ -19,7 +19,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.rig import Rig
-from rapid.definitions.camera.store import list_cameras, load_camera, load_guesses
+from rapid.definitions.camera.store import extend_definition, list_cameras, load_camera, load_guesses
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
@@ -193,6 +193,17 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig
     return InferredCamera(
         camera, path, guesses, question, is_new=is_new, is_readable=not read_error, scale_note=scale_note, samples=raws
     )
+
+
+def add_missing_rig(definition: Path, samples: Sequence[Path]) -> str | None:
+    """Name the rig in a definition that an earlier version wrote, or whose first raws did not name it; return the line."""
+    text = definition.read_text(encoding="utf-8")
+    if not text.startswith("# Written from the header") or re.search(r"^\W*rig\b", text, re.MULTILINE):
+        return None
+    lines = (line for raw in samples for line in format_rig_lines(HeaderValues(merged_header(scan_headers(raw)))))
+    if line := next(lines, None):
+        extend_definition(definition, line)
+    return line
 
 
 def _can_infer(raw: Path) -> bool:

@@ -50,7 +50,7 @@ def estimate_next_exposure_time(stores: Stores) -> datetime:
     from rapid.stores.exclusions.decide import find_next_exposure_start
 
     try:
-        newest_batch_keys = stores.job_queue.newest()
+        newest_batch_keys = [] if stores.is_stopped else stores.job_queue.newest()
         batch_state = stores.job_queue.state(newest_batch_keys[0]) if newest_batch_keys else None
     except StoreError:
         return stores.now

@@ -72,6 +72,13 @@ class Stores:
 
         return RapidClient(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
+    @property
+    def is_stopped(self) -> bool:
+        """Whether the data folder belongs to a `rapid up` that has stopped, and no other Redis has been named."""
+        from rapid.system.running_system import LAST_START_FILE
+
+        return "redis_url" not in self.settings.model_fields_set and (self.settings.data / LAST_START_FILE).exists()
+
     def notify(self, kind: str, *, what: str, **details: object) -> None:
         """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
 
@@ -80,6 +87,8 @@ class Stores:
         from rapid.board.dispatch.models import EventKind
         from rapid.errors import StoreError
 
+        if self.is_stopped:
+            return
         truncated = {
             name: value[:MAX_IDS_PER_EVENT] if isinstance(value, list) else value for name, value in details.items()
         }

@@ -5,7 +5,7 @@ import threading
 from pathlib import Path
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.camera_new import InferredCamera, find_raws, infer_camera
+from rapid.cli.camera_new import InferredCamera, add_missing_rig, find_raws, infer_camera
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.outside.arrival.decide import FileKind
@@ -33,6 +33,8 @@ def find_folder_camera(raws: Path, data: Path) -> str:
         return inferred.camera.name
     origin = "inferred from the headers and saved as" if inferred.is_new else "as described in"
     print(f"camera    {inferred.camera.name}, {origin} {inferred.path}", flush=True)
+    if line := add_missing_rig(inferred.path, inferred.samples):
+        print(f"          added: {one_line(line)}", flush=True)
     guessed_keys = dict.fromkeys(
         guess.key for guess in find_guesses(inferred.path.read_text(encoding="utf-8")) if guess.key
     )

@@ -203,9 +203,7 @@ def create_app(
         max_images=settings.max_cached_images, max_mb=settings.images_mb, timeout_s=settings.image_timeout_s
     )
     raw_listing = _open_raw_listing(settings, camera, results)
-    input_finder = DetectorInputFinder(
-        archive, reader=reader, results=results, listing=raw_listing, run=settings.run, raws=settings.raws_url
-    )
+    input_finder = DetectorInputFinder(archive, reader=reader, results=results, listing=raw_listing, run=settings.run)
     image_service = ImageService(
         settings, archive, reader=reader, input_finder=input_finder, products=products, image_cache=image_cache
     )

@@ -239,6 +239,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         results_url=settings.results,
         products_url=settings.products,
         calibs_path=Path(settings.calibs),
+        raws=settings.raws,
         thresholds=check_thresholds(settings),
         astrometry_folder=settings.astrometry_folder.absolute(),
         templates=settings.templates.absolute() if settings.templates else None,

@@ -25,6 +25,7 @@ import sys
 import traceback
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, TextIO
 
 import cv2
@@ -40,6 +41,7 @@ from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.board.dispatch.models import Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.detector_files import has_assigned_number
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import header as write_header
 from rapid.definitions.exposure.models import ExposureInfo
@@ -55,6 +57,7 @@ from rapid.errors import (
     Retry,
     StoreError,
 )
+from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs, PinnedCalibs
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
@@ -63,7 +66,7 @@ from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.headers import add_provenance
-from rapid.stores.results.models import CalibState, DetectorState, Provenance
+from rapid.stores.results.models import CalibState, DetectorResult, DetectorState
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
@@ -112,11 +115,14 @@ def _read_raw(uri: str, exposure_id: int) -> RawInput:
         raise RawUnavailableError(error, uri) from error
 
 
-def _make_raw_loader(exposure_id: int, uri: str, loaded_raw: RawInput) -> Callable[[], RawInput]:
-    """Return a function that reads a raw, unless it is the one that is already loaded."""
-    return lambda: (
-        loaded_raw if (uri, exposure_id) == (loaded_raw.uri, loaded_raw.exposure_id) else _read_raw(uri, exposure_id)
-    )
+def _load_input(locator: RawLocator, result: DetectorResult, job_raw: RawInput) -> RawInput:
+    """Return the raw of an input of a build, from wherever it is now."""
+    if result.exposure == job_raw.exposure_id:
+        return job_raw
+    (raw,) = locator.describe([result])
+    if (file := locator.locate(raw)) is None:
+        raise RawUnavailableError.replaced(result.provenance.raw, result.exposure)
+    return _read_raw(raw.uri_in(file), result.exposure)
 
 
 def write_binned_fits(run: PipelineRun) -> bytes:
@@ -154,6 +160,7 @@ class ChildWorker:
         self.products: ProductsStore = open_products(settings.products_url)
         self.results: ResultsStore = open_results(settings.results_url)
         self._ledger = None if settings.is_temporary else FileLedger(self.results.engine, self.products)
+        self._raws = settings.raws
         self.calibs = CalibStore(settings.calibs_path, self.results)
         self._bad_exposures = BadExposureStore(self.results.engine)
         self._calib_cache = CalibCache(self.calibs, self.results)
@@ -192,29 +199,33 @@ class ChildWorker:
                 message = f"pipeline {pipeline.name} has no payload {error.args[0]}"
                 raise PayloadError(message, pipeline=pipeline.name) from error
         skipped_inputs = self._bad_exposures.excluded_inputs(job.camera, job.inputs, job.detector) if job.inputs else {}
-        input_provenances = {
-            exposure_id: provenance
+        input_results = {
+            exposure_id: result
             for exposure_id in job.inputs
             if exposure_id not in skipped_inputs
-            and (provenance := self._find_input_provenance(job, exposure_id, skipped_inputs, camera))
+            and (result := self._find_input_result(job, exposure_id, skipped_inputs, camera))
         }
-        inputs = [(exposure_id, provenance.raw) for exposure_id, provenance in input_provenances.items()]
         get_excluded_amps = self._make_excluded_amps_lookup(camera) if job.inputs else None
         raw = _read_raw(job.raw_uri, job.batch.exposure_id)
+        locator = RawLocator.for_role(camera, self.results, self._raws)
+        # The header of a raw whose number was assigned does not tell whether it is still the job's exposure.
+        if has_assigned_number(raw.uri) and locator.is_replaced(raw.uri, job.batch.exposure_id, job.detector):
+            raise RawUnavailableError.replaced(raw.uri, job.batch.exposure_id)
+        inputs = [(one, partial(_load_input, locator, result, raw)) for one, result in input_results.items()]
         base_pipeline = base_pipeline_name(pipeline.name)
         run = self.runner.run(
             raw,
             pipeline=pipeline,
             camera=camera,
             run_label=job.batch.run,
-            inputs=[(exposure_id, _make_raw_loader(exposure_id, uri, raw)) for exposure_id, uri in inputs],
+            inputs=inputs,
             calibs=self._get_base_result_calibs(job, base_pipeline) if base_pipeline is not None else None,
             get_excluded_amps=get_excluded_amps,
         )
-        if input_provenances:
+        if input_results:
             # A build that reuses existing master calibs does not read its input raws, so take their recorded checksums.
             recorded_checksums = {
-                str(exposure_id): provenance.raw_sha256 for exposure_id, provenance in sorted(input_provenances.items())
+                str(exposure_id): result.provenance.raw_sha256 for exposure_id, result in sorted(input_results.items())
             }
             checksums = recorded_checksums | run.result.provenance.input_sha256
             run.result.provenance = run.result.provenance.model_copy(update={"input_sha256": checksums})
@@ -232,13 +243,12 @@ class ChildWorker:
             return ChildReply(result=run.result, joins=base_pipeline)
         certified_calib_id = None
         if pipeline.builds and pipeline.builds != GAINS.name:
-            load_newest_raw = _make_raw_loader(*inputs[-1], raw) if inputs else None
             certified_calib_id = self._verify_and_register_calib(
                 run,
                 pipeline,
                 camera,
-                list(input_provenances),
-                load_newest_raw=load_newest_raw,
+                list(input_results),
+                load_newest_raw=inputs[-1][1] if inputs else None,
                 get_excluded_amps=get_excluded_amps,
             )
         else:
@@ -256,10 +266,10 @@ class ChildWorker:
             raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
         return PinnedCalibs(self.calibs, self.results, job.camera, base_results[0].provenance.calibs)
 
-    def _find_input_provenance(
+    def _find_input_result(
         self, job: Job, exposure_id: int, skipped_inputs: dict[int, str], camera: Camera
-    ) -> Provenance | None:
-        """Return the provenance of the result of one input exposure of a calib build. It contains the URI of the raw.
+    ) -> DetectorResult | None:
+        """Return the result of one input exposure of a calib build.
 
         Return None, and add the reason to ``skipped_inputs``, if the detector was excluded or its raw could not be used.
         """
@@ -268,7 +278,7 @@ class ChildWorker:
             if reason is not None:
                 skipped_inputs[exposure_id] = reason
                 return None
-            return result.provenance
+            return result
         for summary in self.results.summary_versions(job.camera, exposure_id):
             status = summary.detectors.get(job.detector)
             if status is not None and status.state is not DetectorState.SUPERSEDED:

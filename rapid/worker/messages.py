@@ -26,6 +26,7 @@ class ChildSettings(NoExtraFieldsModel):
     results_url: str
     products_url: str
     calibs_path: Path
+    raws: str = Field(default="", description="Where to search for the inputs of a build that have been moved.")
     thresholds: Path | None = Field(
         default=None, description="File with an observatory's thresholds for verifying calibrations."
     )

@@ -49,6 +49,11 @@ class RawUnavailableError(RapidError):
         super().__init__(cause.message, raw_uri=uri)
         self._cause_code = cause.code
 
+    @classmethod
+    def replaced(cls, uri: str, exposure_id: int | None) -> "RawUnavailableError":
+        """Return the error for a file that is no longer the raw of an exposure."""
+        return cls(NotFoundError("raw of exposure", exposure_id, advice=f"{uri} is gone, or another exposure now"), uri)
+
     def to_dict(self) -> dict[str, Any]:
         """Return the fields of the error, with the code of its cause."""
         return {**super().to_dict(), "code": self._cause_code}
@@ -186,8 +191,7 @@ def make_frame(
     raw_file = choose_format(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
     info = raw_file.info
     if raw.exposure_id not in {None, info.exposure_id}:  # the camera has reused the file's name
-        missing = NotFoundError("raw of exposure", raw.exposure_id, advice=f"{raw.uri} is another exposure now")
-        raise RawUnavailableError(missing, raw.uri)
+        raise RawUnavailableError.replaced(raw.uri, raw.exposure_id)
     camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
     detector = camera.detector(info.detector, physical_type=raw_file.ccd_type if camera.variants else None)
     if detector is None:

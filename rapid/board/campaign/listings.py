@@ -1,14 +1,17 @@
 """List the raws (the camera's image files) of a night, from a directory, an S3 bucket or a Rubin Butler repository."""
 
+from functools import partial
 from typing import Any
 
 from rapid.board.campaign.plan import Listing
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import ConfigurationError
 from rapid.outside.arrival.exposure_numbers import make_enqueued_raws_reader
 from rapid.outside.arrival.listing import ExposureRaws, RawListing
 from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.outside.arrival.source import open_source
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.butler.raws import GUIDER_DATASET_TYPE, RAW_DATASET_TYPE, find_raws, read_uris
@@ -30,8 +33,8 @@ def open_listing(
     ingest_run
         RUN collection of a repository's raws; ``CAMERA/raw/all`` if empty.
     results
-        The results database. It has the exposure ids that were assigned in cases where ids derive from start times, and
-        two start times were too close together to give different ids.
+        The results database. It has the exposure ids that were assigned where ids derive from start times, and the
+        content of the raws that were measured.
 
     Raises
     ------
@@ -45,7 +48,30 @@ def open_listing(
         if url == BUTLER_PREFIX:
             raise ConfigurationError("raws", "butler: must be followed by the root of a repository")
         return ButlerListing(url.removeprefix(BUTLER_PREFIX), camera, run=ingest_run or f"{camera.name}/raw/all")
+    if results is not None and list_folders(url) and not has_rubin_headers(camera):
+        return CheckedListing(url, camera, results)
     return RawListing(url, camera, None if results is None else make_enqueued_raws_reader(results, camera))
+
+
+class CheckedListing(RawListing):
+    """Lists the raws of a camera whose file names do not identify them. `RawLocator` finds those that were measured."""
+
+    def __init__(self, url: str, camera: Camera, results: ResultsStore) -> None:
+        self._read_night = make_enqueued_raws_reader(results, camera)
+        self._make_locator = partial(RawLocator.for_role, camera, results, url)
+        super().__init__(url, camera, self._read_night)
+
+    def night(self, day_obs: int) -> dict[int, ExposureRaws]:
+        """Return the raws of a night, by exposure id."""
+        listed, locator = super().night(day_obs), self._make_locator()
+        exposure_ids = sorted(listed.keys() | self._read_night(day_obs).keys())
+        found = {one: locator.correct(one, listed.get(one, ExposureRaws())) for one in exposure_ids}
+        return {one: raws for one, raws in found.items() if raws.raws or raws.guiders}
+
+    def exposure(self, exposure_id: int) -> ExposureRaws:
+        """Return the raws of one exposure."""
+        listed = super().night(exposure_id_to_day_obs(exposure_id)).get(exposure_id, ExposureRaws())
+        return self._make_locator().correct(exposure_id, listed)
 
 
 class ButlerListing:

@@ -201,6 +201,13 @@ def load_camera(name_or_path: str) -> "Camera":
     return _load_camera_file(_resolve_path(name_or_path, os.environ.get("RAPID_CAMERA_PATH", "")))
 
 
+def extend_definition(path: Path, line: str) -> None:
+    """Append a line to the file of a definition, which `load_camera` then reads again."""
+    with path.open("a", encoding="utf-8") as file:
+        file.write(f"\n{line}\n")
+    _load_camera_file.cache_clear()
+
+
 def camera_name(name_or_path: str) -> str:
     """Return a camera's canonical name without building its detectors. Commands need it to find the job queue.
 

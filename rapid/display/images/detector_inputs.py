@@ -26,7 +26,7 @@ from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.inspect_file import read_stat_signature
-from rapid.outside.arrival.raw_locator import RawLocator, list_folders
+from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
@@ -109,8 +109,6 @@ class DetectorInputFinder:
     ----------
     listing
         Lists the raw files on disk or in a bucket, for those that the job queue no longer has. None if not configured.
-    raws
-        The locations of the raws, as in the settings.
     """
 
     def __init__(
@@ -121,7 +119,6 @@ class DetectorInputFinder:
         results: ResultsStore,
         listing: Listing | None,
         run: str,
-        raws: str = "",
     ) -> None:
         self._archive = archive
         self._camera = archive.camera
@@ -129,8 +126,6 @@ class DetectorInputFinder:
         self._results = results
         self._raw_listing = listing
         self._run = run
-        # Rubin's folders have millions of files, whose names let the listing find an exposure without a search.
-        self._folders = [] if has_rubin_headers(self._camera) else list_folders(raws)
         self._locator = RawLocator(self._camera, results)
         self._unprocessed_inputs: LruCache[int, tuple[float, dict[int, DetectorInput]]] = LruCache(MAX_CACHED_EXPOSURES)
         self._listed_uris: LruCache[int, tuple[float, Mapping[int, str]]] = LruCache(MAX_CACHED_EXPOSURES)
@@ -282,20 +277,11 @@ class DetectorInputFinder:
     async def _refresh_listing(self, listing: Listing, exposure_id: int) -> None:
         raws: Mapping[int, str] = {}
         try:
-            raws = await asyncio.to_thread(self._find_raws, listing, exposure_id)
+            raws = (await asyncio.to_thread(listing.exposure, exposure_id)).raws
         except RapidError as error:
             log.warning("raws cannot be listed", exposure_id=exposure_id, error=error.message)
         finally:
             self._listed_uris[exposure_id] = (time.monotonic(), raws)
-
-    def _find_raws(self, listing: Listing, exposure_id: int) -> dict[int, str]:
-        """Return the URIs of an exposure's raws. Those that were measured are recognised by their content."""
-        listed = listing.exposure(exposure_id)
-        locator = RawLocator(self._camera, self._results, self._folders, lambda _: listed)
-        measured = (raw for raw in locator.list_measured(exposure_id, run=self._run) if raw.result.pipeline != "guider")
-        return listed.raws | {
-            raw.result.detector: raw.uri_in(file) for raw in measured if (file := locator.locate(raw))
-        }
 
 
 def _get_raw_version(uri: str) -> str | None:

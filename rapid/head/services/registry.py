@@ -10,7 +10,7 @@ from rapid.head.services.control import ControlBackupService, RubinTVService
 from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.lost_results import LostResultRestorer
-from rapid.head.services.moved_raws import MovedRawLocator
+from rapid.head.services.moved_raws import MovedRawsService
 from rapid.head.services.protocol import LeaderService
 from rapid.head.services.timers import QueueTimers
 
@@ -23,7 +23,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     ClusterOrderRunner,
     LostResultRestorer,
     AfterburnerScheduler,
-    MovedRawLocator,
+    MovedRawsService,
     GaiaPrefetcher,
     CalibBuilder,
     IdleCleanup,

@@ -16,19 +16,20 @@ from pathlib import Path
 
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, RawError, RefusedError
-from rapid.outside.arrival.compressed_copies import uncompressed_uri
+from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
 from rapid.outside.arrival.fingerprint import Fingerprint, hash_end_bytes, is_same_content
 from rapid.outside.arrival.inspect_file import inspect_file, read_stat_signature
 from rapid.outside.arrival.link_folders import find_link_folder
-from rapid.outside.arrival.listing import ExposureRaws
+from rapid.outside.arrival.listing import ExposureRaws, RawListing
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 from rapid.outside.arrival.range_reader import END_BYTES
@@ -122,7 +123,37 @@ class RawLocator:
         self._camera, self._results, self._folders, self._site = camera, results, folders, site
         self._list_exposure = list_exposure and lru_cache(maxsize=1)(list_exposure)
         self._indices: dict[Path, _FolderIndex] = {}
+        self._numbers = SequenceNumberAssigner(camera, make_enqueued_raws_reader(results, camera))
         self._read_header = lru_cache(maxsize=N_CACHED_HEADERS)(self._read_header_of_version)
+
+    @classmethod
+    def for_role(cls, camera: Camera, results: ResultsStore, raws: str) -> "RawLocator":
+        """Return a locator for the locations in the setting ``raws``."""
+        folders = list_folders(raws)
+        if folders and has_rubin_headers(camera):
+            # Rubin's folders have millions of files, whose names let the listing find an exposure without a search.
+            return cls(camera, results, list_exposure=lambda one: RawListing(raws, camera).exposure(one))
+        return cls(camera, results, folders)
+
+    def correct(self, exposure_id: int, listed: ExposureRaws) -> ExposureRaws:
+        """Return an exposure's listed raws, with the files that were measured in place of any others with their id."""
+        for raw in self.list_measured(exposure_id):
+            uris = listed.guiders if raw.result.pipeline == "guider" else listed.raws
+            if is_s3_uri(raw.file):
+                continue
+            if file := self.locate(raw):
+                uris[raw.result.detector] = raw.uri_in(file)
+            elif raw.version:
+                uris.pop(raw.result.detector, None)
+        return listed
+
+    def is_replaced(self, uri: str, exposure_id: int, detector: int) -> bool:
+        """Return whether a file has other pixels than when it was enqueued."""
+        version = EnqueuedRawStore(self._results.engine).get(self._camera.name, exposure_id).contents.get(str(detector))
+        if (stored := version and Fingerprint.from_text(version.fingerprint)) is None:
+            return False
+        header = self._read_header_of_version(_to_file(uri), None)
+        return bool(header and header.fingerprint and header.fingerprint.pixel_digest != stored.pixel_digest)
 
     def list_measured(self, exposure_id: int, *, run: str = "prompt", detector: int | None = None) -> list[MeasuredRaw]:
         """Return the raws from which an exposure's results were made. An imported exposure has none."""
@@ -167,7 +198,7 @@ class RawLocator:
         for folder in self._folders:
             yield from self._search(folder, raw)
         if not is_object:
-            yield raw.file
+            yield from (raw.file, *compressed_uris(raw.file))
             parts = recorded.parent.parts
             moved = [self._site.joinpath(*parts[start:]) for start in range(1, len(parts))] if self._site else []
             for folder in [folder for folder in (recorded.parent, *moved) if folder.is_dir()][:1]:
@@ -203,7 +234,8 @@ class RawLocator:
             return False
         if (has_content := _compare_content(header, file, raw)) is not None:
             return has_content
-        return bool(is_untouched) or _read_checksum(raw.uri_in(file), version) == result.provenance.raw_sha256
+        checksum = result.provenance.raw_sha256  # a temporary store has none
+        return bool(is_untouched) or not checksum or _read_checksum(raw.uri_in(file), version) == checksum
 
     def _read_header_of_version(self, file: str, _version: object) -> RawHeader | None:
         """Return the header of a raw; None if it is not one. The version is a cache key, so that a new file is read."""
@@ -231,8 +263,7 @@ class RawLocator:
 
     def assign_id(self, header: RawHeader) -> ExposureInfo:
         """Return the metadata of a raw, with the id that the head gives it."""
-        numbers = SequenceNumberAssigner(self._camera, make_enqueued_raws_reader(self._results, self._camera))
-        return numbers.assign(header).info
+        return self._numbers.assign(header).info
 
     def check_is_measured(self, path: Path, info: ExposureInfo) -> None:
         """Raise `RefusedError` if the results under a file's id were made from another raw."""

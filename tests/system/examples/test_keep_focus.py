@@ -3,6 +3,7 @@
 import json
 import re
 import signal
+import subprocess
 from pathlib import Path
 
 import httpx
@@ -88,3 +89,24 @@ def test_the_script_brings_a_drifting_focus_back(tmp_path):
             system.wait(120)
     assert advice["temperature_slope"]["value"] == pytest.approx(SLOPE, rel=0.1)
     assert json.loads(run_rapid("focus", "--json", cwd=tmp_path).stdout) == advice
+
+
+def test_the_script_waits_for_a_long_exposure_and_stops_at_a_refused_move(tmp_path):
+    """The focuser is INDI's. The clock and the advice are stand-ins: the frame is processed once 600 s have passed."""
+    folder, raws = tmp_path / "indi", tmp_path / "night"
+    raws.mkdir()
+    with run_indi(folder, raws) as indi:
+        prefix = f"$(indi_getprop -1 '{CAMERA}.UPLOAD_SETTINGS.UPLOAD_PREFIX')"
+        programs = {
+            "sleep": f"echo $1 >> {tmp_path}/slept",
+            "curl": f"""awk '{{t += $1}} END {{exit t < 600}}' {tmp_path}/slept && name={prefix}
+                echo '{{"file_name": "'$name'.fits", "action": "sweep", "current_position": 1000}}'""",
+        }
+        for name, text in programs.items():
+            (folder / name).write_text(f"#!/bin/sh\n{text}\n")
+            (folder / name).chmod(0o755)
+        position, environment = indi.position, indi.environment | {"EXPOSURE_S": "600", "MOVE_TIMEOUT_S": "1"}
+        done = subprocess.run([SCRIPT], env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        assert (done.returncode, indi.position) == (1, position)
+    assert done.stderr.endswith("The focuser has not reached -17000.\n")
+    assert (tmp_path / "slept").read_text() == "600\n"

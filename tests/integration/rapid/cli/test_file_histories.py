@@ -20,8 +20,10 @@ from astropy.io import fits
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Verdict
+from rapid.board.campaign.listings import open_listing
 from rapid.cli import app
-from rapid.cli.camera_new import write_new_camera
+from rapid.cli.camera_new import add_missing_rig, write_new_camera
+from rapid.cli.stores import Stores
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import RefusedError
@@ -235,3 +237,39 @@ def test_a_worker_refuses_a_file_that_has_become_another_exposure(make_site):
     path, camera = site.raws / "M13" / "light_1.fits", load_camera(str(site.camera_file))
     with pytest.raises(RawUnavailableError, match="another exposure"):
         make_frame(RawInput(str(path), path.read_bytes(), exposure_id=min(site.objects)), camera=camera)
+
+
+def test_roles_find_a_raw_that_was_renamed_into_a_folder_of_another_date(make_site):
+    site = make_site(0)
+    first, second, *_ = site.objects
+    (site.raws / "2027-01-05").mkdir()
+    moved = (site.raws / "M13" / "light_1.fits").rename(site.raws / "2027-01-05" / "best.fits")
+    pixels, header = fits.getdata(replaced := site.raws / "M13" / "light_2.fits", header=True)
+    fits.writeto(replaced, pixels[::-1], header, overwrite=True)
+    camera = load_camera(str(site.camera_file))
+    with contextlib.closing(open_results(str(site.data / "results.sqlite"))) as results:
+        listing = open_listing(str(site.raws), camera, results=results)
+        night = listing.night(exposure_id_to_day_obs(first))
+        assert night[first].raws == listing.exposure(first).raws == {0: str(moved)}
+        assert second not in night
+        locator = raw_locator.RawLocator.for_role(camera, results, str(site.raws))
+        assert locator.is_replaced(str(replaced), second, 0)
+        assert not locator.is_replaced(str(moved), first, 0)
+    assert site.run("status", site.raws).stdout.endswith("4 raws: 3 used, 1 merged\n")
+
+
+def test_an_exclusion_needs_no_redis_after_the_system_has_stopped(make_site, monkeypatch):
+    site = make_site(0)
+    monkeypatch.delenv("RAPID_REDIS_URL", raising=False)
+    monkeypatch.setattr(Stores, "job_queue", None)
+    for arguments in (["exposure", min(site.objects)], ["add", "0"]):
+        outcome = site.run("exclude", *arguments, "--reason", "a test")
+        assert (outcome.exit_code, outcome.stderr) == (0, "")
+
+
+def test_a_definition_without_a_rig_gets_that_of_its_raws_once(make_site):
+    site = make_site(0)
+    fits.setval(raw := site.list_files()[0], "TELESCOP", value="East")
+    assert load_camera(str(site.camera_file)).rig.telescopes == ()
+    assert [bool(add_missing_rig(site.camera_file, [raw])) for _ in range(2)] == [True, False]
+    assert load_camera(str(site.camera_file)).rig.telescopes == ("East",)

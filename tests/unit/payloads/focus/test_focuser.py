@@ -233,6 +233,13 @@ def test_no_move_is_advised_after_the_counter_has_been_reset(offset, seeing_fact
     assert telescope.sweep().advise().position == pytest.approx(telescope.best - offset, abs=25)
 
 
+def test_no_move_is_advised_after_a_reset_before_the_first_sweep():
+    telescope = Telescope().expose(BEST, BEST, BEST)
+    telescope.counter_offset, telescope.seeing = BEST, SEEING * 1.3
+    advice = telescope.expose(BEST).advise()
+    assert (advice.action, advice.position, advice.is_after_wrong_move) == ("sweep", None, False)
+
+
 def test_a_small_move_is_not_advised_for_very_wide_stars():
     telescope = Telescope().sweep().expose(BEST, BEST)
     telescope.seeing *= 4
