@@ -11,6 +11,7 @@ import typer
 from rapid.base.runtime.atomic_files import replacing, write_atomically
 from rapid.cli.compilations import show_compilation_progress
 from rapid.cli.output import print_json
+from rapid.cli.output_files import ForceOption, check_output
 from rapid.cli.stores import register_site_camera
 from rapid.errors import RapidError, WrongCameraError
 
@@ -39,6 +40,7 @@ def process(
         Path | None, typer.Option(help="Apply the certified calibs in this data folder of `rapid up`.")
     ] = None,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print all metrics, with their names.")] = False,
+    force: ForceOption = False,
 ) -> None:
     """Run a pipeline on raws and print the results.
 
@@ -72,7 +74,7 @@ def process(
                 run.frame.info, uri, run.result.provenance.raw_sha256, first_raw_by_id, camera=raw_camera
             )
             if write_images is not None:
-                run.result.products.update(_write_images(run, write_images))
+                run.result.products.update(_write_images(run, write_images, force=force))
         except RapidError as error:
             has_failed = True
             _print_result({"file": uri, "error": error.to_dict()}, as_json=as_json)
@@ -220,20 +222,24 @@ def open_calibs(data: Path) -> Any:
     return lambda info: FrameCalibs(cache, info)
 
 
-def _write_images(run: Any, folder: Path) -> dict[str, str]:
+def _write_images(run: Any, folder: Path, *, force: bool) -> dict[str, str]:
     """Write the image, mask, variance and the payloads' files. Return their paths."""
     from astropy.io import fits
 
     frame, result = run.frame, run.result
     stem = f"{result.exposure}_{result.detector_name}_{result.pipeline}"
     paths_by_name: dict[str, str] = {}
+    # The payloads' files have no mark of their own, so the image beside them shows that they are ours.
+    image_path, header_pattern = folder / f"{stem}.fits", rb"(?s)SIMPLE  =.{,5760}RAWSHA  ="
+    check_output(image_path, force=force, pattern=header_pattern)
     for name, file in frame.files.items():
         path = folder / f"{stem}_{name}.{file.extension}"
+        if frame.image is not None and not image_path.exists():
+            check_output(path, force=force, pattern=header_pattern)
         write_atomically(path, file.data)
         paths_by_name[name] = str(path)
     if frame.image is None:
         return paths_by_name
-    path = folder / f"{stem}.fits"
     primary = fits.PrimaryHDU(frame.image)
     primary.header["INSTRUME"] = result.camera
     primary.header["EXPID"] = result.exposure
@@ -248,6 +254,6 @@ def _write_images(run: Any, folder: Path) -> dict[str, str]:
         hdus.append(fits.ImageHDU(frame.mask, name="MASK"))
     if frame.variance is not None:
         hdus.append(fits.ImageHDU(frame.variance, name="VARIANCE"))
-    with replacing(path) as temporary:
+    with replacing(image_path) as temporary:
         hdus.writeto(temporary)
-    return {**paths_by_name, "image": str(path)}
+    return {**paths_by_name, "image": str(image_path)}

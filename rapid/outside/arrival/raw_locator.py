@@ -8,6 +8,7 @@ otherwise its `Fingerprint`.
 
 import contextlib
 import hashlib
+import heapq
 import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -42,6 +43,9 @@ from rapid.stores.results.store import ResultsStore
 
 N_CACHED_HEADERS = 256
 """Number of files whose headers are kept. The detectors of one exposure ask for the same files."""
+
+MAX_RENAMED_CANDIDATES = 2000
+"""Number of files of a raw's size whose ends are compared, if none has its name. All raws of a camera have one size."""
 
 TIME_RESOLUTION_NS = 2_000_000_000
 """Largest change of a modification time by a move or a restore [ns]. FAT and zip files store even seconds."""
@@ -82,20 +86,17 @@ class _FolderIndex:
                 self._by_name.setdefault(_plain_name(file), {})[file] = signature.modified_ns
                 self._by_size.setdefault(signature.size_bytes, {})[file] = signature.modified_ns
 
-    def list_candidates(self, raw: MeasuredRaw) -> list[str]:
-        """Return the files with the name of a raw, or else its size and time. The likeliest is first."""
-        tag, size_bytes = (raw.version.version_tag, raw.version.size_bytes) if raw.version else ("", 0)
+    def list_candidates(self, raw: MeasuredRaw) -> Iterator[str]:
+        """Yield the files with the name of a raw, and then those with its size and ends. The likeliest is first."""
+        tag = raw.version.version_tag if raw.version else ""
         modified_ns = int(tag) if tag.isdecimal() else 0
         namesakes = self._by_name.get(_plain_name(raw.file), {})
-        times_ns = namesakes | {
-            file: time_ns
-            for file, time_ns in self._by_size.get(size_bytes, {}).items()
-            if abs(time_ns - modified_ns) <= TIME_RESOLUTION_NS
-        }
-        ranks = {
-            file: (file != raw.file, file not in namesakes, abs(ns - modified_ns)) for file, ns in times_ns.items()
-        }
-        return sorted(ranks, key=ranks.__getitem__)
+        yield from sorted(namesakes, key=lambda file: (file != raw.file, abs(namesakes[file] - modified_ns)))
+        if version := raw.version:
+            times_ns = self._by_size.get(version.size_bytes, {})
+            later = [file for file, time_ns in times_ns.items() if time_ns >= modified_ns - TIME_RESOLUTION_NS]
+            nearest = heapq.nsmallest(MAX_RENAMED_CANDIDATES, later, key=times_ns.__getitem__)
+            yield from (file for file in nearest if _has_same_ends(file, version))
 
 
 class RawLocator:
@@ -283,10 +284,18 @@ def list_folders(raws: str) -> list[Path]:
 
 def _has_same_ends(file: str, version: StoredRawVersion) -> bool:
     """Return whether a file's first and last bytes, and thus its header, are those of a version of a raw."""
-    with contextlib.suppress(OSError), Path(file).open("rb", buffering=0) as stream:
-        ends = (os.pread(stream.fileno(), END_BYTES, start) for start in (0, max(version.size_bytes - END_BYTES, 0)))
-        return is_same_content(hash_end_bytes(b"".join(ends)), version.fingerprint)
+    with contextlib.suppress(OSError):
+        status = Path(file).stat()
+        digest = _hash_ends(file, version.size_bytes, (status.st_ino, status.st_ctime_ns))
+        return is_same_content(digest, version.fingerprint)
     return False
+
+
+@lru_cache(maxsize=4 * MAX_RENAMED_CANDIDATES)
+def _hash_ends(file: str, size_bytes: int, _version: object) -> str:
+    with Path(file).open("rb", buffering=0) as stream:
+        starts = (0, max(size_bytes - END_BYTES, 0))
+        return hash_end_bytes(b"".join(os.pread(stream.fileno(), END_BYTES, start) for start in starts))
 
 
 def _compare_content(header: RawHeader, file: str, raw: MeasuredRaw) -> bool | None:

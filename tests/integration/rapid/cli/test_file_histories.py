@@ -258,6 +258,16 @@ def test_roles_find_a_raw_that_was_renamed_into_a_folder_of_another_date(make_si
     assert site.run("status", site.raws).stdout.endswith("4 raws: 3 used, 1 merged\n")
 
 
+def test_a_copy_with_another_name_and_time_is_found_in_an_archive(make_site):
+    site = make_site(0)
+    copies = [shutil.copy(raw, site.archive / f"{number}.fits") for number, raw in enumerate(site.list_files())]
+    for copy in copies:
+        os.utime(copy, (copy.stat().st_mtime + 3600,) * 2)
+    shutil.rmtree(site.raws)
+    outcome = site.run("night", "keep", "--grade", "good,bad", "--archive", site.archive)
+    assert outcome.stdout.split() == list(map(str, copies))
+
+
 def test_an_exclusion_needs_no_redis_after_the_system_has_stopped(make_site, monkeypatch):
     site = make_site(0)
     monkeypatch.delenv("RAPID_REDIS_URL", raising=False)

@@ -97,6 +97,15 @@ def test_another_exposure_of_the_same_second_is_refused_and_a_copy_is_not(tmp_pa
     assert str(first) in result[2]["error"]["message"]
 
 
+def test_written_images_replace_only_our_own(raw, tmp_path):
+    command = ("process", raw, "--json", "--pipeline", "assemble", "--write-images", tmp_path)
+    image = Path(json_lines(rapid(*command))[0]["products"]["image"])
+    assert "error" not in json_lines(rapid(*command))[0]
+    image.write_text("mine")
+    assert json_lines(rapid(*command))[0]["error"]["code"] == "refused"
+    assert image.read_text() == "mine"
+
+
 def test_assembled_image_is_written_as_it_was_read(raw, tmp_path):
     (result,) = json_lines(rapid("process", raw, "--json", "--pipeline", "assemble", "--write-images", tmp_path))
     image = fits.getdata(result["products"]["image"])
