@@ -50,9 +50,13 @@ class Stores:
     @cached_property
     def results(self) -> "ResultsStore":
         """The results store. A missing store is an error, because a new one would be empty and no role would read it."""
+        import structlog
+
         from rapid.stores.results.location import check_database_exists
         from rapid.stores.results.store import open_results
 
+        if not structlog.is_configured():  # by default it writes to standard output, which may be a list for `rm`
+            structlog.configure(logger_factory=lambda *_: structlog.PrintLogger(sys.stderr))
         check_database_exists(self.settings.results)
         store = open_results(self.settings.results, with_imported=True)
         weakref.finalize(self, store.close)  # many commands end without closing it

@@ -151,7 +151,7 @@ class RawLocator:
     def is_replaced(self, uri: str, exposure_id: int, detector: int) -> bool:
         """Return whether a file has other pixels than when it was enqueued."""
         version = EnqueuedRawStore(self._results.engine).get(self._camera.name, exposure_id).contents.get(str(detector))
-        if (stored := version and Fingerprint.from_text(version.fingerprint)) is None:
+        if version is None or (stored := Fingerprint.from_text(version.fingerprint)) is None:
             return False
         header = self._read_header_of_version(_to_file(uri), None)
         return bool(header and header.fingerprint and header.fingerprint.pixel_digest != stored.pixel_digest)
@@ -196,7 +196,7 @@ class RawLocator:
             listed = self._list_exposure(raw.result.exposure)
             uri = (listed.guiders if raw.result.pipeline == "guider" else listed.raws).get(raw.result.detector)
             yield from [_to_file(uri)] if uri else []
-        for folder in self._folders:
+        for folder in filter(Path.is_dir, self._folders):
             yield from self._search(folder, raw)
         if not is_object:
             yield from (raw.file, *compressed_uris(raw.file))

@@ -102,7 +102,7 @@ def test_written_images_replace_only_our_own(raw, tmp_path):
     image = Path(json_lines(rapid(*command))[0]["products"]["image"])
     assert "error" not in json_lines(rapid(*command))[0]
     image.write_text("mine")
-    assert json_lines(rapid(*command))[0]["error"]["code"] == "refused"
+    assert json_lines(rapid(*command, status=1))[0]["error"]["code"] == "refused"
     assert image.read_text() == "mine"
 
 

@@ -275,7 +275,7 @@ async def test_if_events_are_off_and_cannot_be_enabled_the_log_explains_how(tmp_
             async with asyncio.timeout(TIMEOUT_S):
                 while "will not be received" not in output:
                     await board.ping()
-                    output += capsys.readouterr().out
+                    output += "".join(capsys.readouterr())
             running.cancel()
             await asyncio.gather(running, return_exceptions=True)
         remove_users(server.url)
