@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from payloads.quality.bands import find_band, standardise_fwhm
-from payloads.verdict.decide import SEVERITY
+from payloads.verdict.grades import SEVERITY
 from payloads.verdict.judge import judge
 from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import CauseKind
