@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from rapid.documents import DEFERS_BUILD
+
 CATALOGUE_SYSTEM = 0
 """The value of `Photometry.system` for fluxes that were measured against the reference catalogue."""
 
@@ -30,7 +32,7 @@ MAX_ASYMMETRY = 0.055
 class StoredRecord(BaseModel):
     """A stored record. It ignores unknown fields, so that a later release can add some."""
 
-    model_config = ConfigDict(frozen=True, extra="ignore", allow_inf_nan=False)
+    model_config = ConfigDict(frozen=True, extra="ignore", allow_inf_nan=False, defer_build=DEFERS_BUILD)
 
 
 class Estimate(StoredRecord):
