@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from pydantic import Field
 
+from payloads.measured import as_finite_float
 from payloads.night.exposures import NightExposure, find_check
-from payloads.night.graded import ReportedExposure, describe_exposure
+from payloads.night.graded import ReportedExposure, describe_exposure, measured_fwhm
 from payloads.night.models import ReportModel
 from payloads.night.targets import TargetTime, add_up_targets, is_survey
 from payloads.night.totals import Night
@@ -26,6 +27,7 @@ class GradedExposure(ReportedExposure):
     grade_at_the_time: Judgement = Field(description="The grade of the stored verdict, which the observers saw.")
     effective_fraction: float | None = Field(description="The effective exposure time over the exposure time.")
     usual_fwhm: float | None = Field(description="The FWHM to which `effective_fraction` refers.")
+    sky_variance: float | None = Field(description="Of the background, per second and per square of the FWHM's unit.")
 
     @property
     def is_regraded(self) -> bool:
@@ -78,6 +80,7 @@ def grade_exposures(
                 grade_at_the_time=_read_grade(at_the_time.get(exposure.exposure, exposure)),
                 effective_fraction=_read_effective_fraction(exposure),
                 usual_fwhm=fwhm and fwhm * usual_ratio,
+                sky_variance=_read_sky_variance(exposure, reported),
             )
         )
     return sorted(graded, key=lambda exposure: str(exposure.begin or ""))
@@ -89,6 +92,14 @@ def _read_effective_fraction(exposure: NightExposure) -> float | None:
     # A verdict omits this check if another one gives the same grade. Its causes still have their losses.
     costs = [cause.cost for cause in exposure.verdict.causes if cause.cost] if exposure.verdict else []
     return math.prod(1.0 - cost for cost in costs) if costs else None
+
+
+def _read_sky_variance(exposure: NightExposure, reported: ReportedExposure) -> float | None:
+    noise_e = as_finite_float(exposure.metrics.get("sky_noise_e_median"))
+    fwhm_px = measured_fwhm(exposure, has_pixel_scale=False)
+    if not (noise_e and fwhm_px and reported.fwhm and reported.exposure_time_s):
+        return None
+    return (noise_e * fwhm_px / reported.fwhm) ** 2 / reported.exposure_time_s
 
 
 def _read_grade(exposure: NightExposure) -> Judgement:
@@ -124,7 +135,7 @@ def weigh_exposures(exposures: Iterable[GradedExposure]) -> dict[int, float]:
     """Return the weights for a stack, by exposure id. The best keeper of each target and filter has the weight 1.
 
     A weight is proportional to the effective exposure time. The verdict gives that for the FWHM that was usual at the
-    time, so it is converted to one FWHM for all nights. An exposure without an effective exposure time has no weight.
+    time, so it is converted to one FWHM and one background for all nights. An exposure without an effective exposure time has no weight.
     """
     groups = defaultdict(list)
     for exposure in exposures:
@@ -134,15 +145,17 @@ def weigh_exposures(exposures: Iterable[GradedExposure]) -> dict[int, float]:
 
 
 def _weigh_group(exposures: Sequence[GradedExposure]) -> dict[int, float]:
-    typical_fwhm = statistics.median([one.usual_fwhm for one in exposures if one.usual_fwhm] or [1.0])
+    kept = [one for one in exposures if one.grade in {Judgement.GOOD, Judgement.USABLE}] or exposures
+    typical_fwhm = statistics.median([one.usual_fwhm for one in kept if one.usual_fwhm] or [1.0])
+    darkest = min((one.sky_variance for one in kept if one.sky_variance), default=None)
     depths = {}
     for one in exposures:
         fwhm, usual_fwhm = one.fwhm or typical_fwhm, one.usual_fwhm or typical_fwhm
-        # The verdict gives no credit for stars that are sharper than usual. It also leaves out a loss on which the user
-        # has set a limit, so the measured FWHM and transparency bound the result.
+        # The verdict gives no credit for stars that are sharper than usual. It leaves out moonlight, and any loss on which
+        # the user has set a limit, so the measured FWHM, transparency and background bound the result.
         light = 1.0 if one.transparency is None else min(one.transparency, 1.0) ** 2
-        per_second = min((one.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light / fwhm**2)
+        darkness = darkest / one.sky_variance if darkest and one.sky_variance else 1.0
+        per_second = min((one.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light * darkness / fwhm**2)
         depths[one.exposure_id] = (one.exposure_time_s or 1.0) * per_second
-    kept = [depths[one.exposure_id] for one in exposures if one.grade in {Judgement.GOOD, Judgement.USABLE}]
-    best = max(kept or depths.values()) or 1.0
+    best = max(depths[one.exposure_id] for one in kept) or 1.0
     return {exposure_id: round(min(depth / best, 1.0), 3) for exposure_id, depth in depths.items()}

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
+from payloads.night.season import weigh_exposures
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError
-from rapid.stores.nightlog.keepers import GradedNights
+from rapid.stores.nightlog.keepers import GradedNights, graded_exposures
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
@@ -61,6 +62,12 @@ def test_a_whole_night_of_poor_seeing_gets_lower_weights(results, tmp_path):
     rows = list(csv.DictReader(io.StringIO(table)))
     assert [float(row["weight"]) for row in rows] == pytest.approx([1, 1, 10**-0.8, 0.64, 0.64], abs=0.02)
     assert [rows[3][name] for name in ("grade", "exposure_time_s", "fwhm_arcsec")] == ["good", "60.0", "1.25"]
+
+
+def test_a_night_with_four_times_the_sky_variance_gets_a_quarter_of_the_weight(results):
+    clear = graded_exposures(results, CAMERA, FIRST)[0]
+    nights = [clear.model_copy(update={"exposure_id": n, "sky_variance": 10.0 * n}) for n in (1, 4)]
+    assert weigh_exposures(nights) == pytest.approx({1: 1.0, 4: 0.25}, abs=0.01)
 
 
 @pytest.mark.parametrize(("arguments", "known"), [("--target M31", "M92"), ("20250101..20250301", "20261122")])
