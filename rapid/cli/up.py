@@ -7,7 +7,7 @@ import sys
 import threading
 from functools import partial
 from pathlib import Path
-from typing import Annotated, TextIO
+from typing import TYPE_CHECKING, Annotated, TextIO
 
 import typer
 
@@ -15,7 +15,11 @@ from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import CameraName, DataFolderOption, Host, Port
+from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from rapid.system.supervisor import Supervisor
 
 DISPLAY_WAIT_S = 120.0
 """Maximum time for which the message that the workers are ready waits for the display [s]."""
@@ -72,6 +76,7 @@ def up(
     from rapid.base.http.http_server import check_port
     from rapid.base.text.plain_text import strip_credentials
     from rapid.board.dispatch.board import JobQueue
+    from rapid.definitions.exposure.common_keys import has_rubin_headers
     from rapid.definitions.metrics import check_site_metrics
     from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
     from rapid.redaction import hide_known_secrets
@@ -190,6 +195,8 @@ def up(
             },
             daemon=True,
         ).start()
+        if not has_rubin_headers(load_and_register_camera(camera_name)):
+            threading.Thread(target=_follow_guesses, args=(supervisor, folders[:1], stop), daemon=True).start()
         url = supervisor.wait_for_display(stop)
         if url:
             _print_line(f"display   {url}")
@@ -213,6 +220,19 @@ def up(
         stop.wait()
         _print_line("rapid: stopping, workers finish their jobs")
     _print_line("rapid: stopped")
+
+
+def _follow_guesses(supervisor: "Supervisor", folders: list[Path], stop: threading.Event) -> None:
+    from rapid.cli.up_guesses import GuessReporter, revise_definitions
+
+    def revise() -> None:
+        for line in (line for folder in folders for line in revise_definitions(folder, settings.data)):
+            _print_line(line)
+            supervisor.restart_roles()
+
+    settings = supervisor.settings
+    with Stores(settings.camera, data=settings.data, redis_url=supervisor.redis_url) as stores:
+        GuessReporter(stores, _print_line).follow(stop, revise)
 
 
 def _report_workers(text: str, *, has_printed_addresses: threading.Event) -> None:

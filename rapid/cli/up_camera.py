@@ -6,10 +6,9 @@ from pathlib import Path
 
 from rapid.base.text.plain_text import one_line
 from rapid.cli.camera_new import InferredCamera, add_missing_rig, find_raws, infer_camera
+from rapid.cli.up_guesses import is_unnamed_master, mark_if_provisional, revise_definitions
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
-from rapid.outside.arrival.decide import FileKind
-from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.system.running_system import CAMERAS_FOLDER
 
 POLL_INTERVAL_S = 1.0
@@ -26,6 +25,8 @@ def find_folder_camera(raws: Path, data: Path) -> str:
     ConfigurationError
         Raised if the raws cannot be read without an edit of the definition.
     """
+    for line in revise_definitions(raws, data):
+        print(line, flush=True)
     inferred = _wait_for_camera(raws, data)
     if not inferred.is_readable:
         raise ConfigurationError("camera", str(inferred.question))
@@ -40,25 +41,20 @@ def find_folder_camera(raws: Path, data: Path) -> str:
     )
     if guessed_keys:
         print(f"          guessed: {', '.join(guessed_keys)}. To correct them, edit that file and restart.", flush=True)
-    for guess, path in _find_assumptions(inferred).items():
-        print(f"guessed   {one_line(path.name)} and similar files: {guess}", flush=True)
     print(f"files     `rapid status {one_line(shlex.quote(str(raws)))}` says what has become of each", flush=True)
+    if inferred.is_new:
+        mark_if_provisional(inferred.path, raws, data)
     if inferred.question:
         print(f"question  {inferred.question}", flush=True)
     return str(inferred.path)
-
-
-def _find_assumptions(inferred: InferredCamera) -> dict[str, Path]:
-    """Return what is guessed about the first raws, with one file for each guess."""
-    files = ((path, inspect_file(str(path), kind=FileKind.RAW, camera=inferred.camera)) for path in inferred.samples)
-    return {guess: path for path, file in files if file and file.header and (guess := file.header.info.assumption)}
 
 
 def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:
     has_printed_notice = False
     while True:
         try:
-            return infer_camera(find_raws([raws], skipped=[data]), data / CAMERAS_FOLDER)
+            files = find_raws([raws], skipped=[data])
+            return infer_camera([] if all(map(is_unnamed_master, files)) else files, data / CAMERAS_FOLDER)
         except NotFoundError:
             if not has_printed_notice:
                 print(f"rapid: waiting for the first raw in {raws} to infer the camera (or give --camera)", flush=True)

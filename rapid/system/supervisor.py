@@ -86,6 +86,7 @@ class RoleProcess:
     """The thread that reads its standard output."""
     is_retired: bool = False
     """Whether the process must not be restarted."""
+    is_stop_expected: bool = False
     log_offsets: tuple[int, int] = (0, 0)  # size of its log [bytes] at its last two starts
 
 
@@ -395,8 +396,10 @@ class Supervisor:
             if self._stopping.is_set() or role.is_retired:
                 return
             role.restarts = 0 if time.monotonic() - role.started > STABLE_AFTER_S else role.restarts + 1
-            self.on_restart(role.name, status)
-            self._stopping.wait(self._get_restart_delay(role.name, role.restarts))
+            if not role.is_stop_expected:
+                self.on_restart(role.name, status)
+                self._stopping.wait(self._get_restart_delay(role.name, role.restarts))
+            role.is_stop_expected = False
             with self._start_lock:
                 if self._stopping.is_set() or role.is_retired:
                     return
@@ -435,6 +438,13 @@ class Supervisor:
                     except StoreError:  # e.g. a full disk: its log has the reason, and `on_restart` is called each time
                         restarts += 1
                 self.on_restart(VALKEY, 1)
+
+    def restart_roles(self) -> None:
+        """Let the roles drain and start again. A display on a random port keeps running, or it would lose its address."""
+        roles = [role for role in self._roles if self.settings.port or role.arguments[0] != "display"]
+        for role in roles:
+            role.is_stop_expected = True
+        self._terminate(roles)
 
     def stop(self) -> None:
         """Ask every role to drain, wait for them to exit, and stop Valkey."""

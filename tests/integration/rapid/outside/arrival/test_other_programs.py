@@ -1,6 +1,7 @@
 """Other programs edit, copy, stack and preallocate the files in a watched folder, and cameras write them quickly."""
 
 from datetime import datetime, timedelta
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -9,6 +10,8 @@ from xisf import XISF
 
 from rapid.cli.camera_new import infer_camera
 from rapid.cli.judge_cameras import sort_by_camera
+from rapid.cli.up_camera import find_folder_camera
+from rapid.cli.up_guesses import revise_definitions
 from rapid.definitions.exposure.processed_files import load_rules
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
@@ -111,6 +114,20 @@ def test_a_master_goes_to_the_exposures_and_not_to_the_stack_beside_it(tmp_path,
     write(tmp_path / "night/master/M33.fits", make_pixels(2), IMAGETYP="Master Light", FOCALLEN=800.0, OBJECT="M33")
     cameras, _ = sort_by_camera([tmp_path / "night"], tmp_path / "cameras", camera=None)
     assert {light, dark} in [set(camera_files.paths) for camera_files in cameras]
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_a_definition_from_stacks_is_revised_by_the_first_raw_unless_it_is_edited(tmp_path, is_edited):
+    raws, data = tmp_path / "raws", tmp_path / "data"
+    write(raws / "result.fits", make_pixels()[:150], NCOMBINE=20)
+    definition = Path(find_folder_camera(raws, data))
+    assert "skip_stacks: false" in definition.read_text()
+    assert not list(revise_definitions(raws, data))
+    if is_edited:
+        definition.write_text(definition.read_text().replace("f_ratio: 5", "f_ratio: 4"))
+    write(raws / "light.fits", make_pixels(1))
+    assert len(list(revise_definitions(raws, data))) == (not is_edited)
+    assert ("skip_stacks: true" in definition.read_text()) is not is_edited
 
 
 APP, DWARF = {"SOFTWARE": "Astro Pixel Processor by Aries Productions", "IMAGETYP": ""}, {"ORIGIN": "DWARFLAB"}
