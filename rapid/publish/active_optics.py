@@ -8,7 +8,7 @@ counts their tables to decide whether enough of them have a wavefront.
 """
 
 import json
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
@@ -104,6 +104,9 @@ class ActiveOptics(ResultsDestination):
         document = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
         if key:
             document["rotator_deg"] = physical_rotator_deg(summary.info, load_camera(summary.camera))
+            document["finished"] = [
+                half for half, item in summary.detectors.items() if item.state is DetectorState.FINISHED
+            ]
         return json.dumps({**document, "report": key and json.loads(self._products.get(key))}).encode()
 
     def calib_payload(self, records: list[CalibRecord]) -> None:
@@ -144,16 +147,18 @@ class ActiveOptics(ResultsDestination):
     def _put(self, data: bytes) -> None:
         document = json.loads(data)
         camera, visit = load_camera(document["camera"]), document["visit"]
-        awaited = set(document["corners"])
+        corners, finished = list_corners(camera), set(document.get("finished", ()))
+        fitted: set[int] = set()
         if document["report"]:
             report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
-            awaited |= {find_site_detector(camera, site).id for site in report.sites} & list_corners(camera).keys()
+            fitted = {find_site_detector(camera, site).id for site in report.sites} & corners.keys()
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)
                 tables = self._make_tables(report, camera, visit, document.get("rotator_deg"))
                 if tables:
                     store.put(camera.name, visit, tables, keep_existing=document["run"] != PROMPT)
-        self._complete(camera.name, visit, awaited)
+        searched = {corner for corner, halves in corners.items() if finished.issuperset(halves)}
+        self._complete(camera.name, visit, {*document["corners"], *fitted}, searched - fitted)
 
     def _make_tables(
         self, report: JointReport, camera: Camera, visit: int, rotator_deg: float | None
@@ -177,9 +182,9 @@ class ActiveOptics(ResultsDestination):
         self._notes = notes[:4]
         return tables
 
-    def _complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
+    def _complete(self, camera: str, visit: int, corners: Iterable[int], without_donuts: Collection[int] = ()) -> None:
         with convert_transient_errors():
-            if missing := self._open_with_visit(camera, visit).complete(camera, visit, detectors):
+            if missing := self._open_with_visit(camera, visit).complete(camera, visit, corners, without_donuts):
                 log.warning("no wavefront for the active optics", exposure_id=visit, detectors=missing)
 
     def _open_with_visit(self, camera: str, visit: int) -> ZernikeTables:

@@ -33,7 +33,7 @@ ANSWER_DEADLINE_S = 60.0
 MAX_REQUEST_AGE_S = 300.0
 """Age of a request after which nobody waits for it [s]. It is the longest default timeout of MTAOS."""
 
-POLL_INTERVAL_S = 2.0
+POLL_INTERVAL_S = 1.0
 """Time between two readings of the requests [s]. No event announces a push that no head collects."""
 
 

@@ -34,7 +34,7 @@ PAIRED_STAMPS_DATASET_TYPES = ("donutStampsIntra", "donutStampsExtra")
 """The cut-outs of ``ts_wep``. MTAOS stops its loop if the median of the corners' radii shows a large defocus."""
 
 MIN_MEASURED_CORNERS = 3
-"""Number of wavefronts with which MTAOS may correct. Its log names this limit, but it counts only the tables' rows."""
+"""Fewest wavefronts beside which a table gets a row of NaN. MTAOS counts such a row as if it were a wavefront."""
 
 EMPTY_STAMPS_HEADER = {
     "STAMPCLS": "lsst.meas.algorithms.stamps.Stamps",
@@ -101,8 +101,9 @@ class ZernikeTables:
     """Writes ``zernikes`` tables to a chained collection. Use it from one thread only.
 
     Measurements go to a run at the front of the chain. *Placeholders*, the tables without values, go to a run at its end,
-    so that they never hide a measurement, whoever writes it and however late. A placeholder has a row of NaN if
-    MTAOS can safely continue with the other corners. Otherwise it has no row, and MTAOS refuses the exposure.
+    so that they never hide a measurement, whoever writes it and however late. A placeholder has no row, so that
+    MTAOS's own minimum of tables decides whether it corrects. Only a corner in which our fit has found no donuts gets
+    a row of NaN, as it does from ``ts_wep``.
     """
 
     def __init__(self, root: str, chain: str) -> None:
@@ -150,7 +151,9 @@ class ZernikeTables:
             self._run, {data_ids[key]: table for key, table in tables.items()}, keep_existing=keep_existing
         )
 
-    def complete(self, instrument: str, visit: int, corners: Iterable[int]) -> list[int]:
+    def complete(
+        self, instrument: str, visit: int, corners: Iterable[int], without_donuts: Collection[int]
+    ) -> list[int]:
         """Store a placeholder for each of these corners that has no measurement; return the corners that got one."""
         data_id = {"instrument": instrument, "visit": visit}
         refs = self.butler.query_datasets(ZERNIKES_DATASET_TYPE, self._chain, data_id=data_id, explain=False)
@@ -165,15 +168,15 @@ class ZernikeTables:
         noll = next(([int(j) for j in noll] for noll in terms if len(noll)), CONTROLLED_NOLL_INDICES)
         placeholder = make_placeholder_table(instrument, noll)
         has_enough = sum(map(_has_wavefront, tables)) >= MIN_MEASURED_CORNERS
-        if not (has_enough and self._put_neutral_stamps([ref.dataId for ref in measured.values()], missing.values())):
-            placeholder = placeholder[:0]
+        is_safe = has_enough and self._put_neutral_stamps([ref.dataId for ref in measured.values()], missing.values())
+        new = {key: placeholder if is_safe and key in without_donuts else placeholder[:0] for key in missing}
         for corner in missing.keys() & placeholders.keys():
             stored = self.butler.get(placeholders[corner])
-            if (len(stored), stored.colnames) == (len(placeholder), placeholder.colnames):
-                del missing[corner]
-        if missing:
-            self._put_tables(self._placeholders, dict.fromkeys(missing.values(), placeholder), keep_existing=False)
-        return sorted(missing)
+            if stored.colnames == placeholder.colnames and len(stored) >= len(new[corner]):
+                del new[corner]
+        if new:
+            self._put_tables(self._placeholders, {missing[key]: new[key] for key in new}, keep_existing=False)
+        return sorted(new)
 
     def _expand(self, instrument: str, visit: int, detectors: Iterable[int]) -> dict[int, Any]:
         expand = self.butler.registry.expandDataId

@@ -120,7 +120,11 @@ def test_a_corner_without_a_wavefront_gets_a_table_without_values_until_it_has_o
     repository.send(repository.summary_with(two_corners, 7, run="request-0-0", **ended))
     assert [detector for detector, values in sorted(read_um(repository).items()) if not values] == [191, 195]
     three_corners = {name: angles for name, angles in CORNERS.items() if name != "R04"}
+    failed = corner_states(R04_SW1="failed")
+    repository.send(repository.summary_with(make_report(sites=three_corners), 7, run="request-1-0", detectors=failed))
+    assert read_um(repository)[195] == []
     repository.send(repository.summary_with(make_report(sites=three_corners), 7, run="request-1-0", **ended))
+    repository.destination.complete("LSSTCam", VISIT, [195])
     assert [detector for detector, values in read_um(repository).items() if np.isnan(values[0])] == [195]
     repository.send(repository.summary_with(make_report(), 7, run="request-2-0", **ended))
     repository.destination.complete("LSSTCam", VISIT, [191, 195, 199, 203])
@@ -158,16 +162,16 @@ def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
         assert [ref.dataId["detector"] for ref in refs if ref.run == "ts_wep"] == [191]
 
 
-@pytest.mark.parametrize(("last_radii_px", "n_rows"), [((60.0, 80.0), 1), ((None, None), 0)])
-def test_a_placeholder_among_tables_of_ts_wep_has_the_stamps_of_the_median_corner(repository, last_radii_px, n_rows):
+@pytest.mark.parametrize(("last_radii_px", "n_copies"), [((60.0, 80.0), 1), ((None, None), 0)])
+def test_a_placeholder_among_tables_of_ts_wep_has_the_stamps_of_the_median_corner(repository, last_radii_px, n_copies):
     repository.define_visit(VISIT)
     repository.put_as_ts_wep(VISIT, {191: (90.0, 50.0), 195: (75.0, 60.0), 199: last_radii_px})
     for _ in range(2):
         repository.destination.complete("LSSTCam", VISIT, [191, 195, 199, 203])
     with Butler.from_config(repository.root, collections=[CHAIN], instrument="LSSTCam") as butler:
-        assert len(butler.get("zernikes", visit=VISIT, detector=203)) == n_rows
+        assert len(butler.get("zernikes", visit=VISIT, detector=203)) == 0
         stamps = butler.query_datasets("donutStampsIntra", visit=VISIT, detector=203, explain=False)
-        assert [fits.getval(butler.getURI(ref).ospath, "RADIUS") for ref in stamps] == n_rows * [75.0]
+        assert [fits.getval(butler.getURI(ref).ospath, "RADIUS") for ref in stamps] == n_copies * [75.0]
 
 
 def test_a_filter_that_is_registered_during_the_night_gets_its_tables(repository):

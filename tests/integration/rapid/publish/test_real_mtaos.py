@@ -108,7 +108,7 @@ def place_terms(terms, wavefronts_um) -> np.ndarray:
     return rows_um
 
 
-async def test_mtaos_corrects_at_once_with_three_corners(observatory, tmp_path):
+async def test_mtaos_corrects_at_once_if_one_corner_has_no_donuts(observatory, tmp_path):
     mtaos, ofc = observatory
     repository = AosRepository(tmp_path)
     report = make_report(sites=dict(list(CORNERS.items())[:3]))
@@ -131,11 +131,11 @@ async def test_mtaos_corrects_at_once_with_three_corners(observatory, tmp_path):
     assert controller.lv_dof.any()
 
 
-@pytest.mark.parametrize("n_measured", [0, 1, 2])
-async def test_mtaos_refuses_fewer_than_three_corners(observatory, tmp_path, n_measured):
+@pytest.mark.parametrize(("n_measured", "state"), [(0, "finished"), (2, "finished"), (3, "failed")])
+async def test_mtaos_refuses_too_few_wavefronts_or_a_lost_corner(observatory, tmp_path, n_measured, state):
     mtaos, repository = observatory[0], AosRepository(tmp_path)
     report = make_report(sites=dict(list(CORNERS.items())[:n_measured]))
-    summary = repository.summary_with(report, 7, detectors=corner_states())
+    summary = repository.summary_with(report, 7, detectors=corner_states(R44_SW0=state))
     repository.define_visit(summary.exposure)
     with closing(repository.destination):
         repository.send(summary)
@@ -184,7 +184,7 @@ async def test_a_placeholder_keeps_the_stop_for_a_large_defocus(observatory, tmp
         repository.put_as_ts_wep(visit, {191: (radius_px, 50.0), 195: (radius_px + 1.0, 50.0), 199: (66.5, 66.0)})
         repository.destination.complete("LSSTCam", visit, [191, 195, 199, 203])
     model, collection = make_model(mtaos, repository), mtaos.WavefrontCollection("deviation_columns", 1)
-    vars(model).update(intra_id=visit, wavefront_errors=collection, dz_threshold_min=300.0)
+    vars(model).update(intra_id=visit, wavefront_errors=collection, dz_threshold_min=300.0, num_expected_tables_min=3)
     model._calculate_corrections, model._clear_wfe_collections = MagicMock(), MagicMock()
     mtaos.LsstCam().getCamera().get().getCenter.return_value = (0.0, 0.0)
     with patch.object(mtaos, "Butler", ButlerWithStamps):
