@@ -104,9 +104,7 @@ class ActiveOptics(ResultsDestination):
         document = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
         if key:
             document["rotator_deg"] = physical_rotator_deg(summary.info, load_camera(summary.camera))
-            document["finished"] = [
-                half for half, item in summary.detectors.items() if item.state is DetectorState.FINISHED
-            ]
+            document["states"] = {half: status.state for half, status in summary.detectors.items()}
         return json.dumps({**document, "report": key and json.loads(self._products.get(key))}).encode()
 
     def calib_payload(self, records: list[CalibRecord]) -> None:
@@ -147,7 +145,8 @@ class ActiveOptics(ResultsDestination):
     def _put(self, data: bytes) -> None:
         document = json.loads(data)
         camera, visit = load_camera(document["camera"]), document["visit"]
-        corners, finished = list_corners(camera), set(document.get("finished", ()))
+        corners = list_corners(camera)
+        finished = {int(half) for half, state in document.get("states", {}).items() if state == DetectorState.FINISHED}
         fitted: set[int] = set()
         if document["report"]:
             report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)

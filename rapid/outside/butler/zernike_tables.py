@@ -144,12 +144,10 @@ class ZernikeTables:
 
     def put(self, instrument: str, visit: int, tables: Mapping[int, QTable], *, keep_existing: bool) -> None:
         """Store the measured tables of a visit, by detector."""
-        data_ids = self._expand(instrument, visit, tables)
+        tables_by_id = {self._expand(instrument, visit, detector): table for detector, table in tables.items()}
         # The stamps are written first, because MTAOS reads them with the tables.
-        self._put_empty_stamps(self._run, data_ids.values())
-        self._put_tables(
-            self._run, {data_ids[key]: table for key, table in tables.items()}, keep_existing=keep_existing
-        )
+        self._put_empty_stamps(self._run, tables_by_id)
+        self._put_tables(self._run, tables_by_id, keep_existing=keep_existing)
 
     def complete(
         self, instrument: str, visit: int, corners: Iterable[int], without_donuts: Collection[int]
@@ -159,28 +157,22 @@ class ZernikeTables:
         refs = self.butler.query_datasets(ZERNIKES_DATASET_TYPE, self._chain, data_id=data_id, explain=False)
         measured = {ref.dataId["detector"]: ref for ref in refs if ref.run != self._placeholders.name}
         placeholders = {ref.dataId["detector"]: ref for ref in refs if ref.run == self._placeholders.name}
-        missing = self._expand(instrument, visit, {*corners, *placeholders} - measured.keys())
+        missing = {key: self._expand(instrument, visit, key) for key in {*corners, *placeholders} - measured.keys()}
         if not missing:
             return []
-        tables = [self.butler.get(ref) for ref in measured.values()]
-        # MTAOS stacks the tables of a visit, so they must all have the same terms.
-        terms = (table.meta.get("noll_indices", ()) for table in tables)
-        noll = next(([int(j) for j in noll] for noll in terms if len(noll)), CONTROLLED_NOLL_INDICES)
-        placeholder = make_placeholder_table(instrument, noll)
-        has_enough = sum(map(_has_wavefront, tables)) >= MIN_MEASURED_CORNERS
+        placeholder = make_placeholder_table(instrument, CONTROLLED_NOLL_INDICES)
+        has_enough = sum(_has_wavefront(self.butler.get(ref)) for ref in measured.values()) >= MIN_MEASURED_CORNERS
         is_safe = has_enough and self._put_neutral_stamps([ref.dataId for ref in measured.values()], missing.values())
         new = {key: placeholder if is_safe and key in without_donuts else placeholder[:0] for key in missing}
         for corner in missing.keys() & placeholders.keys():
-            stored = self.butler.get(placeholders[corner])
-            if stored.colnames == placeholder.colnames and len(stored) >= len(new[corner]):
+            if len(self.butler.get(placeholders[corner])) >= len(new[corner]):
                 del new[corner]
         if new:
             self._put_tables(self._placeholders, {missing[key]: new[key] for key in new}, keep_existing=False)
         return sorted(new)
 
-    def _expand(self, instrument: str, visit: int, detectors: Iterable[int]) -> dict[int, Any]:
-        expand = self.butler.registry.expandDataId
-        return {detector: expand(instrument=instrument, visit=visit, detector=detector) for detector in detectors}
+    def _expand(self, instrument: str, visit: int, detector: int) -> Any:
+        return self.butler.registry.expandDataId(instrument=instrument, visit=visit, detector=detector)
 
     def _put_tables(self, run: OutputRun, tables: Mapping[Any, QTable], *, keep_existing: bool) -> None:
         dataset_type = self._types[ZERNIKES_DATASET_TYPE]

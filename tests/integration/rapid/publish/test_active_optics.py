@@ -149,7 +149,7 @@ def test_a_corner_has_ended_when_no_result_can_be_expected_any_more(changes, exp
     assert find_ended_corners(make_summary(7, **{"pipeline": "wavefront"} | changes)) == expected
 
 
-def test_the_tables_of_ts_wep_are_completed_with_their_own_terms(repository):
+def test_the_tables_of_ts_wep_are_completed_and_kept(repository):
     terms = [*range(4, 20), *range(22, 27)]
     repository.define_visit(VISIT)
     repository.destination.complete("LSSTCam", VISIT, [195])
