@@ -15,7 +15,7 @@ from rapid.errors import ConfigurationError, RapidError
 
 def import_calibs(
     stores: LiveStores,
-    repository: Annotated[str, typer.Argument(help="Root of the Butler repository.")],
+    repository: Annotated[str, typer.Argument(help="Root or label of the Butler repository.")],
     collection: Annotated[str, typer.Option(help="Calibration collection or chain; CAMERA/calib by default.")] = "",
     kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark or flat.")] = None,
     detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
@@ -38,7 +38,6 @@ def import_calibs(
         raise ConfigurationError("repository", f"{repository} is not a Butler repository; {advice}")
     if kind is not None and kind not in KINDS:
         raise ConfigurationError("--kind", f"{kind!r} cannot be imported: use one of {', '.join(KINDS)}")
-    stores, daf_butler_module = stores, daf_butler()
     store = CalibStore(stores.settings.calibs, stores.results)
     collection = collection or f"{stores.camera.name}/calib"
     detector_id = None if detector is None else parse_detector(stores.camera, detector)
@@ -64,7 +63,7 @@ def import_calibs(
                 continue
             imported_ids.append(record.calib_id)
             print(f"{record.state.value:11}{record.calib_id}")
-    except daf_butler_module.MissingCollectionError as error:
+    except daf_butler().MissingCollectionError as error:
         raise ConfigurationError("--collection", f"{repository} has no collection {collection}") from error
     finally:
         close_butler(butler)

@@ -284,7 +284,7 @@ def open_repository(settings: RepositorySettings, camera: Camera) -> Repository:
 
 
 def open_reader(root: str) -> Any:
-    """Return a read-only Butler for a repository.
+    """Return a read-only Butler for a repository's root, or for its label in ``DAF_BUTLER_REPOSITORY_INDEX``.
 
     Raises
     ------
@@ -295,7 +295,8 @@ def open_reader(root: str) -> Any:
     """
     butler_package = daf_butler()
     with convert_transient_errors():
-        return _open(butler_package, str(url_to_path(root).absolute()) if _is_local(root) else root, writeable=False)
+        is_path = _is_local(root) and root not in butler_package.Butler.get_known_repos()
+        return _open(butler_package, str(url_to_path(root).absolute()) if is_path else root, writeable=False)
 
 
 def _is_local(root: str) -> bool:

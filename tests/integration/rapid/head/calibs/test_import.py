@@ -58,9 +58,9 @@ class Observatory:
         span = Timespan(*(bound and Time(bound, scale="tai") for bound in (since, until)))
         self.butler.registry.certify(collection, [ref], span)
 
-    def run_import(self, *words: str):
+    def run_import(self, *words: str, label: str = ""):
         given = ["--camera", self.camera.name, "--data", str(self.folder), "--at", NIGHT.isoformat()]
-        return CliRunner().invoke(app, ["calib", "import", str(self.folder / "repo"), *given, *words])
+        return CliRunner().invoke(app, ["calib", "import", label or str(self.folder / "repo"), *given, *words])
 
     def levels(self, kind: str) -> list[float] | None:
         """Return the level in each amplifier of the calib that an exposure of the night gets."""
@@ -98,6 +98,14 @@ def test_the_calibs_that_a_pipeline_would_use_are_imported_in_our_units(observat
     assert observatory.levels("flat") == pytest.approx(gains / their_gains / np.median(gains / their_gains), rel=0.04)
     assert len(first.stdout.splitlines()) == 3
     assert observatory.run_import().stdout == first.stdout, "a second import makes no new versions"
+
+
+def test_a_repository_can_be_named_by_its_label(observatory, tmp_path, monkeypatch):
+    (tmp_path / "index.yaml").write_text(f"Summit: {tmp_path / 'repo'}")
+    monkeypatch.setenv("DAF_BUTLER_REPOSITORY_INDEX", str(tmp_path / "index.yaml"))
+    observatory.certify("flat", 1.0)
+    assert observatory.run_import(label="Summit").exit_code == 0
+    assert observatory.levels("flat") is not None
 
 
 def test_a_calib_of_another_shape_fails_alone(observatory):
