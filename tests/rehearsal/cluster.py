@@ -48,13 +48,6 @@ def make_volume(claim: str, spec: dict, folder: Path) -> dict:
     return make_object("PersistentVolume", claim, spec=volume | {"claimRef": {"namespace": "rapid", "name": claim}})
 
 
-def make_bystander(name: str, node: str, millicores: int) -> dict:
-    """Return a pod of default priority, as those of the telescope's control software are."""
-    container = {"name": "main", "image": PAUSE, "resources": {"requests": {"cpu": f"{millicores}m"}}}
-    spec = {"nodeName": node, "containers": [container], "terminationGracePeriodSeconds": 0}
-    return make_object("Pod", name, spec=spec)
-
-
 class Cluster(Deployment):
     """The release ``rapid``."""
 
@@ -96,9 +89,16 @@ class Cluster(Deployment):
         environment = os.environ | {"KUBECONFIG": str(self._plane.kubeconfig(ADMIN))}
         subprocess.run(command, env=environment, check=True, timeout=WAIT_S)
         if not self._has_bystander:  # it is created once, so that an eviction shows
-            self._plane.kubectl("create", "-f", "-", text=json.dumps(make_bystander("mount", KEPT_NODE, 50)))
+            self._add_bystander("mount", KEPT_NODE, 50)
             self._has_bystander = True
         self._wait_for_pods()
+
+    def _add_bystander(self, name: str, node: str, millicores: int) -> None:
+        """Run another application's pod of default priority, as those of the telescope's control software are."""
+        container = {"name": "main", "image": PAUSE, "resources": {"requests": {"cpu": f"{millicores}m"}}}
+        pod, namespace = make_object("Pod", name, spec={"nodeName": node, "containers": [container]}), "-n=sasquatch"
+        self._plane.kubectl("create", namespace, "-f", "-", text=json.dumps(pod))
+        self._plane.kubectl("wait", namespace, "--for=condition=Ready", f"pod/{name}", f"--timeout={WAIT_S}s")
 
     def _wait_for_pods(self) -> None:
         def are_ready() -> bool:
@@ -130,19 +130,18 @@ class Cluster(Deployment):
         self._wait_for_pods()
 
     def _list_pods(self) -> list[dict]:
-        return json.loads(self._plane.kubectl("get", "pods", "-o=json").stdout)["items"]
+        return json.loads(self._plane.kubectl("get", "pods", "-A", "-o=json").stdout)["items"]
 
     def crowd_the_nodes(self) -> dict[str, str]:
         for node in self._nodes:
             there = (pod["spec"] for pod in self._list_pods() if pod["spec"].get("nodeName") == node)
-            used = sum(parse_quantity(spec["containers"][0]["resources"]["requests"]["cpu"]) for spec in there)
-            filler = make_bystander(f"filler-{node}", node, int(1000 * (os.cpu_count() - used)))
-            self._plane.kubectl("apply", "-f", "-", text=json.dumps(filler))
-        self._plane.kubectl("scale", "--replicas=2", "deployment/rapid-head")
-        events = ("get", "events", "--field-selector=reason=FailedScheduling", "-o=name")
-        wait_until(lambda: "rapid-head" in self._plane.kubectl(*events).stdout, "a head that does not fit")
-        self._plane.kubectl("wait", "--for=condition=Ready", "pod", *(f"filler-{node}" for node in self._nodes))
-        assert not self._plane.kubectl("get", "events", "--field-selector=reason=Preempted", "-o=name").stdout
+            # A pod reserves what its largest container requests, even if that only ran at its start.
+            pods = (spec["containers"] + spec.get("initContainers", []) for spec in there)
+            used = sum(max(parse_quantity(item["resources"]["requests"]["cpu"]) for item in pod) for pod in pods)
+            self._add_bystander(f"filler-{node}", node, int(1000 * (os.cpu_count() - used)))
+        self._plane.kubectl("scale", "--replicas=3", "deployment/rapid-head")
+        wait_until(lambda: "Insufficient cpu" in self._plane.kubectl("events").stdout, "a head that does not fit")
+        assert "Preempted" not in self._plane.kubectl("events", "-A").stdout
         return {pod["metadata"]["name"]: pod["status"]["phase"] for pod in self._list_pods()}
 
     @contextlib.contextmanager

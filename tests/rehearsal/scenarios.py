@@ -10,6 +10,7 @@ import os
 import re
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import httpx
@@ -142,22 +143,16 @@ def test_raws_are_announced_through_kafka(summit):
     wait_until(lambda: len(taken.findall(get(summit, "rapid-head", "/metrics"))) == 2, "announcements of both buckets")
 
 
-def test_mtaos_is_answered_without_a_head_and_a_publisher_and_the_filter_is_changed(summit, loop):
-    with summit.without("head", "publish"):
+@pytest.mark.parametrize("roles", [("head", "publish"), ("wavefront",)], ids=" and ".join)
+def test_mtaos_is_answered_while_pods_are_lost_and_the_filter_is_changed(summit, loop, roles):
+    with summit.without(*roles), ThreadPoolExecutor() as mtaos:
         visit = loop.expose("i_39")
         start_s = time.monotonic()
         loop.ask(visit)
-        assert loop.read(visit) == {}
-        print(f"{visit}: refused after {time.monotonic() - start_s:.0f} s")
-    close_loop(loop, visit, "i_39")
-
-
-def test_mtaos_is_answered_while_the_wavefront_workers_are_lost(summit, loop):
-    with summit.without("wavefront"):
-        visit = loop.expose("i_39")
-        start_s = time.monotonic()
-        loop.ask(visit)
-        assert loop.read(visit) == {}
+        reading = mtaos.submit(loop.read, visit)
+        wait_until(partial(summit.observatory.list_tables, visit), "the placeholders", interval_s=1.0)
+        print(f"{visit}: placeholders after {time.monotonic() - start_s:.0f} s")
+        assert reading.result() == {}
         print(f"{visit}: refused after {time.monotonic() - start_s:.0f} s")
     close_loop(loop, visit, "i_39")
 

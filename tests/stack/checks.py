@@ -15,8 +15,13 @@ from pathlib import Path
 import httpx
 import numpy as np
 import pytest
-from lsst.daf.butler import Butler
+from astropy.time import Time
+from lsst import geom
+from lsst.afw.table import SimpleCatalog
+from lsst.daf.butler import Butler, DatasetType
+from lsst.meas.algorithms.convertReferenceCatalog import ConvertReferenceCatalogBase
 
+from payloads.astrometry.butler_catalogue import ButlerCatalogue, ButlerCatalogueConfig
 from payloads.focus.joint_documents import NOLL_INDICES, REPORT_PRODUCT, JointReport, SiteWavefront
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
@@ -180,6 +185,22 @@ def test_the_stack_reads_our_zernikes_and_their_empty_stamps(theirs, tmp_path) -
     assert butler.get("zernikes", data_id)["Z7_deviation"][0].to_value("um") == pytest.approx(0.5)
     assert butler.exists("donutStamps", data_id)
     assert len(butler.get("donutStamps", data_id)) == 0
+
+
+def test_a_reference_catalogue_that_the_stack_has_written_is_read(tmp_path) -> None:
+    stars = SimpleCatalog(ConvertReferenceCatalogBase.makeMinimalSchema(["r"], fullPositionInformation=True))
+    star, position = stars.addNew(), geom.SpherePoint(150.0, -30.0, geom.degrees)
+    star.setCoord(position)
+    star["r_flux"], star["pm_dec"], star["epoch"] = 3631.0, 0.36 * geom.arcseconds, Time.now().mjd - 3652.5
+    Butler.makeRepo(tmp_path)
+    butler = Butler.from_config(tmp_path, run="refcats")
+    butler.registry.registerDatasetType(DatasetType("stars", ["htm7"], "SimpleCatalog", universe=butler.dimensions))
+    butler.put(stars, "stars", htm7=butler.dimensions["htm7"].pixelization.index(position.getVector()))
+    place = {"repository": str(tmp_path), "collections": ["refcats"], "dataset_type": "stars"}
+    catalogue = ButlerCatalogue(ButlerCatalogueConfig(**place, flux_columns={"r": "r_flux"}))
+    found = catalogue.stars_around(150.0, -30.0, 0.1, "r")
+    assert (*found.ra_deg, *found.dec_deg) == pytest.approx((150.0, -29.999), abs=1e-6)
+    assert found.mag == pytest.approx([22.5], abs=0.001)
 
 
 def test_the_last_snap_has_the_numbers_of_the_visit_as_for_one_exposure(theirs, raws, ours) -> None:
