@@ -129,7 +129,12 @@ class Processes(Deployment):
         variables = inherited | variables | {"RAPID_METRICS_HOST": HOST}
         if "command" in container:
             listen = ["--port", str(port), "--bind", HOST]
-            return [str(server_binary()), *map(localise, container["command"][1:]), *listen], variables
+            return [
+                str(server_binary()),
+                *map(localise, container["command"][1:]),
+                *container["args"],
+                *listen,
+            ], variables
         return [sys.executable, "-m", "rapid", *map(localise, container["args"])], variables
 
     def _list_files(self, volume: dict) -> dict[str, str]:

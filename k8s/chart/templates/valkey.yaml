@@ -52,8 +52,9 @@ spec:
         - name: valkey
           image: {{ .Values.valkey.image }}
           command: [valkey-server, /etc/valkey/valkey.conf]
-          {{- if $hasPlainPort }}
-          args: [--port, "6380"]
+          {{- if .Values.neighbours.enabled }}
+          # The append-only file would be replayed with the few rights of the neighbours, and its jobs would be lost.
+          args: [--appendonly, "no", --save, "5", "1"{{ if $hasPlainPort }}, --port, "6380"{{ end }}]
           {{- end }}
           ports:
             - {name: redis, containerPort: 6379}

@@ -13,6 +13,6 @@ patches:
         spec:
           containers:
           - name: valkey
-            args: [--port, '6380']
+            args: [--appendonly, 'no', --save, '5', '1', --port, '6380']
             ports:
             - {name: plain, containerPort: 6380}

@@ -268,7 +268,7 @@ spec:
       - name: valkey
         image: docker.io/valkey/valkey:9.0.6
         command: [valkey-server, /etc/valkey/valkey.conf]
-        args: [--port, '6380']
+        args: [--appendonly, 'no', --save, '5', '1', --port, '6380']
         ports:
         - {name: redis, containerPort: 6379}
         - {name: plain, containerPort: 6380}

@@ -83,7 +83,8 @@ def render_users(instruments: list[str], passwords: Mapping[str, str]) -> str:
     NotFoundError
         Raised for a role that has no user.
     """
-    lines = [] if NEIGHBOURS in passwords else ["user default off resetpass resetkeys resetchannels nocommands"]
+    # Nobody can log in as this user, but the server replays its append-only file with this user's rights.
+    lines = [] if NEIGHBOURS in passwords else ["user default off resetpass allkeys allchannels allcommands"]
     for role, password in passwords.items():
         if len(password) < MIN_PASSWORD_LENGTH or re.search(r"\s", password):
             raise ConfigurationError(

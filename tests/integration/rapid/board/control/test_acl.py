@@ -259,6 +259,22 @@ def test_a_server_accepts_the_acl_file_and_refuses_other_users(tmp_path):
         assert server.wait(TIMEOUT_S) == 0
 
 
+def test_a_server_with_the_acl_file_keeps_its_transactions_across_a_restart(tmp_path):
+    (tmp_path / "users.acl").write_text(render_users(["LSSTCam"], PASSWORDS))
+    port, counts = free_port(), []
+    options = ["--port", str(port), "--bind", "127.0.0.1", "--aclfile", "users.acl", "--appendonly", "yes"]
+    for _ in range(2):
+        with subprocess.Popen([server_binary(), *options], cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:
+            try:
+                assert any("Ready to accept" in line for line in server.stdout)
+                with redis.Redis.from_url(url_for_role("admin", f"redis://127.0.0.1:{port}")) as admin:
+                    counts.append(admin.pipeline().incr("first").incr("second").execute())
+            finally:
+                server.terminate()
+                server.communicate(timeout=TIMEOUT_S)
+    assert counts == [[1, 1], [2, 2]]
+
+
 def test_the_users_of_one_camera_cannot_reach_the_keys_of_another(make_role_board, make_role_client):
     client = make_role_client("head")
     with pytest.raises(NoPermissionError):
