@@ -211,12 +211,12 @@ class FanOut:
             pipeline = load_pipeline(plan.pipeline, self._registry)
             key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=plan.pipeline)
             replacements = {detector: uri for detector, uri in plan.raws.items() if uri in exposure.replacement_uris}
-            version = 0
+            summary = None
             finished: dict[int, dict[str, Scalar]] = {}
             if stored_detectors := exposure.finished_by_pipeline.get(plan.pipeline):
                 stored_batch = await self._batches.load_stored(key)
-                version = stored_batch.version
-                if plan.expected - plan.excluded.keys() <= stored_detectors - replacements.keys() and version:
+                summary, remaining = stored_batch.summary, plan.expected - plan.excluded.keys()
+                if remaining <= stored_detectors - replacements.keys() and summary and summary.is_complete:
                     continue  # finished before this head became the leader
                 finished = stored_batch.select_metrics(stored_batch.results.keys() - replacements.keys())
             metadata = {
@@ -241,7 +241,8 @@ class FanOut:
                     config=merge_config(exposure.exclusions.config_for(pipeline), choice.config_for(pipeline)),
                     control=dict(choice.control),
                     finished=finished,
-                    version=version,
+                    version=summary.version if summary else 0,
+                    summary_finished=min(summary.n_finished, len(finished)) if summary else 0,
                     time_limit_ms=plan.time_limit_ms,
                     gather_timeout_ms=choice.timeouts.gather_ms,
                     regather_timeout_ms=choice.timeouts.regather_ms,

@@ -99,6 +99,20 @@ def test_a_flushed_redis_is_rebuilt_and_finished_work_is_not_redone(roles):
     assert {result.detector: result.finished_at for result in roles.results.results(first)} == before
 
 
+def test_a_partial_summary_is_completed_if_redis_is_flushed_after_the_last_job(roles):
+    start_roles(roles, gather_timeout_s=1)
+    (exposure_id,) = take_all(make_plan(SCIENCE), roles.raws, keep=lambda key: "R22_S22" not in key)
+    roles.wait_for(lambda seen: seen.kind is EventKind.SUMMARY_READY)
+    roles.stop("gather")
+    take_all(make_plan(SCIENCE), roles.raws, keep=lambda key: "R22_S22" in key)
+    wait_until(lambda: len(roles.results.results(exposure_id)) == 9, "all results")
+    with redis.Redis.from_url(roles.valkey.url) as client:
+        client.flushall()
+    roles.rewind_events()
+    roles.start("gather", "gather")
+    assert roles.wait_for_summary(exposure_id).data["is_complete"]
+
+
 def test_a_partial_read_out_is_complete_and_a_missing_raw_is_named(roles):
     start_roles(roles, gather_timeout_s=2, regather_timeout_s=4)
     blocks = [{"kind": "science", "n": 1, "physical_filter": "r_57", "missing": {0: [90, 91]}}]
