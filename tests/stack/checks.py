@@ -17,9 +17,8 @@ import numpy as np
 import pytest
 from astropy.time import Time
 from lsst import geom
-from lsst.afw.table import SimpleCatalog
+from lsst.afw.table import SimpleCatalog, SimpleTable
 from lsst.daf.butler import Butler, DatasetType
-from lsst.meas.algorithms.convertReferenceCatalog import ConvertReferenceCatalogBase
 
 from payloads.astrometry.butler_catalogue import ButlerCatalogue, ButlerCatalogueConfig
 from payloads.focus.joint_documents import NOLL_INDICES, REPORT_PRODUCT, JointReport, SiteWavefront
@@ -188,7 +187,10 @@ def test_the_stack_reads_our_zernikes_and_their_empty_stamps(theirs, tmp_path) -
 
 
 def test_a_reference_catalogue_that_the_stack_has_written_is_read(tmp_path) -> None:
-    stars = SimpleCatalog(ConvertReferenceCatalogBase.makeMinimalSchema(["r"], fullPositionInformation=True))
+    schema = SimpleTable.makeMinimalSchema()
+    for name, kind in {"r_flux": "D", "epoch": "D", "pm_ra": "Angle", "pm_dec": "Angle", "pm_flag": "Flag"}.items():
+        schema.addField(name, kind)
+    stars = SimpleCatalog(schema)
     star, position = stars.addNew(), geom.SpherePoint(150.0, -30.0, geom.degrees)
     star.setCoord(position)
     star["r_flux"], star["pm_dec"], star["epoch"] = 3631.0, 0.36 * geom.arcseconds, Time.now().mjd - 3652.5
