@@ -13,7 +13,7 @@ from rapid.outside.arrival.listing import ExposureRaws, RawListing
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.outside.arrival.source import open_source
-from rapid.outside.butler.lazy_import import daf_butler
+from rapid.outside.butler.lazy_import import close_butler, daf_butler
 from rapid.outside.butler.raws import GUIDER_DATASET_TYPE, RAW_DATASET_TYPE, find_raws, read_uris
 from rapid.outside.butler.repository import convert_transient_errors, open_reader
 from rapid.stores.results.store import ResultsStore
@@ -112,7 +112,7 @@ class ButlerListing:
                         raws = by_exposure.setdefault(exposure_id, ExposureRaws())
                         (raws.guiders if dataset_type == GUIDER_DATASET_TYPE else raws.raws)[detector] = uri
             finally:
-                butler.close()
+                close_butler(butler)
         return by_exposure
 
     def exposure(self, exposure_id: int) -> ExposureRaws:
