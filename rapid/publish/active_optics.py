@@ -101,7 +101,7 @@ class ActiveOptics(ResultsDestination):
         # MTAOS looks for the tables of a pair under its extra-focal exposure.
         is_intra_focal = find_focus_side(summary) is FocusSide.INTRA
         visit = summary.metrics.get(PARTNER_METRIC, summary.exposure) if is_intra_focal else summary.exposure
-        document = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
+        document: dict[str, object] = {"camera": summary.camera, "visit": visit, "run": summary.run, "corners": corners}
         if key:
             document["rotator_deg"] = physical_rotator_deg(summary.info, load_camera(summary.camera))
             document["states"] = {half: status.state for half, status in summary.detectors.items()}
