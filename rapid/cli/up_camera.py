@@ -25,8 +25,8 @@ def find_folder_camera(raws: Path, data: Path) -> str:
     ConfigurationError
         Raised if the raws cannot be read without an edit of the definition.
     """
-    for line in revise_definitions(raws, data):
-        print(line, flush=True)
+    for revision in revise_definitions(raws, data):
+        print(revision, flush=True)
     inferred = _wait_for_camera(raws, data)
     if not inferred.is_readable:
         raise ConfigurationError("camera", str(inferred.question))
