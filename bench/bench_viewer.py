@@ -125,7 +125,7 @@ def use_viewer(page: Page, url: str, display: psutil.Process, frames: int) -> No
         page.evaluate(CHANGE_SETTING_SCRIPT, "smooth=4")
     for label, x in (("the witness CCD", 0), ("another CCD", 4225), ("a third CCD", -4225)):
         with timed(f"{label}, full resolution", page, display):
-            assert page.evaluate(GO_TO_VIEW_SCRIPT, f"view={x},0,1.2") == "post-ISR, full resolution"
+            assert page.evaluate(GO_TO_VIEW_SCRIPT, f"view={x},0,1.2") == "corrected, full resolution"
     pan("full resolution")
     for key, label in (("r", "star"), ("m", "box"), ("j", "cut with fit"), ("e", "contours")):
         with timed(label, wait_until_drawn(page), display):

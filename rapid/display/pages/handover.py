@@ -1,4 +1,4 @@
-"""The shift handover, a summary of what the next observer needs to know about a night, as JSON and as a page."""
+"""The shift handover, a summary of what the next observer needs to know about a night, as JSON and above its log."""
 
 from datetime import UTC, datetime
 
@@ -69,10 +69,9 @@ def handover_routes(
 
     async def render_handover_page(day_obs: int, *, follows_newest_night: bool) -> Response:
         ccd_selection = await read_next_ccd_selection() if reader.night.day_obs in {None, day_obs} else ""
-        html = render_handover(await handover(day_obs), link_to=settings.base_path, next_pattern=ccd_selection)
-        return render(
-            "handover", day_obs, follows_newest_night=follows_newest_night, template_data={"handover_html": html}
-        )
+        state = await handover(day_obs)
+        html = render_handover(state, link_to=settings.base_path, next_pattern=ccd_selection, is_beside_log=True)
+        return render("log", day_obs, follows_newest_night=follows_newest_night, template_data={"handover_html": html})
 
     @html_router.get("/handover/{day_obs}")
     async def handover_page(day: DayParameter) -> Response:

@@ -31,7 +31,6 @@ from rapid.display.pages.url_parameters import get_page_parameters, make_url_val
 from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.alerts.models import Alert
-from rapid.stores.nightlog.models import Flag
 from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
 
 MISSING_VALUE_TEXT = "—"
@@ -373,11 +372,11 @@ def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> 
 
     @router.get("/log")
     async def newest_log() -> Response:
-        return _redirect_to_day(settings, "log") or render("log", flags=[flag.value for flag in Flag])
+        return _redirect_to_day(settings, "log") or render("log")
 
     @router.get("/log/{day_obs}")
     async def log(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "log") or render("log", read_day(day), flags=[flag.value for flag in Flag])
+        return _redirect_to_day(settings, "log") or render("log", read_day(day))
 
     return router
 

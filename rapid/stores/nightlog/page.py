@@ -61,7 +61,9 @@ _ENVIRONMENT.filters |= {
 }
 
 
-def render_handover(handover: Handover, *, link_to: str | None, next_pattern: str = "") -> str:
+def render_handover(
+    handover: Handover, *, link_to: str | None, next_pattern: str = "", is_beside_log: bool = False
+) -> str:
     """Return a handover as a fragment of HTML.
 
     Parameters
@@ -70,9 +72,11 @@ def render_handover(handover: Handover, *, link_to: str | None, next_pattern: st
         URL or path prefix of a display, without the last slash; None for no links.
     next_pattern
         The name of the CCD selection pattern that is set for the next exposure; empty if it is unknown.
+    is_beside_log
+        Whether to leave out the notes, which the log has, and the transparency, which the report has.
     """
     template = _ENVIRONMENT.get_template("handover.html")
-    return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern)
+    return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern, is_beside_log=is_beside_log)
 
 
 def render_report(

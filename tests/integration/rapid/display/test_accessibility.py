@@ -29,7 +29,6 @@ PAGES = {
     "cluster": "/cluster",
     "cameras": "/cameras",
     "log": f"/log/{DAY_OBS}",
-    "handover": f"/handover/{DAY_OBS}",
     "requests": "/requests",
     "campaigns": "/campaigns",
     "baselines": "/baselines",

@@ -125,18 +125,18 @@ def test_pixels_over_http_match_the_pipeline_and_a_missing_raw_is_reported(expos
 def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, address, open_page):
     detector = exposure.camera.witness_detector
     page = open_page(f"{address}/exposure/{exposure.exposure_id}?detector={detector}")
-    expect(page.locator("#kinds button[aria-pressed=true]")).to_have_text("post-ISR")
+    expect(page.locator("#kinds button[aria-pressed=true]")).to_have_text("corrected")
     expect(page.locator(".stars h2")).to_contain_text(re.compile(r"\d of them used for the PSF"))
     page.locator("#zoom-detector").click()
-    expect(page.locator("#zoom-note")).to_have_text("post-ISR, full resolution")
+    expect(page.locator("#zoom-note")).to_have_text("corrected, full resolution")
     page.locator("#mosaic .pixels").hover()
     x, y, values = read_pixel_value(page)
     expected = read_pixels(exposure, detector)
     assert abs(x - expected.shape[1] / 2) < 8
     assert values["e⁻"] == pytest.approx(float(expected[y, x]), rel=1e-4)
     expect(page.locator("#plane")).to_have_attribute("data-detector", exposure.camera.by_id[detector].name)
-    page.get_by_role("button", name="calibrated").click()
-    expect(page.locator("#zoom-note")).to_have_text("calibrated, sky-subtracted, full resolution")
+    page.get_by_role("button", name="sky-subtracted").click()
+    expect(page.locator("#zoom-note")).to_have_text("sky-subtracted, full resolution")
     page.locator("#mosaic .pixels").hover()
     x, y, values = read_pixel_value(page)
     assert values["e⁻"] == pytest.approx(expected[y, x] - np.median(expected), abs=0.05 * float(np.median(expected)))
@@ -146,14 +146,14 @@ def test_an_old_night_has_its_pixels_and_sky_positions(exposure, summary, valkey
     flush(valkey)
     exposure.stage.put_night(1, day_obs=summary.day_obs + 1)
     page = open_page(f"{serve(exposure.settings)}/exposure/{exposure.exposure_id}#view=0,0,6&correction=calibrated")
-    expect(page.locator("#zoom-note")).to_have_text("calibrated, sky-subtracted, full resolution")
+    expect(page.locator("#zoom-note")).to_have_text("sky-subtracted, full resolution")
     page.locator("#mosaic .pixels").click()
     expect(page.locator("#mosaic .card")).to_contain_text("from boresight")
 
 
 def test_ccds_show_before_the_summary(exposure, serve, open_page):
     page = open_page(f"{serve(exposure.settings)}/exposure/{exposure.exposure_id}#correction=calibrated")
-    expect(page.locator("#zoom-note")).to_contain_text("post-ISR, ")
+    expect(page.locator("#zoom-note")).to_contain_text("corrected, ")
     exposure.gather()
     expect(page.locator("#zoom-note")).to_contain_text("calibrated, ")
 
@@ -210,7 +210,7 @@ def test_plots_appear_on_an_open_page(exposure, address, open_page, summary):
     page.locator("#frames button[data-frame=altaz]").click()
     expect(page.locator("#frames button[data-frame=altaz]")).to_have_attribute("aria-pressed", "true")
     assert "alt-az" in plot.get_attribute("aria-label")
-    expect(page.locator("#gallery figure")).to_have_count(3)
+    expect(page.locator("#gallery figure")).to_have_count(0)  # The page draws these maps itself.
     expect(page.locator("#gantt-note")).to_contain_text("0 s is")
     lines = page.locator("#gantt").get_attribute("aria-label")
     assert lines.startswith("10 rows"), (

@@ -73,7 +73,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
         assert page.locator("header.strip").bounding_box()["height"] < (0.12 if is_phone else 0.06) * height
         if is_phone:
             page.locator("#nav-system summary").click()
-            expect(page.get_by_role("link", name="Handover")).to_be_in_viewport(ratio=1)
+            expect(page.get_by_role("link", name="Report", exact=True)).to_be_in_viewport(ratio=1)
             continue
         expect(page.locator("#timeline")).to_be_in_viewport(ratio=1)
         assert page.locator("#timeline").bounding_box()["width"] > 0.95 * width
@@ -130,11 +130,10 @@ def test_the_handover_follows_the_night_and_is_part_of_its_report(open_page, url
     page = open_page(f"{url}/handover#token={TOKEN}")
     expect(page.locator("#handover-pattern")).to_contain_text("Pattern “ccd_checkerboard” for exposure 000008")
     expect(page.locator("#handover-focus")).to_contain_text("Focus position −0.060 mm in 000008")
-    expect(page.locator("#handover-transparency")).to_contain_text("Lowest 40 % in 000003")
-    expect(page.locator("#handover-notes")).to_contain_text("<b>Cirrus")
+    expect(page.locator("#entries")).to_contain_text("<b>Cirrus")
     page.locator("#comment-text").fill("The dome is closed.")
     page.get_by_role("button", name="Save").click()
-    expect(page.locator("#handover-notes")).to_contain_text("The dome is closed.")
+    expect(page.locator("#entries")).to_contain_text("The dome is closed.")
     body, headers = {"targets": ["R22_S00"], "reason": "unstable bias"}, {"Authorization": f"Bearer {TOKEN}"}
     httpx.post(f"{url}/api/exclusions", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
     expect(page.locator("#handover-exclusions")).to_contain_text("R22_S00 unstable bias")

@@ -36,6 +36,7 @@ def test_one_ccd_gets_few_pages_the_reason_on_a_phone_and_a_chart_of_its_problem
     url = serve(stage.settings)
     page = open_page(f"{url}/night/{DAY_OBS}", width=1366, height=768)
     expect(page.locator("nav > a")).to_have_text(["Now", "Night", "Focus", "Calibrations", "Report"])
+    expect(page.locator("nav .menu a[id]")).to_have_text(["Alerts", "Log", "Baselines", "Processing"])
     newest = page.locator("tr[data-id]").first
     expect(newest.locator("td").first).to_have_text("M31_g_20261121_000004.fits")
     expect(newest.locator(".reason")).to_be_in_viewport(ratio=1)

@@ -116,7 +116,7 @@ function drawGantt() {
 // ---- the table of detectors -----------------------------------------------------------------------
 
 function showTable() {
-  const keys = menu.keys;
+  const keys = [...new Set([...menu.keys, ...menu.all])];
   const first = menu.key ? [menu.key, ...keys.filter((key) => key !== menu.key)] : keys;
   const shown = first.slice(0, 12).map((key) => quantityOf(key, camera));
   const valueOf = (cell, key) => (key in cell ? cell[key] : cell.metrics[key]);

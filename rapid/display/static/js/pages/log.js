@@ -1,10 +1,10 @@
-// The night log: every comment and flag of a night, live; a form to add one.
+// The night log: every comment and flag of a night, live; a form to add one; the handover to the next observer.
 
 import { showWho } from "../shared/access.js";
 import { commentForm, entryOf } from "../widgets/comments.js";
-import { $, below, boot, el, getJSON, setText } from "../shared/dom.js";
+import { $, below, boot, el, getHTML, getJSON, setText } from "../shared/dom.js";
 import { day } from "../shared/format.js";
-import { showDay, startLive } from "../shared/live.js";
+import { gently, showDay, startLive } from "../shared/live.js";
 
 const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
@@ -31,7 +31,15 @@ async function load() {
   const nFlags = Object.keys(flags).length;
   setText($("#n-entries"), `${entries.length} ${entries.length === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
   $("#entries").replaceChildren(...(entries.length ? [...entries].reverse().map((entry) => entryOf(entry)) : [el("p", { class: "dim" }, "No entries for this night yet.")]));
+  loadHandover.now();
 }
+
+/** The server renders the handover, as it does for the report. */
+const loadHandover = gently(async () => {
+  if (!dayObs) return;
+  const fresh = $("#handover", new DOMParser().parseFromString(await getHTML(`/handover/${dayObs}`), "text/html"));
+  if ($("#handover").innerHTML !== fresh.innerHTML) $("#handover").replaceWith(fresh);
+}, (error) => setText($("#handover"), error.message));
 
 $("#with-history").addEventListener("click", (event) => {
   withHistory = !withHistory;
@@ -46,7 +54,13 @@ const live = startLive({
   anew: load,
   on: {
     log: () => live.later(),
-    exposures: ({ exposures }) => followsNow && exposures.some(({ row }) => row.day_obs > dayObs) && live.later(),
+    alerts: loadHandover,
+    control: loadHandover,
+    exclusions: loadHandover,
+    exposures: ({ exposures }) => {
+      if (followsNow && exposures.some(({ row }) => row.day_obs > dayObs)) live.later();
+      else if (exposures.some((update) => update.products)) loadHandover();
+    },
   },
 });
 showWho();

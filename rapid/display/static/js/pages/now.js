@@ -107,7 +107,7 @@ function showHeader() {
   $("#nav-night").href = $("#day").href;
   setText($("#seq"), row ? row.short_name : "——");
   $("#seq").href = row ? below(`/exposure/${row.exposure_id}`) : NOW;
-  for (const name of ["focus", "log", "handover"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
+  for (const name of ["focus", "log"]) if (row) $(`#nav-${name}`).href = below(`/${name}/${row.day_obs}`);
   if (row) $("#nav-report").href = below(`/night/${row.day_obs}/report`);
   const facts = row ? [row.physical_filter, row.object_name, row.exposure_time_s !== null && `${Number(row.exposure_time_s.toPrecision(4))} s`, row.is_sky && row.airmass && `airmass ${number(row.airmass, 2)}`, row.is_undated && "no start time"] : [];
   const fileName = (isSingleCcd || row?.is_single_file) && row?.file_name;

@@ -47,7 +47,7 @@ export function chooseColumns(camera, rows) {
     ...ifVarying("object_name"),
     ...(camera.image_viewer ? ["viewer"] : []),
     ...ofSky.slice(N_METRICS_BEFORE_OBJECT),
-    ...ofCalibrations,
+    ...(rows.some((row) => row.is_sky) ? [] : ofCalibrations),
     ...(rows.some(
       (row) => row.state !== "complete" || row.n_excluded || row.n_excluded_amps || row.n_later || row.rows_note,
     )

@@ -20,8 +20,8 @@ const KEYS = [
   ["F", "Focus page"],
   ["V", "Calibrations page"],
   ["S", "Cluster page: the state of the processing"],
-  ["C", "Control page: which CCDs are processed, and how"],
-  ["R", "Requests page: extra processing"],
+  ["C", "Control page: which CCDs are processed, and how", "#nav-control"],
+  ["R", "Requests page: extra processing", "#nav-requests"],
   ["T", "dark or light theme"],
   ["/", "search or filter"],
   ["?", "this help; Esc closes it"],
@@ -51,7 +51,7 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
   fillScreen();
   closeMenusOnDemand();
   startAlertBar();
-  const help = () => showHelp([...more, ...KEYS], pictureHelp);
+  const help = () => showHelp([...more, ...KEYS.filter(([, , link]) => !link || $(link))], pictureHelp);
   $("#theme")?.addEventListener("click", toggleTheme);
   $("#help")?.addEventListener("click", help);
   const all = {

@@ -73,7 +73,7 @@ export class Blink {
     const { other, viewer: { layer: { correction, isCalibrated, isRaw }, placed, cache, state, isPacked } } = this;
     if (!other) return null;
     if (this.choice === "template" ? isRaw : isCalibrated && !other.picture.has_calibrated) {
-      this.title = `${this.choice === "template" ? "the template has no raw" : `${other.id} is not calibrated`}: blink in post-ISR`;
+      this.title = `${this.choice === "template" ? "the template has no raw" : `${other.id} has no sky-subtracted image`}: blinking the corrected images`;
       return null;
     }
     if (this.choice === "template") {

@@ -102,7 +102,7 @@ export class Card {
       el("dl", {}, [...rows, ...(end || isPending ? [] : placeRows(spot))].flatMap(([name, value, text]) => [el("dt", {}, name), el("dd", {}, el("span", {}, value), text ? copy("copy", text, `copy ${name}`) : null)])),
       el("footer", { hidden: Boolean(end) || isPending },
         el("button", { disabled: place.x === null, title: "Mark this position and send it to a waiting script (X)", onclick: () => viewer.marks.give(spot) }, "Send to script"),
-        copy("dataId", dataIdOf(place)),
+        document.body.matches(".small-site") ? null : copy("dataId", dataIdOf(place)),
         Object.entries(copies).map(([name, template]) => fillIn(template, place) && copy(name, fillIn(template, place))),
         el("button", { onclick: () => viewer.onPick(spot.ccd.id) }, "Details"),
         el("a", { href: place.fits_url, title: "The whole CCD with WCS and mask" }, "FITS"),

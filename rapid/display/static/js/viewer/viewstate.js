@@ -6,7 +6,7 @@ export const MAX_MARKS = 50;
 
 /** Settings with a fixed list of values, and their titles. The first value is the default. */
 export const CHOICES = {
-  correction: { post_isr: "post-ISR", untrimmed: "raw with overscans", raw: "raw", overscan: "after overscan and gain", bias: "after bias", dark: "after dark", calibrated: "calibrated", template: "template (reference image)" },
+  correction: { post_isr: "corrected", untrimmed: "raw with overscans", raw: "raw", overscan: "after overscan and gain", bias: "after bias", dark: "after dark", calibrated: "sky-subtracted", template: "template (reference image)" },
   curve: { auto: "automatic", zscale: "zscale", linear: "linear", sqrt: "square root", asinh: "asinh", log: "log" },
   colours: { grey: "grey", inverted: "inverted", viridis: "viridis", cividis: "cividis", diverging: "blue to red" },
   smooth: { 0: "none", 1: "σ = 1", 2: "σ = 2", 4: "σ = 4" },

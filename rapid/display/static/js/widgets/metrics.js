@@ -1,13 +1,21 @@
 // The menu of metrics for a focal plane, and the legend of its states.
 
 import { el } from "../shared/dom.js";
-import { quantityOf } from "../shared/quantities.js";
+import { partsOf, quantityOf } from "../shared/quantities.js";
 import { describeMetric, detectorStateTitle } from "../shared/titles.js";
 
+const MORE = "…";
+
+/** At first it lists only the metrics that have a tile or a column. Its last entry adds all others. */
 export class MetricMenu {
   constructor(select, camera, onChange) {
-    Object.assign(this, { select, camera, onChange, key: null, chosen: null, keys: [] });
-    select.addEventListener("change", () => this.choose(select.value));
+    Object.assign(this, { select, camera, onChange, key: null, chosen: null, keys: [], cells: [], isComplete: false });
+    this.main = new Set([...camera.columns, ...Object.values(camera.tiles).flat().flatMap((tile) => tile.keys)].map((key) => partsOf(key)[0]));
+    select.addEventListener("change", () => {
+      if (select.value !== MORE) return this.choose(select.value);
+      this.isComplete = true;
+      return this.offer(this.cells);
+    });
   }
 
   /** Offer the metrics of these cells, and keep the choice if possible. */
@@ -16,14 +24,17 @@ export class MetricMenu {
     for (const cell of cells) for (const [key, value] of Object.entries(cell.metrics)) if (typeof value === "number") found.add(key);
     const listed = this.camera.quantities.map((quantity) => quantity.key).filter((key) => found.has(key));
     const others = [...found].filter((key) => !listed.includes(key)).sort();
-    const keys = [...listed, ...others];
+    const all = [...listed, ...others];
+    const main = all.filter((key) => this.main.has(key));
+    const keys = this.isComplete || !main.length ? all : main;
+    Object.assign(this, { cells, all });
     if (keys.join() !== this.keys.join()) {
       this.keys = keys;
       const labels = keys.map((key) => quantityOf(key, this.camera)).map(({ title, unit }) => (unit ? `${title} [${unit}]` : title));
       this.select.replaceChildren(...keys.map((key, at) => {
         const isAmbiguous = labels.indexOf(labels[at]) !== labels.lastIndexOf(labels[at]);
         return el("option", { value: key, title: describeMetric(quantityOf(key, this.camera)) }, isAmbiguous ? `${labels[at]} (${key})` : labels[at]);
-      }));
+      }), ...(this.isComplete || !main.length ? [] : [el("option", { value: MORE }, "More metrics…")]));
     }
     this.select.disabled = !keys.length;
     if (!keys.length) this.select.replaceChildren(el("option", {}, "no metrics"));

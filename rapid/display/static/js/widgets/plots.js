@@ -4,12 +4,14 @@ import { $, el } from "../shared/dom.js";
 import { productUrl } from "./picture.js";
 
 const TITLES = {
-  fwhm_map: "FWHM", zero_point_map: "Zero point", psf_whiskers_camera: "PSF, camera frame", psf_whiskers_altaz: "PSF, alt-az frame",
   focus_sweep: "Focus sweep", wavefront_plot: "Wavefront", wavefront_fwhm_map: "FWHM from aberrations", wavefront_donuts_plot: "Donuts and their fits",
 };
 
+// The focal plane and the PSF panel draw these themselves. The files are linked among the processing details.
+const DRAWN_BY_PAGE = ["fwhm_map", "zero_point_map", "psf_whiskers_camera", "psf_whiskers_altaz"];
+
 export function showPlots(panel, products) {
-  const found = Object.entries(products ?? {}).filter(([, key]) => key.endsWith(".png"));
+  const found = Object.entries(products ?? {}).filter(([kind, key]) => key.endsWith(".png") && !DRAWN_BY_PAGE.includes(kind));
   panel.hidden = !found.length;
   const text = found.map(([, key]) => key).join();
   if (panel.dataset.keys === text) return;

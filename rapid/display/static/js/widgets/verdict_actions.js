@@ -44,7 +44,7 @@ function askToExclude(amplifiers, row, onDone) {
     "dialog",
     { class: "form", "aria-label": "Exclude amplifiers" },
     el("h1", {}, `Exclude ${amplifiers.map(componentName).join(", ")}?`),
-    el("p", { class: "dim" }, "The exclusion starts with the next exposure. You can end it on the Control page."),
+    el("p", { class: "dim" }, "The exclusion starts with the next exposure. The Log page lists it, with a link to end it."),
     form,
   );
   form.addEventListener("submit", async (/** @type {SubmitEvent} */ event) => {

@@ -34,7 +34,7 @@ def test_blinking_with_an_image_that_lacks_the_processing_stage_keeps_the_curren
         }"""
     )
     page.keyboard.down("b")
-    page.wait_for_function("() => drawn.some((text) => text.endsWith('blink in post-ISR'))")
+    page.wait_for_function("() => drawn.some((text) => text.endsWith('blinking the corrected images'))")
     assert np.array_equal(read_colours(page), own)
 
 

@@ -65,7 +65,7 @@ def test_a_click_measures_a_star_as_photutils_does_and_does_not_scroll(night, op
         return page.evaluate("navigator.clipboard.readText()")
 
     assert copied("copy from slit") == "offset_radec: {{ra: {}, dec: {}}}".format(*card["from slit"])
-    assert json.loads(copied("dataId")) == {"instrument": "OneCcd", "exposure": FIELD, "detector": 94}
+    expect(page.get_by_role("button", name="dataId")).to_have_count(0)  # One CCD on one computer has no Butler.
     assert copied("pixel").startswith("go: {ccd: R22_S11, x: 510.")
     expect(page.get_by_role("link", name="Atlas")).to_have_attribute(
         "href", re.compile(r"at=60\.0\d+,-29\.99\d+&file=http%3A")
