@@ -17,6 +17,7 @@ from rapid.cli.night_choice import (
     grade_nights,
     read_nights,
 )
+from rapid.cli.night_grade import grade
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, read_day
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 night_app = CommandGroup("Pause or end the night; print its report, its log, and its good or rejected raws.")
 night_app.add_typer(night_state_app)
 night_app.command("keep")(keep)
+night_app.command("grade")(grade)
 
 
 @night_app.command("report")
@@ -117,7 +119,7 @@ def log(
         print(to_csv(entries), end="")
     else:
         for entry in entries:
-            flag = f" [{entry.flag.value}]" if entry.flag else ""
+            flag = "".join(f" [{mark.value}]" for mark in (entry.flag, entry.verdict) if mark)
             print(
                 f"{entry.created_at:%H:%M:%S} {entry.short_name or 'night '} {one_line(entry.author)}{flag}: {one_line(entry.text)}"
             )

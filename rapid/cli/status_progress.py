@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
 from rapid.board.requests.models import PROMPT
@@ -21,6 +22,7 @@ from rapid.errors import NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.raw_locator import RawLocator
+from rapid.stores.nightlog.night import read_observer_grades
 from rapid.stores.results.models import DetectorStatus
 
 
@@ -80,7 +82,12 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
         if summary.verdict is not None:
             name = name_exposure(exposure_id, summary.info)
             label = label_exposure(exposure_id, summary.metadata.single_file_name, name)
-            yield f"Verdict on {label}: {summary.verdict.text}"
+            _, reasons = read_observer_grades(stores.results, camera, summary.day_obs)
+            if exposure_id in reasons:
+                yield f"Verdict on {label}: {one_line(reasons[exposure_id])}"
+                yield f"Computed verdict: {summary.verdict.text}"
+            else:
+                yield f"Verdict on {label}: {summary.verdict.text}"
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}

@@ -54,6 +54,7 @@ from rapid.display.api.files import products_routes
 from rapid.display.api.focus.routes import focus_routes
 from rapid.display.api.nightlog import log_routes
 from rapid.display.api.requests import request_routes
+from rapid.display.api.review import review_routes
 from rapid.display.api.routes import api_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
@@ -317,6 +318,7 @@ def create_app(
         alert_routes(access, results, reader, products, make_page_routes=partial(alert_page_routes, settings, archive))
     )
     app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
+    app.include_router(review_routes(settings, archive, reader, results, access))
     app.include_router(calibration_routes(reader, results, settings.run))
     app.include_router(
         report_routes(reader, results, products, run=settings.run, requirements=settings.requirements),

@@ -39,6 +39,7 @@ log = structlog.get_logger()
 MIN_TOKEN_LENGTH = 8
 """Minimum length of a token. A shorter one is probably an empty line or a placeholder."""
 
+UNNAMED_TOKEN = "token"  # noqa: S105 - the owner of a token without a name, not a secret
 ANONYMOUS = "anonymous"
 
 USER_HEADER = "X-Rapid-User"
@@ -274,7 +275,10 @@ def _read_token_digests(secret: SecretStr | None) -> list[tuple[str, bytes]]:
         if len(fields[-1]) < MIN_TOKEN_LENGTH:
             raise ConfigurationError("token", f"a token must have at least {MIN_TOKEN_LENGTH} characters")
         tokens.append(
-            (_sanitize_name(fields[0]) if len(fields) == 2 else "token", hashlib.sha256(fields[-1].encode()).digest())
+            (
+                _sanitize_name(fields[0]) if len(fields) == 2 else UNNAMED_TOKEN,
+                hashlib.sha256(fields[-1].encode()).digest(),
+            )
         )
     if secret is not None and not tokens and secret.get_secret_value():
         raise ConfigurationError("token", "contains no token")

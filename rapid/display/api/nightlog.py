@@ -10,7 +10,7 @@ from fastapi import APIRouter, Depends, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import UNNAMED_TOKEN, Access, Principal
 from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
@@ -62,6 +62,11 @@ class LogRequest(NoExtraFieldsModel):
     )
     replaces: int | None = Field(default=None, gt=0, le=2**53, description="Earlier entry that this one replaces.")
     force: bool = Field(default=False, description="Also write about an exposure that does not exist.")
+
+
+def name_observer(user: Principal) -> str:
+    """Return the author of a user's entries. Whoever has given no name, and has a token without one, is the observer."""
+    return "observer" if user.name == UNNAMED_TOKEN else user.name
 
 
 def _make_view(day_obs: int, entries: list[LogEntry]) -> NightLogView:
@@ -135,7 +140,7 @@ def log_routes(
                 store.write,
                 camera,
                 day_obs,
-                author=user.name,
+                author=name_observer(user),
                 now=datetime.now(UTC),
                 text=request.text,
                 exposure_id=request.exposure_id,
@@ -152,7 +157,7 @@ def log_routes(
     @router.delete("/api/log/{entry_id}", summary="Retract an entry", responses=WRITE_ERRORS)
     async def retract(entry_id: EntryId, user: Annotated[Principal, Depends(access.may_change)]) -> LogEntry:
         """Retract an entry. It stays in the history, with the user who retracted it."""
-        entry = await asyncio.to_thread(store.retract, camera, entry_id, by=user.name, now=datetime.now(UTC))
+        entry = await asyncio.to_thread(store.retract, camera, entry_id, by=name_observer(user), now=datetime.now(UTC))
         await announce_change(entry, "retracted")
         return entry
 

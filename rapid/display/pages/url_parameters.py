@@ -51,6 +51,10 @@ def _parse_coordinate_frame(text: str, _camera: Camera) -> str:
     return resolve_name(text, ["camera", "altaz"], what="frame")  # the coordinate frame in which the field is drawn
 
 
+def _parse_view(text: str, _camera: Camera) -> str:
+    return resolve_name(text, ["table", "stars"], what="view")
+
+
 def _parse_request_id(text: str, _camera: Camera) -> str:
     if not re.fullmatch(r"\d{1,20}-\d{1,20}", text, re.ASCII):
         raise ValueError(f"{text[:MAX_CHARS_SHOWN]} is not the id of a request (e.g. 1763683200000-0)")
@@ -81,6 +85,7 @@ PARSERS_BY_PAGE: dict[str, dict[str, ParameterParser]] = {
         "columns": _accept_any,
         "colour": _accept_any,
         "focus": _accept_any,
+        "view": _parse_view,
     },
     "exposure": {"detector": _parse_detector},
     "focus": {"day": _parse_day, "sweep": _accept_any, "wavefront": _parse_exposure},

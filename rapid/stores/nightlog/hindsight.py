@@ -14,7 +14,6 @@ import sqlalchemy as sa
 import structlog
 
 from payloads.verdict.features.units import find_factors, find_present_units
-from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
@@ -22,6 +21,7 @@ from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary, Scalar
 from rapid.stores.results.observer_input import read_observer_input
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.results.verdicts import find_camera, revise_verdicts
@@ -148,7 +148,8 @@ class HindsightCache(SqlStore):
     def get(self, day_obs: int) -> Hindsight:
         """Return the verdicts of a night. If the requirements are not valid, there are none, and ``problem`` says why."""
         try:
-            choices = (load_requirements(self._requirements), read_observer_input(self.engine, self._camera))
+            in_force = ObserverLimitStore(self.engine).read_requirements(self._camera, day_obs, self._requirements)
+            choices = (in_force, read_observer_input(self.engine, self._camera))
             n_changes = self._count_changes(day_obs)
             if (hindsight := self._find_valid(day_obs, choices, n_changes)) is not None:
                 return hindsight

@@ -41,6 +41,13 @@ class Night(totals.Night[ExposureSummary]):
 
 def grade_night(results: ResultsStore, camera: str, day_obs: int, summaries: Iterable[ExposureSummary]) -> Night:
     """Return a night with the grades that observers have set, by an override or a flag, or by excluding an exposure."""
+    return Night(tuple(select_main_pipeline_summaries(summaries)), *read_observer_grades(results, camera, day_obs))
+
+
+def read_observer_grades(
+    results: ResultsStore, camera: str, day_obs: int
+) -> tuple[dict[int, Judgement], dict[int, str]]:
+    """Return the grades that observers have set in a night, and a sentence about each, by exposure id."""
     entries = NightLog(results.engine).entries(camera, day_obs=day_obs)
     grades = collect_overrides(entries)
     reasons = {
@@ -53,7 +60,7 @@ def grade_night(results: ResultsStore, camera: str, day_obs: int, summaries: Ite
         if exclusion.detector is None:
             grades[exclusion.exposure] = Judgement.BAD
             reasons[exclusion.exposure] = f"Excluded by {exclusion.author}: {exclusion.reason}"
-    return Night(tuple(select_main_pipeline_summaries(summaries)), grades, reasons)
+    return grades, reasons
 
 
 def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[LogEntry]:

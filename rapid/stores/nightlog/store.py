@@ -1,12 +1,13 @@
 """The night log in the results store. Methods block briefly; an asyncio role calls them in a thread."""
 
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
 
 from payloads.verdict.verdict import Judgement
-from rapid.definitions.exposure.ids import exposure_id_to_seq_num
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
 from rapid.stores.results.log_schema import night_log
@@ -80,6 +81,40 @@ class NightLog(SqlStore):
         with self._begin("cannot write to the night log") as connection:
             self._retract(connection, camera, entry_id, by=by, now=now)
         return self.get(camera, entry_id)
+
+    def grade(
+        self,
+        camera: str,
+        computed: Mapping[int, Judgement | None],
+        grade: Judgement,
+        *,
+        author: str,
+        now: datetime,
+        text: str = "",
+    ) -> list[int]:
+        """Give one grade to several exposures, all or none, and return the ids of the entries.
+
+        ``computed`` has their computed grades by exposure id. Earlier grades count again if the entries are retracted.
+        """
+        common = {"camera": camera, "author": author[:200], "created_at": to_naive_utc(now), "text": check_text(text)}
+        rows = [
+            {
+                "day_obs": exposure_id_to_day_obs(exposure_id),
+                "exposure": exposure_id,
+                "verdict": grade.value,
+                "judged": None if judged is None else judged.value,
+            }
+            for exposure_id, judged in computed.items()
+        ]
+        with self._begin("cannot write to the night log") as connection:
+            return [add_row(connection, night_log, common | row) for row in rows]
+
+    def retract_all(self, camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> int:
+        """Retract those of some entries that are still in force, and return their number."""
+        conditions = [_COLUMNS.camera == camera, _COLUMNS.id.in_(list(entry_ids)), _COLUMNS.retracted_at.is_(None)]
+        update = night_log.update().where(*conditions).values(retracted_by=by[:200], retracted_at=to_naive_utc(now))
+        with self._begin("cannot write to the night log") as connection:
+            return int(connection.execute(update).rowcount)
 
     def get(self, camera: str, entry_id: int) -> LogEntry:
         """Return one entry; raises `NotFoundError`."""

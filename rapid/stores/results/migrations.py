@@ -51,6 +51,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "features and baselines": None,
     "forgotten fields and nights": None,
     "written files": None,
+    "limits of observers": None,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

@@ -12,6 +12,7 @@ from sqlalchemy import (
     Boolean,
     Column,
     DateTime,
+    Float,
     Index,
     Integer,
     MetaData,
@@ -199,6 +200,15 @@ forgetting = camera_table(
 )
 """Fields and nights from which the verdict no longer learns. A row lists their exposures' ids, because reprocessing can
 change the field to which an exposure belongs."""
+
+observer_limit = camera_table(
+    "observer_limit",
+    Column("requirement", String(32), nullable=False),
+    Column("value", Float, nullable=False),
+    Column("day_obs", Integer, nullable=False),
+    *_history_columns(),
+)
+"""Limits that observers have accepted on the display. Each applies from its night on."""
 
 exclusion_rule = camera_table(
     "exclusion_rule",

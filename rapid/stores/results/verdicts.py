@@ -6,7 +6,7 @@ Wavefronts, guiders and the mount are measured separately from the images, and o
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from itertools import chain, groupby
 from operator import attrgetter
 from pathlib import Path
 
@@ -21,7 +21,7 @@ from payloads.verdict.features.units import convert_to_camera
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import is_judged_by_features, select_science
-from payloads.verdict.requirements import load_requirements
+from payloads.verdict.requirements import Requirement
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -30,6 +30,7 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore
 
@@ -78,7 +79,8 @@ def judge_summary(
     ConfigurationError
         Raised if the requirements are not valid. The message names the file and the entry.
     """
-    camera, loaded_requirements = camera or load_camera(summary.camera), load_requirements(requirements)
+    camera, limits = camera or load_camera(summary.camera), ObserverLimitStore(results.engine)
+    loaded_requirements = limits.read_requirements(summary.camera, summary.day_obs, requirements)
     series = SeriesJudge(
         results.engine,
         loaded_requirements,
@@ -177,7 +179,11 @@ def judge_stored_night(
 
 
 def revise_verdicts(
-    summaries: Sequence[ExposureSummary], results: ResultsStore, *, requirements: Path | None = None
+    summaries: Sequence[ExposureSummary],
+    results: ResultsStore,
+    *,
+    requirements: Path | None = None,
+    trial: Sequence[Requirement] = (),
 ) -> Iterator[tuple[ExposureSummary, Verdict]]:
     """Yield those summaries of one night whose verdict with hindsight takes the place of the stored one, with it.
 
@@ -189,7 +195,7 @@ def revise_verdicts(
     forgotten = ForgettingStore(results.engine).list_forgotten(summaries[0].camera, first_day_obs=summaries[0].day_obs)
     kept = sorted((summary for summary in summaries if summary.exposure not in forgotten), key=_find_position)
     camera = find_camera(summaries[0].camera)
-    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements, camera=camera):
+    for summary, verdict in judge_with_hindsight(kept, results, requirements=requirements, camera=camera, trial=trial):
         if verdict is not None and not _has_lost_comparison(verdict, summary.verdict):
             yield summary, verdict
 
@@ -223,15 +229,21 @@ def judge_with_hindsight(
     *,
     requirements: Path | None = None,
     camera: Camera | None = None,
+    trial: Sequence[Requirement] = (),
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     """Compare exposures, given oldest first, with the whole of their night. One without stored features yields None.
 
-    With a ``camera``, they are judged as if its present pixel scale and gain had been set from the start.
+    With a ``camera``, they are judged as if its present pixel scale and gain had been set from the start. ``trial`` has
+    further requirements, to try them without storing them.
     """
-    summaries, series = (
-        list(summaries),
-        SeriesJudge(results.engine, load_requirements(requirements), with_hindsight=True),
-    )
+    for (name, day_obs), night in groupby(summaries, attrgetter("camera", "day_obs")):
+        in_force = ObserverLimitStore(results.engine).read_requirements(name, day_obs, requirements, trial=trial)
+        yield from _judge_night(list(night), SeriesJudge(results.engine, in_force, with_hindsight=True), camera)
+
+
+def _judge_night(
+    summaries: Sequence[ExposureSummary], series: SeriesJudge, camera: Camera | None
+) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     for summary in summaries:
         stored = series.store.get(summary) if summary.imported_from is None else None
         if camera and stored and (converted := convert_to_camera(stored, camera)) is not stored:

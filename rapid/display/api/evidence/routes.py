@@ -3,8 +3,9 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import Annotated
 
-from fastapi import APIRouter, Response
+from fastapi import APIRouter, Query, Response
 
 from payloads.measured import as_finite_float
 from rapid.display.api.evidence import field_map
@@ -60,8 +61,11 @@ class EvidenceReader:
         cells = field_map.make_cells(self._camera, values_by_detector)
         return FieldMap(quantity=quantity, cells=cells, reference_id=reference.exposure_id if reference else None)
 
-    async def make_stamps(self, row: ExposureRow) -> StampGrid:
-        """Return the stamps of up to nine stars. If the image of a CCD cannot be made, only its stamps are left out."""
+    async def make_stamps(self, row: ExposureRow, *, count: int, fwhm_arcsec: float | None) -> StampGrid:
+        """Return the stamps of up to ``count`` stars, those near the centre first, with room for a FWHM.
+
+        If the image of a CCD cannot be made, only its stamps are left out.
+        """
         results = await self._read_results(row)
         detector_inputs = {
             detector_id: DetectorInput.from_result(result)
@@ -69,11 +73,14 @@ class EvidenceReader:
             if "stars" in result.products
         }
         scale_arcsec = self._camera.pixel_scale_arcsec
-        half_side_px = choose_half_side(
-            (as_finite_float(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0) / scale_arcsec
-        )
-        stamps, errors_by_detector = [], {}
-        for cell in divide_field([self._camera.by_id[number] for number in detector_inputs]) if detector_inputs else ():
+        fwhm_arcsec = fwhm_arcsec or as_finite_float(row.metrics.get("psf_fwhm_arcsec_median")) or 0.0
+        half_side_px = choose_half_side(fwhm_arcsec / scale_arcsec)
+        stamps: list[Stamp] = []
+        errors_by_detector = {}
+        cells = divide_field([self._camera.by_id[number] for number in detector_inputs]) if detector_inputs else []
+        for cell in sorted(cells, key=lambda cell: abs(cell.row - 1) + abs(cell.column - 1)):
+            if len(stamps) == count:
+                break
             detector = cell.detector
             stars = await asyncio.to_thread(self._image_service.stars, detector_inputs[detector.id])
             index = choose_star(stars, cell, half_side_px=half_side_px)
@@ -98,6 +105,7 @@ class EvidenceReader:
                     pixels=cut_stamp(image.pixels, detector, x, y, half_side_px),
                 )
             )
+        stamps.sort(key=lambda stamp: (stamp.row, stamp.column))
         side_arcsec = (2 * half_side_px + 1) * scale_arcsec
         return StampGrid(stamps=stamps, side_arcsec=side_arcsec, problems=list(errors_by_detector.values()))
 
@@ -135,7 +143,7 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         prefix="/api/exposures/{exposure_id}/evidence", responses=COMMON_ERROR_RESPONSES, tags=["exposures"]
     )
     evidence, archive = EvidenceReader(image_service, reader, results), image_service.archive
-    map_cache, stamp_cache = SingleFlightCache(), SingleFlightCache()
+    map_cache, stamp_cache, single_stamp_cache = SingleFlightCache(), SingleFlightCache(), SingleFlightCache()
 
     async def respond_from_cache(
         cache: SingleFlightCache,
@@ -165,9 +173,18 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         return await respond_from_cache(map_cache, view, quantity, partial(evidence.make_map, view.row, quantity))
 
     @router.get("/stamps", summary="Images of nine stars across the field", response_model=StampGrid)
-    async def stamps(exposure_id: ExposureId) -> Response:
+    async def stamps(
+        exposure_id: ExposureId,
+        count: Annotated[int, Query(ge=1, le=9, description="Number of stars; the centre comes first.")] = 9,
+        fwhm_arcsec: Annotated[
+            float | None, Query(gt=0, le=1e4, description="FWHM that sets the size; by default the exposure's own.")
+        ] = None,
+    ) -> Response:
         """Return the brightest PSF star of each ninth of the field."""
         view = await archive.exposure(exposure_id)
-        return await respond_from_cache(stamp_cache, view, "stamps", partial(evidence.make_stamps, view.row))
+        make_stamps = partial(evidence.make_stamps, view.row, count=count, fwhm_arcsec=fwhm_arcsec)
+        # A grid of single stars must not hold up the nine stars of the newest exposure.
+        cache = stamp_cache if count > 1 else single_stamp_cache
+        return await respond_from_cache(cache, view, f"stamps {count} {fwhm_arcsec}", make_stamps)
 
     return router

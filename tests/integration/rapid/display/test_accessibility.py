@@ -23,6 +23,7 @@ EXPOSURE = DAY_OBS * 100_000
 PAGES = {
     "now": "/",
     "night": f"/night/{DAY_OBS}",
+    "stars": f"/night/{DAY_OBS}?view=stars",
     "exposure": f"/exposure/{EXPOSURE + 2}?detector=3",
     "focus": f"/focus/{DAY_OBS}",
     "calibrations": "/calibrations?detector=3",

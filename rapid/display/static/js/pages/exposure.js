@@ -265,7 +265,7 @@ const stream = new LiveStream({
       if (ours.some((cell) => cell.pipeline === "guider")) showGuiders($("#guiders"), camera, view).catch(() => {});
       if (update.products) reload.now();
     },
-    log: (message) => (message.place ? viewer.marks.add(message.place) : message.exposure_id === id && loadComments()),
+    log: (message) => (message.place ? viewer.marks.add(message.place) : (message.exposure_id === id || message.what === "graded") && loadComments()),
     sources: (message) => showSources(message.sources),
     reset: gently(async () => {
       loadComments();

@@ -12,6 +12,9 @@ import { matcher } from "../shared/filters.js";
 import { clock, DASH, markOf, taiMs } from "../shared/format.js";
 import { partsOf, quantityOf } from "../shared/quantities.js";
 import { gently } from "../shared/live.js";
+import { LimitBar } from "../widgets/limit_bar.js";
+import { Review, REVIEW_KEYS } from "../widgets/review.js";
+import { StarGrid } from "../widgets/star_grid.js";
 import { MoviePlayer } from "../widgets/movie.js";
 import { withOverride } from "../shared/override.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
@@ -44,7 +47,29 @@ let filters = new Map([...query].filter(([name]) => name.startsWith("f.")).map((
 let coloured = new Set(query.get("colour")?.split(",").filter(Boolean) ?? []);
 let scales = new Map(); // colour scales of the coloured columns, over the rows that are shown
 let chosen = query.get("columns")?.split(",") ?? remembered() ?? atFirst;
-let cursor = Number(query.get("exposure")) || null;
+
+const review = new Review(data.day_obs, { onSelect: paint, onMove: showCursor, onGrade: () => reloadFlags.now() });
+review.cursor = Number(query.get("exposure")) || null;
+const grid = new StarGrid($("#stars"), review);
+const limits = new LimitBar(data.day_obs, {
+  findLimit,
+  onTrial: () => {
+    timeline.showTrial(limits.trial && { ...limits.trial, rejected: limits.rejected });
+    paint();
+  },
+});
+timeline.editor = {
+  onLimit: (limit) => limits.try(limit),
+  onPeriod: (period) => review.select(shown.filter((row) => period.some((one) => one.exposure_id === row.exposure_id))),
+};
+
+/** A trial starts among the night's worse values, so that its line is in view. */
+function findLimit(requirement) {
+  const values = [...rows.values()].flatMap((row) => row.checks[requirement]?.value ?? []).sort((a, b) => a - b);
+  const isFloor = requirement === "transparency";
+  const value = values[Math.floor((isFloor ? 0.1 : 0.9) * values.length)] || 1;
+  return Number((isFloor ? Math.min(value, 1) : value).toPrecision(3));
+}
 
 function remembered() {
   try {
@@ -62,7 +87,8 @@ function remember() {
   if (chosen.join() !== atFirst.join()) next.set("columns", chosen.join(","));
   if (coloured.size) next.set("colour", [...coloured].join(","));
   for (const [key, text] of filters) if (text) next.set(`f.${key}`, text);
-  if (cursor) next.set("exposure", cursor);
+  if (review.cursor) next.set("exposure", review.cursor);
+  if (!$("#stars").hidden) next.set("view", "stars");
   if (query.get("panel")) next.set("panel", query.get("panel"));
   history.replaceState(null, "", `${location.pathname}${next.size ? `?${next}` : ""}`);
 }
@@ -135,7 +161,7 @@ function arrange({ keep = false } = {}) {
   setText(empty, rows.size ? "No exposure matches the filters" : "No exposure was taken this night");
   remember();
   if (!keep || coloured.size) drawn = new Map();
-  paint();
+  review.show(shown);
 }
 
 /** Missing values are last in both sorting directions. */
@@ -154,6 +180,7 @@ function paint() {
   painting = true;
   requestAnimationFrame(() => {
     painting = false;
+    grid.paint(limits.rejected);
     const box = $("#scroll");
     const first = Math.max(0, Math.floor(box.scrollTop / ROW_PX) - MARGIN);
     const last = Math.min(shown.length, Math.ceil((box.scrollTop + box.clientHeight) / ROW_PX) + MARGIN);
@@ -161,7 +188,9 @@ function paint() {
     const kept = new Map();
     for (const row of shown.slice(first, last)) {
       const line = drawn.get(row.exposure_id) ?? el("tr", { "data-href": `/exposure/${row.exposure_id}`, "data-id": row.exposure_id }, cells.map((column) => cellOf(column, row)));
-      line.setAttribute("aria-selected", String(row.exposure_id === cursor));
+      line.setAttribute("aria-selected", String(row.exposure_id === review.cursor));
+      line.toggleAttribute("data-picked", review.selected.has(row.exposure_id));
+      line.toggleAttribute("data-rejected", limits.rejected.has(row.exposure_id));
       kept.set(row.exposure_id, line);
     }
     drawn = kept;
@@ -265,20 +294,27 @@ function download() {
 
 // ---- keyboard -------------------------------------------------------------------------------------
 
-function move(by) {
-  if (!shown.length) return;
-  const at = shown.findIndex((row) => row.exposure_id === cursor);
-  const next = at < 0 ? 0 : Math.min(Math.max(at + by, 0), shown.length - 1);
-  cursor = shown[next].exposure_id;
+function showView(view) {
+  $("#stars").hidden = view !== "stars";
+  $("#scroll").hidden = view === "stars";
+  for (const button of $("#views").children) button.setAttribute("aria-pressed", String((button.value === "stars") === (view === "stars")));
+  paint();
+}
+
+/** Keys move by lines; a line of the grid has several exposures. */
+const move = (lines, event) => review.move(lines * ($("#stars").hidden ? 1 : grid.nColumns), event?.shiftKey);
+
+function showCursor() {
+  const next = review.position;
+  grid.cards.get(review.cursor)?.scrollIntoView({ block: "nearest" });
   const box = $("#scroll");
   const [top, head] = [next * ROW_PX, $("#table thead").offsetHeight];
   if (top < box.scrollTop) box.scrollTop = top;
   else if (top + ROW_PX + head > box.scrollTop + box.clientHeight) box.scrollTop = top + ROW_PX + head - box.clientHeight;
   remember();
-  paint();
 }
 
-const page = () => Math.max(1, Math.floor($("#scroll").clientHeight / ROW_PX) - 3);
+const page = () => Math.max(2, Math.floor($("#scroll").clientHeight / ROW_PX) - 3);
 
 // ---- data -----------------------------------------------------------------------------------------
 
@@ -316,6 +352,7 @@ async function loadFlags() {
   ({ flags, verdicts: observed } = log);
   timeline.annotate({ notes: log.entries });
   learn([...rows.values()]);
+  limits.reload();
 }
 
 async function load() {
@@ -340,10 +377,14 @@ const reloadFlags = gently(loadFlags, (error) => setText($("#flags-note"), `The 
 
 startShell({
   offset: () => stream?.offsetMs ?? 0,
+  help: REVIEW_KEYS,
   keys: {
-    ArrowDown: () => move(1), j: () => move(1), ArrowUp: () => move(-1), k: () => move(-1),
+    ...review.keys,
+    i: () => $("#views [aria-pressed=false]").click(),
+    ArrowRight: (event) => review.move(1, event.shiftKey), ArrowLeft: (event) => review.move(-1, event.shiftKey),
+    ArrowDown: (event) => move(1, event), j: (event) => move(1, event), ArrowUp: (event) => move(-1, event), k: (event) => move(-1, event),
     PageDown: () => move(page()), PageUp: () => move(-page()), Home: () => move(-1e9), End: () => move(1e9),
-    Enter: () => cursor && go(`/exposure/${cursor}`),
+    Enter: () => review.cursor && go(`/exposure/${review.cursor}`),
     "/": () => $("#table thead input")?.focus(),
   },
 });
@@ -351,8 +392,17 @@ $("#scroll").addEventListener("scroll", paint, { passive: true });
 new ResizeObserver(paint).observe($("#scroll"));
 $("#table tbody").addEventListener("click", (event) => {
   const row = event.target.closest("tr[data-href]");
-  if (row && !event.target.closest("a") && !getSelection().toString()) go(row.dataset.href);
+  if (!row || event.target.closest("a")) return;
+  if (event.shiftKey || event.ctrlKey || event.metaKey) {
+    getSelection().empty();
+    review.pick(Number(row.dataset.id), event.shiftKey);
+  } else if (!getSelection().toString()) go(row.dataset.href);
 });
+for (const button of $("#views").children) button.addEventListener("click", () => {
+  showView(button.value);
+  remember();
+});
+showView(query.get("view"));
 $("#csv").addEventListener("click", download);
 $("#not-good").addEventListener("click", () => {
   if (filters.get("verdict") === NOT_GOOD) filters.delete("verdict");
@@ -409,6 +459,7 @@ stream = new LiveStream({
     },
     sources: (message) => showSources(message.sources),
     log: (message) => {
+      if (message.what === "limit") reload.now(); // A limit of another night may apply to this one too.
       if (message.day_obs !== data.day_obs) return;
       reloadFlags.now();
       story();

@@ -29,6 +29,7 @@
  * @property {boolean} is_undated
  * @property {?string} begin
  * @property {?string} physical_filter
+ * @property {?string} object_name
  * @property {?number} exposure_time_s
  * @property {?number} focus_z_mm
  * @property {string[]} pipelines

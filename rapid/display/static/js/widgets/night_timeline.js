@@ -13,12 +13,14 @@ import {
   makeSeries,
   placeChapters,
   placeOnAxis,
+  REQUIREMENTS,
   valueRange,
 } from "./timeline_data.js";
 import {
   drawAnnotations,
   drawLane,
   drawOrderAxis,
+  drawSelection,
   drawTimeAxis,
   drawTwilight,
   drawVerdicts,
@@ -32,8 +34,16 @@ const HOUR_MS = 3_600_000;
 const MIN_LANE_EM = 4.6;
 const PICK_RADIUS_PX = 24;
 const DRAG_PX = 4;
+const GRAB_PX = 7;
 const ZOOM_STEP = 2;
 const DEFAULT_ORDER = ["seeing", "transparency", "focus", "ellipticity", "sky"];
+
+/** @typedef {{tile: Tile, points: Point[], range: [number, number], top: number, height: number}} Lane */
+/**
+ * @typedef {object} Editor What a page does with a dragged limit, and with a period that is selected with Shift.
+ * @property {(limit: {requirement: string, limit: number}) => void} onLimit
+ * @property {(rows: ExposureRow[]) => void} onPeriod
+ */
 
 export class NightTimeline {
   /** @type {TimedRow[]} */ rows = [];
@@ -47,7 +57,10 @@ export class NightTimeline {
   /** @type {string[]} Charts that the user has chosen, the latest first. */ chosen = [];
   /** @type {?ExposureRow} */ selected = null;
   /** @type {?[number, number]} The visible times; null follows the exposures. */ zoom = null;
-  /** @type {?{x: number, range: [number, number], hasMoved: boolean}} */ drag = null;
+  /** @type {?{x: number, range: [number, number], hasMoved: boolean, lane?: Lane, endX?: number}} */ drag = null;
+  /** @type {?Editor} */ editor = null;
+  /** @type {?{requirement: string, limit: number, rejected: Set<number>}} A limit on trial. */ trial = null;
+  /** @type {Lane[]} The charts as they were last drawn. */ lanes = [];
   /** Whether the axis shows the order of the exposures, because they have no start times. */ isByOrder = false;
   margins = { left: 0, right: 0 };
 
@@ -70,15 +83,22 @@ export class NightTimeline {
     this.canvas.addEventListener("wheel", (event) => this.onWheel(event), { passive: false });
     this.canvas.addEventListener("pointerdown", (event) => {
       this.canvas.setPointerCapture(event.pointerId);
-      this.drag = { x: event.offsetX, range: this.range(), hasMoved: false };
+      const endX = this.editor && event.shiftKey ? event.offsetX : undefined;
+      const lane = endX === undefined ? this.findLimitAt(event) : undefined;
+      this.drag = { x: event.offsetX, range: this.range(), hasMoved: false, lane, endX };
     });
     this.canvas.addEventListener("pointermove", (event) => this.onMove(event));
     this.canvas.addEventListener("pointerup", (event) => {
       const row = this.drag && !this.drag.hasMoved ? this.nearest(this.rows, event.offsetX)?.row : null;
       if (row) this.onPick(row.exposure_id);
+      if (this.drag?.hasMoved && this.drag.endX !== undefined) {
+        const [begin, end] = [this.drag.x, this.drag.endX].map((x) => this.timeAt(x)).sort((a, b) => a - b);
+        this.editor?.onPeriod(this.rows.filter(({ time }) => time >= begin && time <= end).map((one) => one.row));
+      }
     });
     this.canvas.addEventListener("lostpointercapture", () => {
       this.drag = null;
+      this.paint();
     });
     this.canvas.addEventListener("pointerleave", hideTip);
   }
@@ -120,6 +140,7 @@ export class NightTimeline {
   update() {
     const rows = this.mainRows;
     const order = [
+      this.drag?.lane ? undefined : Object.keys(REQUIREMENTS).find((id) => REQUIREMENTS[id] === this.trial?.requirement),
       ...this.chosen,
       findProblemLane(this.selected),
       this.selected?.headline.cause === "focus" ? "focus" : undefined,
@@ -223,20 +244,77 @@ export class NightTimeline {
     this.zoomBy(Math.exp(-event.deltaY * (event.deltaMode ? 0.05 : 0.002)), this.timeAt(event.offsetX));
   }
 
+  /** @param {NightTimeline["trial"]} trial */
+  showTrial(trial) {
+    this.trial = trial;
+    this.canvas.style.touchAction = trial ? "none" : "";
+    if (this.drag?.lane) this.paint();
+    else this.update();
+  }
+
+  /**
+   * Return a chart's points, with the limit on trial in place of their own.
+   * @param {Tile} tile
+   * @param {Point[]} points
+   */
+  withTrial(tile, points) {
+    const { trial } = this;
+    if (!trial || trial.requirement !== REQUIREMENTS[tile.id] || !(trial.limit > 0)) return points;
+    return points.map((point) => ({
+      ...point,
+      limit: trial.limit * point.factor,
+      judgement: trial.rejected.has(point.row.exposure_id) ? "bad" : "good",
+    }));
+  }
+
+  /**
+   * Return the point of a chart that is nearest in time, and the chart's value at the pointer.
+   * @param {Lane} lane
+   * @param {PointerEvent} event
+   */
+  readLane({ points, range: [low, high], top, height }, { offsetX, offsetY }) {
+    const time = this.timeAt(offsetX);
+    const point = points.reduce((a, b) => (Math.abs(a.time - time) <= Math.abs(b.time - time) ? a : b));
+    return { point, value: high - ((offsetY - top) / height) * (high - low), perPx: (high - low) / height };
+  }
+
+  /**
+   * Return the chart whose limit the pointer would drag. During a trial, its whole chart is the handle.
+   * @param {PointerEvent} event
+   */
+  findLimitAt(event) {
+    const { offsetY: y } = event;
+    const lane = this.lanes.find(({ top, height }) => y >= top && y <= top + height);
+    if (!this.editor || !lane?.points.length || !REQUIREMENTS[lane.tile.id]) return undefined;
+    const { point, value, perPx } = this.readLane(lane, event);
+    const isOnLine = point.limit !== null && Math.abs(value - point.limit) <= GRAB_PX * perPx;
+    return isOnLine || this.trial?.requirement === REQUIREMENTS[lane.tile.id] ? lane : undefined;
+  }
+
   /** @param {PointerEvent} event */
   onMove(event) {
     const { drag } = this;
+    if (drag?.lane) {
+      drag.hasMoved = true;
+      const { point, value } = this.readLane(drag.lane, event);
+      const limit = Number((value / point.factor).toPrecision(3));
+      if (limit > 0) this.editor?.onLimit({ requirement: REQUIREMENTS[drag.lane.tile.id], limit });
+      hideTip();
+      return;
+    }
     if (drag && (drag.hasMoved || Math.abs(event.offsetX - drag.x) > DRAG_PX)) {
       drag.hasMoved = true;
       const shift = this.timeAt(drag.x) - this.timeAt(event.offsetX);
-      this.setZoom([drag.range[0] + shift, drag.range[1] + shift]);
+      if (drag.endX === undefined) this.setZoom([drag.range[0] + shift, drag.range[1] + shift]);
+      else drag.endX = event.offsetX;
+      this.paint();
       hideTip();
       return;
     }
     const exposure = this.nearest(this.rows, event.offsetX);
     const eventTime = this.nearest(this.events, event.offsetX)?.time;
     const lines = this.events.filter(({ time }) => time === eventTime).map(({ text }) => el("div", {}, text));
-    this.canvas.style.cursor = exposure ? "pointer" : "grab";
+    this.canvas.style.cursor = this.findLimitAt(event) ? "ns-resize" : exposure ? "pointer" : "grab";
     if (exposure || lines.length) showTip(event, ...(exposure ? this.describeExposure(exposure) : []), ...lines);
     else hideTip();
   }
@@ -289,12 +367,19 @@ export class NightTimeline {
     drawVerdicts(frame, this.rows.filter(isVisible), this.selected?.exposure_id ?? null);
     const lanes = this.series.slice(0, Math.max(Math.floor((bottom - top) / (MIN_LANE_EM * em)), 1));
     const step = (bottom - top) / lanes.length;
-    const descriptions = lanes.map(({ tile, points }, index) => {
+    const dragged = this.drag?.lane;
+    this.lanes = lanes.map(({ tile, points: own }, index) => {
+      const points = this.withTrial(tile, own);
       const visible = points.filter(isVisible);
-      const range = valueRange(visible.length ? visible : points, tile);
-      drawLane(frame, { tile, points: visible, range, top: top + index * step + 0.8 * em, height: step - 0.8 * em });
-      return `${tile.title} from ${shownNumber(range[0], tile)} to ${shownNumber(range[1], tile)}`;
+      // The axis stays while its limit is dragged.
+      const range = dragged?.tile === tile ? dragged.range : valueRange(visible.length ? visible : points, tile);
+      return { tile, points: visible, range, top: top + index * step + 0.8 * em, height: step - 0.8 * em };
     });
+    for (const lane of this.lanes) drawLane(frame, lane);
+    if (this.drag?.endX !== undefined) drawSelection(frame, [this.drag.x, this.drag.endX]);
+    const descriptions = this.lanes.map(
+      ({ tile, range }) => `${tile.title} from ${shownNumber(range[0], tile)} to ${shownNumber(range[1], tile)}`,
+    );
     for (const button of this.laneButtons.querySelectorAll("button")) {
       button.setAttribute("aria-pressed", String(lanes.some(({ tile }) => tile.id === button.dataset.lane)));
     }

@@ -11,7 +11,7 @@ function askWhy(entry) {
   const error = el("p", { class: "error", role: "alert", hidden: true });
   const dialog = el("dialog", { class: "form", "aria-label": "Reason for the override" },
     el("h1", {}, `Overridden to ${WORDS[entry.verdict]}`),
-    el("form", {}, el("label", { for: "why-text" }, "Reason (it helps to tune the limits)"), text, error,
+    el("form", {}, el("label", { for: "why-text" }, "Reason, for the night log"), text, error,
       el("div", { class: "buttons" }, el("button", { class: "primary" }, "Save"), el("button", { type: "button", onclick: () => dialog.close() }, "Skip"))));
   $("form", dialog).addEventListener("submit", async (event) => {
     event.preventDefault();

@@ -17,7 +17,7 @@ import { formatSize } from "../shared/sizes.js";
  */
 
 /** @param {number[][]} pixels Grey levels, the top row first. */
-function drawStamp(pixels) {
+export function drawStamp(pixels) {
   const canvas = el("canvas", { width: pixels[0].length, height: pixels.length, "aria-hidden": "true" });
   const bytes = Uint8ClampedArray.from(pixels.flat().flatMap((level) => [level, level, level, 255]));
   canvas.getContext("2d").putImageData(new ImageData(bytes, pixels[0].length), 0, 0);

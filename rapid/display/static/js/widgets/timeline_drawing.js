@@ -193,6 +193,15 @@ export function drawVerdicts(frame, rows, selectedId) {
 }
 
 /**
+ * Shade the period that the pointer selects.
+ * @param {Frame} frame
+ * @param {[number, number]} period Its ends on the canvas.
+ */
+export function drawSelection(frame, [from, to]) {
+  shade(frame, [from, 0, to - from, frame.bottom], frame.colours.accent, 0.25);
+}
+
+/**
  * Draw the chart of one number. A point is coloured only if this number misses its limit.
  * @param {Frame} frame
  * @param {{tile: Tile, points: Point[], range: [number, number], top: number, height: number}} lane

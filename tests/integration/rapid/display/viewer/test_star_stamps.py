@@ -31,6 +31,13 @@ def test_now_shows_one_ccd_as_a_large_sharp_image_with_stars_and_a_map(address, 
     assert read_card(page, "Star")["FWHM (moments)"][0] == pytest.approx(0.9, abs=0.2)
 
 
+def test_night_has_a_grid_of_stars_at_one_scale(address, open_page):
+    page = open_page(f"{address}/night/{FIELD // 100_000}?view=stars", width=1366, height=768)
+    expect(page.locator(f".star-card[data-id='{FIELD}'] canvas")).to_be_visible()
+    expect(page.locator(".star-card button", has_text="…")).to_have_count(0)
+    assert len(set(page.locator(".star-card canvas").evaluate_all("all => all.map((one) => one.width)"))) == 1
+
+
 def test_stamps_are_centred_on_stars_in_their_ninth_of_the_field(address):
     stamps = httpx.get(f"{address}/api/exposures/{FIELD}/evidence/stamps", timeout=300).json()["stamps"]
     assert len(stamps) >= 7

@@ -1,0 +1,135 @@
+"""HTTP routes for the review of a night: grades for many exposures at once, and the observers' limits."""
+
+import asyncio
+from datetime import UTC, datetime
+from typing import Annotated, Any, Literal
+
+from fastapi import APIRouter, Depends, Path
+from pydantic import BaseModel, Field
+
+from payloads.verdict.grades import Judgement, LimitedQuantity
+from rapid.base.http.access import Access, Principal
+from rapid.base.http.error_responses import WRITE_ERROR_RESPONSES, document_error_response
+from rapid.board.dispatch.models import EventKind
+from rapid.display.api.nightlog import name_observer
+from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
+from rapid.display.live.archive import NightArchive
+from rapid.display.live.reader import EventReader
+from rapid.display.settings import DisplaySettings
+from rapid.documents import NoExtraFieldsModel
+from rapid.errors import BadRequestError, NotFoundError
+from rapid.stores.nightlog.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
+from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.observer_limits import ObserverLimit, ObserverLimitStore
+from rapid.stores.results.store import ResultsStore
+
+Ids = Annotated[list[Annotated[int, Field(gt=0, le=2**53)]], Field(min_length=1, max_length=20_000)]
+Limit = Annotated[float, Field(ge=1e-4, le=1e6, description="In the unit of the check; the FWHM is at the zenith.")]
+
+_REMOVAL_ERRORS: dict[int | str, dict[str, Any]] = WRITE_ERROR_RESPONSES | {
+    409: document_error_response("The limit has already been removed.")
+}
+
+
+class GradeRequest(NoExtraFieldsModel):
+    """One grade for several exposures of a night."""
+
+    exposure_ids: Ids
+    verdict: Literal[Judgement.GOOD, Judgement.USABLE, Judgement.BAD]
+    text: str = Field(default="", max_length=MAX_TEXT_LENGTH, description="The reason.")
+
+
+class LogEntryIds(NoExtraFieldsModel):
+    """Entries of the night log."""
+
+    entry_ids: Ids
+
+
+class LimitRequest(NoExtraFieldsModel):
+    """A limit on one quantity."""
+
+    requirement: LimitedQuantity
+    limit: Limit
+
+    def check(self) -> tuple[LimitedQuantity, float]:
+        """Return the quantity and the limit; raises `BadRequestError` if an observer cannot set it."""
+        if self.requirement not in GENEROUS_LIMITS:
+            raise BadRequestError("requirement", f"must be one of {', '.join(GENEROUS_LIMITS)}")
+        try:
+            return self.requirement, self.requirement.check_limit(self.limit)
+        except ValueError as error:
+            raise BadRequestError("limit", str(error)) from error
+
+
+class NightLimits(BaseModel):
+    """The observers' limits for a night."""
+
+    accepted: list[ObserverLimit]
+    suggestion: LimitTrial | None = Field(description="A limit that explains the overrides. It does not apply.")
+
+
+def review_routes(
+    settings: DisplaySettings, archive: NightArchive, reader: EventReader, results: ResultsStore, access: Access
+) -> APIRouter:
+    """Return the routes of the review."""
+    router = APIRouter(prefix="/api/nights/{day_obs}", tags=["night log"], responses=COMMON_ERROR_RESPONSES)
+    camera, log, limits = archive.camera.name, NightLog(results.engine), ObserverLimitStore(results.engine)
+    trials = LimitTrials(results, camera, run=settings.run, requirements=settings.requirements)
+    may_change = Depends(access.may_change)
+
+    async def announce(what: str, day_obs: int) -> None:
+        await reader.announce(EventKind.LOG_CHANGED, "log", {"what": what, "day_obs": day_obs})
+
+    @router.post("/grades", status_code=201, summary="Grade several exposures", responses=WRITE_ERROR_RESPONSES)
+    async def grade(day_obs: DayObs, request: GradeRequest, user: Annotated[Principal, may_change]) -> LogEntryIds:
+        """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
+        marks = {row.exposure_id: row.headline.mark.value for row in (await archive.night(day_obs)).exposures}
+        if unknown := set(request.exposure_ids) - marks.keys():
+            raise NotFoundError("exposure", min(unknown), owner=f"the night of {day_obs}")
+        grades = {judgement.value: judgement for judgement in Judgement}
+        computed = {exposure_id: grades.get(marks[exposure_id]) for exposure_id in request.exposure_ids}
+        author, now = name_observer(user), datetime.now(UTC)
+        entry_ids = await asyncio.to_thread(
+            log.grade, camera, computed, request.verdict, author=author, now=now, text=request.text
+        )
+        await announce("graded", day_obs)
+        return LogEntryIds(entry_ids=entry_ids)
+
+    @router.post("/retractions", status_code=204, summary="Retract several entries", responses=WRITE_ERROR_RESPONSES)
+    async def retract(day_obs: DayObs, request: LogEntryIds, user: Annotated[Principal, may_change]) -> None:
+        """Retract entries of the night log, so that earlier grades count again. They stay in the history."""
+        await asyncio.to_thread(
+            log.retract_all, camera, request.entry_ids, by=name_observer(user), now=datetime.now(UTC)
+        )
+        await announce("graded", day_obs)
+
+    @router.get("/limits", summary="The observers' limits, and a suggested one")
+    async def list_limits(day_obs: DayObs) -> NightLimits:
+        """Return the accepted limits that apply to a night, and a limit that would explain its overrides."""
+        return await reader.query_results(
+            lambda: NightLimits(accepted=limits.list_in_force(camera, day_obs), suggestion=trials.suggest(day_obs))
+        )
+
+    @router.get("/limits/trial", summary="What a limit would reject")
+    async def try_limit(day_obs: DayObs, requirement: LimitedQuantity, limit: Limit) -> LimitTrial:
+        """Compare the night's exposures with a limit, as the verdict would. Nothing is stored."""
+        LimitRequest(requirement=requirement, limit=limit).check()
+        return await reader.query_results(lambda: trials.try_limit(day_obs, requirement, limit))
+
+    @router.post("/limits", status_code=204, summary="Accept a limit", responses=WRITE_ERROR_RESPONSES)
+    async def accept(day_obs: DayObs, request: LimitRequest, user: Annotated[Principal, may_change]) -> None:
+        """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
+        author, now = name_observer(user), datetime.now(UTC)
+        await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
+        await announce("limit", day_obs)
+
+    @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit", responses=_REMOVAL_ERRORS)
+    async def remove(
+        day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Annotated[Principal, may_change]
+    ) -> None:
+        """Remove an accepted limit from all nights."""
+        await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=datetime.now(UTC))
+        await announce("limit", day_obs)
+
+    return router

@@ -1,0 +1,159 @@
+// Select exposures of a night, grade them at once, and undo that.
+
+import { change } from "../shared/access.js";
+import { setText } from "../shared/dom.js";
+import { errorMessage, find } from "../shared/find.js";
+import { firstOf } from "../shared/format.js";
+import { pluralize } from "../shared/titles.js";
+
+/** @import { ExposureRow } from "../shared/types.js" */
+
+export const REVIEW_KEYS = [
+  ["I", "show the stars or the table"],
+  ["G  U  B", "grade the selection, or else this exposure: Good, Usable or Bad"],
+  ["X", "select this exposure; with Shift, a click or an arrow key selects a period"],
+  ["A", "select all that are shown; Esc selects none"],
+  ["=", "select all like this one"],
+  ["Z", "undo"],
+];
+
+/** @param {ExposureRow} row */
+export const fwhmOf = (row) => firstOf(row.metrics, ["psf_fwhm_arcsec_median"]);
+
+/**
+ * Whether an exposure has the cause of another. Without a cause, it must have its target and filter, and no sharper stars.
+ * @param {ExposureRow} row
+ * @param {ExposureRow} model
+ */
+function isLike(row, model) {
+  if (model.headline.cause) return row.headline.cause === model.headline.cause;
+  const isSameSetup = row.object_name === model.object_name && row.physical_filter === model.physical_filter;
+  return isSameSetup && (fwhmOf(row) ?? 0) >= (fwhmOf(model) ?? 0);
+}
+
+export class Review {
+  /** @type {ExposureRow[]} The exposures that pass the filters, in their order. */ rows = [];
+  /** @type {Set<number>} */ selected = new Set();
+  /** @type {?number} The exposure that the keys act on. */ cursor = null;
+  /** @type {{entries: object, text: string}[]} What can be undone, the latest last. */ done = [];
+  /** Changes are sent one after the other, so that fast keys keep their order. */ sending = Promise.resolve();
+  outcome = "";
+
+  /**
+   * @param {number} dayObs
+   * @param {{onSelect: () => void, onMove: () => void, onGrade: () => void}} listeners
+   */
+  constructor(dayObs, listeners) {
+    this.url = `/api/nights/${dayObs}`;
+    this.listeners = listeners;
+    this.bar = find("#review");
+    /** @type {Record<string, () => void>} */
+    this.keys = {
+      g: () => this.grade("good"),
+      u: () => this.grade("usable"),
+      b: () => this.grade("bad"),
+      x: () => this.cursor && this.pick(this.cursor),
+      a: () => this.select(this.selected.size ? [] : this.rows),
+      "=": () => this.selectLike(),
+      z: () => this.undo(),
+    };
+    for (const button of this.bar.querySelectorAll("button")) {
+      button.addEventListener("click", () => this.keys[button.value]());
+    }
+    addEventListener("keydown", (event) => event.key === "Escape" && this.select([]));
+  }
+
+  get position() {
+    return this.rows.findIndex((row) => row.exposure_id === this.cursor);
+  }
+
+  /** The exposures that a grade would go to. Those that a filter hides are never among them. */
+  get targets() {
+    const ids = this.selected.size ? this.selected : new Set([this.cursor]);
+    return this.rows.filter((row) => ids.has(row.exposure_id) && row.is_sky && row.version);
+  }
+
+  /** @param {ExposureRow[]} rows */
+  show(rows) {
+    this.rows = rows;
+    this.select(rows.filter((row) => this.selected.has(row.exposure_id)));
+  }
+
+  /** @param {ExposureRow[]} rows */
+  select(rows) {
+    this.selected = new Set(rows.filter((row) => row.is_sky).map((row) => row.exposure_id));
+    this.update();
+  }
+
+  selectLike() {
+    const model = this.rows[this.position];
+    if (model) this.select(this.rows.filter((row) => isLike(row, model)));
+  }
+
+  /**
+   * Select an exposure or stop selecting it. `isRange` adds all from the cursor to it.
+   * @param {number} exposureId
+   */
+  pick(exposureId, isRange = false) {
+    const from = this.position;
+    this.cursor = exposureId;
+    const [first, last] = [from < 0 ? this.position : from, this.position].sort((a, b) => a - b);
+    if (isRange) for (const row of this.rows.slice(first, last + 1)) this.selected.add(row.exposure_id);
+    else if (!this.selected.delete(exposureId)) this.selected.add(exposureId);
+    this.show(this.rows);
+  }
+
+  /** @param {number} by */
+  move(by, isRange = false) {
+    const next = this.rows[this.position < 0 ? 0 : Math.min(Math.max(this.position + by, 0), this.rows.length - 1)];
+    if (!next) return;
+    if (isRange) this.pick(next.exposure_id, true);
+    this.cursor = next.exposure_id;
+    this.update();
+    this.listeners.onMove();
+  }
+
+  /** @param {"good" | "usable" | "bad"} verdict */
+  grade(verdict) {
+    const { targets } = this;
+    if (!targets.length) return;
+    if (this.selected.size) this.select([]);
+    else this.move(1);
+    const subject = targets.length === 1 ? targets[0].short_name : pluralize(targets.length, "exposure");
+    const text = `${subject} graded ${verdict[0].toUpperCase()}${verdict.slice(1)}`;
+    const body = { exposure_ids: targets.map((row) => row.exposure_id), verdict };
+    this.send(async () => {
+      this.done.push({ entries: await change("POST", `${this.url}/grades`, body), text });
+      return text;
+    });
+  }
+
+  undo() {
+    this.send(async () => {
+      const last = this.done.at(-1);
+      if (!last) return "Nothing to undo";
+      await change("POST", `${this.url}/retractions`, last.entries);
+      this.done.pop();
+      return `Undone: ${last.text}`;
+    });
+  }
+
+  /** @param {() => Promise<string>} request Resolves to what it has done. */
+  send(request) {
+    this.sending = this.sending.then(async () => {
+      this.outcome = await request().catch((error) => `✕ Not saved: ${errorMessage(error)}`);
+      this.update();
+      this.listeners.onGrade();
+    });
+  }
+
+  update() {
+    const hasTargets = this.targets.length > 0;
+    /** @type {Record<string, boolean>} */
+    const isEnabled = { a: this.rows.length > 0, "=": this.position >= 0, z: this.done.length > 0 };
+    for (const button of this.bar.querySelectorAll("button")) button.disabled = !(isEnabled[button.value] ?? hasTargets);
+    setText(find("[value=a]", this.bar), this.selected.size ? "Select none" : "Select all");
+    setText(find("output", this.bar), this.selected.size ? `${this.selected.size} selected` : this.outcome);
+    this.listeners.onSelect();
+  }
+}

@@ -1,0 +1,143 @@
+"""Reviewing a night: grades for many exposures, limits that are dragged or suggested, and the command for grades."""
+
+import re
+
+import httpx
+import pytest
+from playwright.sync_api import expect
+from pydantic import SecretStr
+from typer.testing import CliRunner
+
+from rapid.cli import app
+from rapid.stores.nightlog.models import collect_overrides
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.verdicts import judge_summary
+from tests.integration.rapid.display.sample_night import write_summary
+from tests.integration.rapid.display.stage import DAY_OBS
+from tests.support.features import make_features
+from tests.support.waiting import TIMEOUT_S
+
+FIRST, TOKEN = DAY_OBS * 100_000, "a-long-enough-token"
+FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.02, 1.2, 1.22, 1.24, 1.26)
+"""The last four are soft, but within the packaged limit."""
+
+
+def expose(stage, seq_num, fwhm):
+    summary = write_summary(stage, seq_num, metrics={"psf_fwhm_arcsec_median": fwhm})
+    features = make_features(seq_num, fwhm=fwhm, setup={"camera": "LATISS", "pixel_arcsec": 0.1})
+    features = features.model_copy(update={"exposure_id": summary.exposure, "day_obs": DAY_OBS})
+    verdict = judge_summary(summary, stage.results, features=features)
+    stage.results.add_to_summary(summary, verdict=verdict)
+    return verdict
+
+
+@pytest.fixture
+def stage(make_stage):
+    stage = make_stage("LATISS")
+    for seq_num, fwhm in enumerate(FWHMS, 1):
+        expose(stage, seq_num, fwhm)
+    return stage
+
+
+@pytest.fixture
+def url(stage, serve):
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
+
+
+def read_grades(stage):
+    overrides = collect_overrides(NightLog(stage.results.engine).entries("LATISS"))
+    return {exposure_id - FIRST: grade.value for exposure_id, grade in overrides.items()}
+
+
+def count_bad(url):
+    return httpx.get(f"{url}/api/nights/{DAY_OBS}/report", timeout=TIMEOUT_S).json()["verdicts"].get("bad", 0)
+
+
+@pytest.mark.browser
+def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(open_page, stage, url):
+    page = open_page(f"{url}/night/{DAY_OBS}#token={TOKEN}", width=1366, height=768)
+    outcome = page.locator("#review output")
+    expect(page.locator("#count")).to_have_text("12")
+    for key in ("ArrowDown", "u", "Shift+ArrowDown", "Shift+ArrowDown", "b"):
+        page.keyboard.press(key)
+    expect(outcome).to_have_text("3 exposures graded Bad")
+    assert read_grades(stage) == {12: "usable", 11: "bad", 10: "bad", 9: "bad"}
+    page.keyboard.press("=")
+    expect(outcome).to_have_text("4 selected")
+    page.keyboard.press("g")
+    expect(outcome).to_have_text("4 exposures graded Good")
+    for _ in range(3):
+        page.keyboard.press("z")
+    expect(outcome).to_have_text("Undone: 000012 graded Usable")
+    assert read_grades(stage) == {}
+
+    page.keyboard.press("i")
+    cards = page.locator(".star-card button")
+    cards.nth(1).click()
+    cards.nth(3).click(modifiers=["Shift"])
+    page.keyboard.press("b")
+    expect(page.locator(".star-card[data-mark=bad]")).to_have_count(3)
+    expect(page.locator("#limit-suggestion")).to_contain_text(re.compile("FWHM.* would reject 4 of 12 exposures"))
+    assert {entry.author for entry in NightLog(stage.results.engine).entries("LATISS")} == {"observer"}
+    assert count_bad(url) == 3
+    page.get_by_role("button", name="Try it").click()
+    page.get_by_role("button", name="Apply to this and later nights").click()
+    expect(page.locator("#limit-notes")).to_contain_text("Limit of observer: FWHM at the zenith at most")
+    expect(page.locator("#limit-suggestion")).to_have_count(0)
+    assert count_bad(url) == 4
+    assert expose(stage, 13, 1.21).judgement == "bad"
+    page.get_by_role("button", name="Remove").click()
+    expect(page.locator("#limit-suggestion")).to_be_visible()
+    assert expose(stage, 14, 1.21).judgement == "good"
+
+
+@pytest.mark.browser
+def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(open_page, url):
+    page = open_page(f"{url}/night/{DAY_OBS}#token={TOKEN}", width=1366, height=768)
+    expect(page.locator("#count")).to_have_text("12")
+    page.locator("#limit-open").click()
+    effect = page.locator("#limit-trial output")
+    expect(effect).to_contain_text(re.compile("would reject [12] of 12"))
+    box = page.locator("#timeline").bounding_box()
+
+    def drag(start, end):
+        page.mouse.move(box["x"] + start[0] * box["width"], box["y"] + start[1] * box["height"])
+        page.mouse.down()
+        page.mouse.move(box["x"] + end[0] * box["width"], box["y"] + end[1] * box["height"], steps=3)
+        page.mouse.up()
+
+    drag((0.5, 0.45), (0.5, 0.62))
+    expect(effect).to_have_text("would reject 4 of 12 exposures")
+    expect(page.locator("tr[data-rejected]")).to_have_count(4)
+    assert count_bad(url) == 0
+    page.get_by_role("button", name="Apply to this and later nights").click()
+    expect(page.locator("#limit-trial")).to_be_hidden()
+    assert count_bad(url) == 4
+    page.keyboard.down("Shift")
+    drag((0.04, 0.5), (0.26, 0.5))
+    expect(page.locator("#review output")).to_have_text("3 selected")
+
+
+def test_wrong_grades_and_limits_are_refused_whole(stage, url):
+    with httpx.Client(headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S) as client:
+        night = f"{url}/api/nights/{DAY_OBS}"
+        grades = {"exposure_ids": [FIRST + 1, FIRST + 99], "verdict": "bad"}
+        assert client.post(f"{night}/grades", json=grades).status_code == 404
+        for requirement, limit in (("transparency", 80), ("usable", 0.5), ("image_quality", 0)):
+            assert client.post(f"{night}/limits", json={"requirement": requirement, "limit": limit}).is_client_error
+        assert client.get(f"{night}/limits").json() == {"accepted": [], "suggestion": None}
+    assert read_grades(stage) == {}
+
+
+def test_a_command_sets_grades_that_the_status_shows_and_removes_them(stage):
+    settings = stage.settings
+    env = {"RAPID_CAMERA": "LATISS", "RAPID_REDIS_URL": settings.redis_url, "RAPID_RESULTS_URL": settings.results_url}
+
+    def run(*arguments):
+        return CliRunner().invoke(app, arguments, env=env)
+
+    assert "Graded 3 exposures Bad" in run("night", "grade", "bad", "9..11", "--reason", "too soft").output
+    assert re.search("Graded Bad by .+: too soft\nComputed verdict: Good", run("status", str(FIRST + 9)).output)
+    assert run("night", "grade", "bad", "1", str(FIRST + 99)).exit_code != 0
+    assert "of 2 exposures" in run("night", "grade", "computed", "10..12").output
+    assert read_grades(stage) == {9: "bad"}
