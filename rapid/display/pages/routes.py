@@ -45,7 +45,9 @@ _JINJA_ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_JINJA_ENVIRONMENT.globals["leap_seconds"] = lambda: leap_seconds(datetime.now(UTC))
+_JINJA_ENVIRONMENT.globals["leap_seconds"] = lambda day_obs: leap_seconds(
+    datetime.strptime(f"{day_obs}+0000", "%Y%m%d%z") if day_obs else datetime.now(UTC)
+)
 
 
 def format_day(day_obs: int | None) -> str:
@@ -335,15 +337,16 @@ def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> 
     camera_file, guessed_camera_values = load_guesses(settings.camera)
     focus_keyword = archive.camera.headers.focus
     focuser_unit = focus_keyword and {"unit": focus_keyword.unit_name, "mm": focus_keyword.unit_mm}
+    focus_data: dict[str, Any] = {"focuser": focuser_unit, "camera_file": camera_file and str(camera_file)}
 
     @router.get("/focus")
     async def newest_focus() -> Response:
         # The page of the newest night, which can stay open from night to night.
-        return _redirect_to_day(settings, "focus") or render("focus", focuser=focuser_unit)
+        return _redirect_to_day(settings, "focus") or render("focus", **focus_data)
 
     @router.get("/focus/{day_obs}")
     async def focus(day: DayParameter) -> Response:
-        return _redirect_to_day(settings, "focus") or render("focus", read_day(day), focuser=focuser_unit)
+        return _redirect_to_day(settings, "focus") or render("focus", read_day(day), **focus_data)
 
     @router.get("/cameras")
     async def cameras() -> Response:

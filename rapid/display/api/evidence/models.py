@@ -55,6 +55,12 @@ class EvidenceView(NoExtraFieldsModel):
     )
 
 
+class FaultReport(NoExtraFieldsModel):
+    """The faults of an exposure, for a message to an engineer."""
+
+    text: str
+
+
 class MapCell(Rectangle):
     """A region of the field with its measured value."""
 

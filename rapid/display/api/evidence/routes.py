@@ -10,7 +10,8 @@ from fastapi import APIRouter, Query, Response
 from payloads.measured import as_finite_float
 from rapid.display.api.evidence import field_map
 from rapid.display.api.evidence.decide import decide_evidence
-from rapid.display.api.evidence.models import EvidenceView, FieldMap, MapQuantity, Stamp, StampGrid
+from rapid.display.api.evidence.fault_report import write_fault_report
+from rapid.display.api.evidence.models import EvidenceView, FaultReport, FieldMap, MapQuantity, Stamp, StampGrid
 from rapid.display.api.evidence.stamps import choose_half_side, choose_star, cut_stamp, divide_field
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, ExposureId
 from rapid.display.headline import HeadlineStatus
@@ -19,9 +20,11 @@ from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
+from rapid.display.live.summaries import read_night_summaries
 from rapid.display.models import ExposureRow, ExposureView
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 
@@ -165,6 +168,14 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         view = await archive.exposure(exposure_id)
         summary = next((summary for summary in view.summaries if summary.pipeline == view.row.pipeline), None)
         return decide_evidence(archive.camera, summary, view.summaries)
+
+    @router.get("/report", summary="A fault report for an engineer")
+    async def fault_report(exposure_id: ExposureId) -> FaultReport:
+        """Return plain text with the exposure, and with the place, the start and the numbers of each of its faults."""
+        view = await archive.exposure(exposure_id)
+        # The exposure's own summaries come last, so that the report has the verdict that its page shows.
+        night = select_main_pipeline_summaries([*await read_night_summaries(reader, view.row.day_obs), *view.summaries])
+        return FaultReport(text=write_fault_report(archive.camera.name, view.row, night))
 
     @router.get("/maps/{quantity}", summary="FWHM or transparency across the field", response_model=FieldMap)
     async def quantity_map(exposure_id: ExposureId, quantity: MapQuantity) -> Response:

@@ -113,6 +113,16 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
     shown = page.locator("#evidence-kinds [aria-pressed=true]")
     expect(page.locator("#evidence-view canvas")).to_have_attribute("aria-label", "Outlines of R22_S11 C00")
     assert TOKEN not in page.url
+    page.locator("#fault-report").click()
+    expect(page.locator("#fault-report")).to_have_text("Copied ✓")
+    report = page.evaluate("navigator.clipboard.readText()")
+    for text in (
+        f"exposure {FIRST + 8}",
+        "Place: R22_S11 C00",
+        "Since: 2026-11-21 03:04:43",
+        f"{url}/exposure/{FIRST + 8}",
+    ):
+        assert text in report
     page.locator("#exclude-amplifiers").click()
     page.get_by_role("button", name="Exclude", exact=True).click()
     expect(page.locator("#exclude-amplifiers")).to_have_text("Excluded")

@@ -56,6 +56,10 @@ function showOrders() {
 }
 
 function showScaling() {
+  // Drawing the forms again would reset a typed number.
+  const shown = JSON.stringify(view.supervisors.map((one) => [one.name, one.host, one.n_workers, one.max_workers]));
+  if ($("#scaling").dataset.shown === shown) return;
+  $("#scaling").dataset.shown = shown;
   $("#scaling").replaceChildren(...(view.supervisors.length ? view.supervisors.map((one) => {
     const n = el("input", { type: "number", min: 1, max: one.max_workers, value: one.n_workers, required: true, "aria-label": `Workers of ${one.name}` });
     return el("form", { class: "scale-form", onsubmit: (event) => {

@@ -7,6 +7,7 @@ import { seqNumOf } from "../shared/exposure_ids.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
+import { NightTimeline } from "../widgets/night_timeline.js";
 import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
 import { sizeUnit } from "../shared/sizes.js";
@@ -40,6 +41,9 @@ const nollTicks = () => wavefront?.noll.map((j) => ({ at: j, text: String(j) }))
 const zernikePlot = new Plot($("#zernikes"), { name: "Zernikes", x: { title: "Noll index", decimals: 0, ticks: nollTicks }, y: { title: "Deviation from the optical design", unit: "µm", decimals: 3 }, zeroLine: true });
 const aberrationPlot = new Plot($("#aberrations"), { name: "Aberrations over the night", x: { title: "UTC", time: true }, y: { title: "Wavefront", unit: "µm", decimals: 3 }, onPick: visit, zeroLine: true });
 let wavefront = null;
+const timeline = new NightTimeline($("#night-timeline"), data.camera, visit);
+timeline.chosen = ["focus", "seeing"];
+$("#night-timeline").hidden = true;
 
 const withError = (value, error, decimals, unit) => (value === null || value === undefined ? DASH : `${number(value, decimals)}${error === null || error === undefined ? "" : ` ± ${number(error, decimals)}`} ${unit}`);
 const fact = (title, value, note, state) => el("div", { "data-state": state ?? null }, el("h2", {}, title), el("b", {}, value), el("span", { class: "dim" }, note ?? ""));
@@ -170,7 +174,22 @@ function choosePanels() {
   for (const [name, isShown] of Object.entries(hasData)) $(`#${name}-panel`).hidden = !isShown;
   const halves = [...document.querySelectorAll("[data-half]:not([hidden])")];
   halves.forEach((panel, at) => panel.classList.toggle("wide", at === halves.length - 1 && at % 2 === 0));
-  setText($("#nothing"), `No focus sweep this night. ${night.note ?? ""}`);
+  setText($("#nothing"), `No focus sweep this night. ${night.note ?? ""}${night.note && !data.focuser && data.camera_file ? ` Its file is ${data.camera_file}.` : ""}`);
+}
+
+/** Without sweeps or donuts, the stars tell the focus: list the periods of defocus, above the night's charts. */
+async function showDefocus() {
+  const rows = dayObs && !$("#empty-panel").hidden ? (await getJSON(`/api/nights/${dayObs}`)).exposures.filter((row) => row.is_sky) : [];
+  $("#night-timeline").hidden = !rows.length;
+  if (!rows.length) return $("#defocus").replaceChildren();
+  timeline.show(rows);
+  await timeline.loadStory(() => getJSON(`/api/nights/${dayObs}/story`));
+  const link = (row) => el("a", { href: `/exposure/${row.exposure_id}` }, row.short_name);
+  const periods = timeline.chapters.filter(({ cause }) => cause.includes("focus")).map(({ exposures }) => rows.filter((row) => exposures.includes(row.exposure_id))).filter((found) => found.length);
+  const measured = rows.find((row) => typeof row.metrics.star_focus_offset_um === "number"); // the newest
+  return $("#defocus").replaceChildren(
+    ...(measured ? [el("li", {}, "In ", link(measured), `, the stars' shapes put the focus ${withError(measured.metrics.star_focus_offset_um, measured.metrics.star_focus_offset_error_um, 0, "µm")} from the best one.`)] : []),
+    ...periods.map(([last, ...others]) => el("li", {}, others.length ? ["From ", link(others.at(-1)), " to "] : "In ", link(last), `: ${last.headline.reason} ${last.headline.advice}`)));
 }
 
 function showAll() {
@@ -190,6 +209,7 @@ async function load() {
   }
   if (dayObs) night = await getJSON(`/api/focus/${dayObs}`);
   await showAll();
+  await showDefocus();
 }
 
 function remember() {
@@ -216,7 +236,8 @@ const live = startLive({
     exposures: (message) => {
       // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
       const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.headline.reason.startsWith("Focus sweep") || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
-      if (ours) live.later();
+      const isNewNight = followsNow && message.exposures.some(({ row }) => row.day_obs > dayObs);
+      if (ours || isNewNight || (!$("#empty-panel").hidden && message.exposures.some((one) => one.products))) live.later();
     },
   },
 });

@@ -388,23 +388,18 @@ async function loadNight() {
   loadStory();
 }
 
-async function reload() {
-  try {
-    const now = await getJSON("/api/now");
-    ({ headline, problem, day_obs: newestNight } = now);
-    learnLast(now.last, { anew: true });
-    changeNight(follows || !shown ? newestNight : dayObs);
-    if (follows || !shown) shown = now.exposure;
-    else step(shown.row.exposure_id);
-    await loadNight();
-    history.replaceState(null, "", addressOf(follows ? null : shown?.row.exposure_id));
-    showAll();
-    stream.resumeAfter(now.as_of);
-  } catch (error) {
-    setText($("#night-note"), error.message);
-    setTimeout(() => reload(), 2000);
-  }
-}
+const reload = gently(async () => {
+  const now = await getJSON("/api/now");
+  ({ headline, problem, day_obs: newestNight } = now);
+  learnLast(now.last, { anew: true });
+  changeNight(follows || !shown ? newestNight : dayObs);
+  if (follows || !shown) shown = now.exposure;
+  else step(shown.row.exposure_id);
+  await loadNight();
+  history.replaceState(null, "", addressOf(follows ? null : shown?.row.exposure_id));
+  showAll();
+  stream.resumeAfter(now.as_of);
+}, (error) => setText($("#night-note"), error.message)).now;
 
 // ---- start ---------------------------------------------------------------------------------------
 

@@ -1,6 +1,6 @@
 // The columns of a night's table: first facts of the exposure, then all metrics.
 
-import { clock, DASH, excludedWords, number, seq, stateWord, taiMs } from "./format.js";
+import { clock, DASH, excludedWords, localClock, number, seq, stateWord, taiMs } from "./format.js";
 import { isPercent, shownNumber, shownUnit } from "./percent.js";
 
 const plain = (key, title, { unit = "", decimals = null, value = (row) => row[key], text = null, found = null, description = "" } = {}) => ({
@@ -15,6 +15,7 @@ const FACTS = [
   plain("seq_num", "Seq", { description: "Sequence number of the exposure within the night.", decimals: 0, text: (value) => seq(value) }),
   plain("name", "Exposure", { description: "The name of the exposure: its sequence number, or its file." }),
   plain("begin", "UTC", { description: "Start of the exposure.", found: utcOf, text: (value, row) => (row.is_undated ? "no start time" : clock(taiMs(value))) }),
+  plain("local_time", "Local time", { description: "Start of the exposure, in this computer's time zone.", value: utcOf, found: (row) => localClock(taiMs(row.begin)), text: (value) => localClock(Date.parse(value)) }),
   plain("image_type", "Type"),
   plain("physical_filter", "Filter"),
   plain("object_name", "Object"),

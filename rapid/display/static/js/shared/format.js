@@ -29,6 +29,9 @@ export function clock(ms) {
   return Number.isFinite(ms) ? new Date(ms).toISOString().slice(11, 19) : DASH;
 }
 
+/** The time of day in the browser's time zone. */
+export const localClock = (ms) => (Number.isFinite(ms) ? new Date(ms).toTimeString().slice(0, 8) : DASH);
+
 export function span(ms) {
   if (!Number.isFinite(ms)) return DASH;
   const s = Math.max(0, Math.round(ms / 1000));

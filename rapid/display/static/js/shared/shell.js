@@ -3,7 +3,7 @@
 import { tellUnknown } from "./addressvalues.js";
 import { startAlertBar } from "../widgets/alert_bar.js";
 import { $, el, setText } from "./dom.js";
-import { clock } from "./format.js";
+import { clock, localClock } from "./format.js";
 import { showAge } from "../widgets/imageage.js";
 import { takeTokenFromLink } from "./link_token.js";
 import { closeMenusOnDemand } from "../widgets/menus.js";
@@ -53,6 +53,7 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
   startAlertBar();
   const help = () => showHelp([...more, ...KEYS.filter(([, , link]) => !link || $(link))], pictureHelp);
   $("#theme")?.addEventListener("click", toggleTheme);
+  $("#red-light")?.addEventListener("click", () => saveTheme("rapid.red", document.documentElement.toggleAttribute("data-red")));
   $("#help")?.addEventListener("click", help);
   const all = {
     n: () => follow("#nav-night"),
@@ -77,6 +78,7 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
   const tick = () => {
     const now = Date.now() + offset();
     setText($("#utc"), clock(now));
+    $("#utc").parentElement.title = `${localClock(now)} local time`;
     showAge(now);
     // Update at the start of each second, so that the clock runs evenly.
     setTimeout(tick, 1000 - (now % 1000));
@@ -92,8 +94,12 @@ function follow(selector) {
 function toggleTheme() {
   const root = document.documentElement;
   root.dataset.theme = root.dataset.theme === "light" ? "dark" : "light";
+  saveTheme("rapid.theme", root.dataset.theme);
+}
+
+function saveTheme(key, value) {
   try {
-    localStorage.setItem("rapid.theme", root.dataset.theme);
+    localStorage.setItem(key, value);
   } catch {
     // storage may be forbidden; the theme then lasts as long as the page
   }

@@ -1,4 +1,4 @@
-// A dialog that asks for a few fields and sends one change.
+// Dialogs: one that asks for a few fields and sends one change, and one that only tells something.
 
 import { el, setText } from "../shared/dom.js";
 import { errorMessage } from "../shared/find.js";
@@ -27,6 +27,20 @@ export function askForChange({ title, note, fields, actions }) {
       setText(error, errorMessage(failure));
     }
   });
+  open(dialog);
+}
+
+/**
+ * @param {string} title
+ * @param {(HTMLElement | null)[]} content
+ */
+export function showNotice(title, ...content) {
+  const close = el("form", { method: "dialog" }, el("button", {}, "Close"));
+  open(el("dialog", { class: "form", "aria-label": title }, el("h1", {}, title), content, close));
+}
+
+/** @param {HTMLDialogElement} dialog */
+function open(dialog) {
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();

@@ -4,6 +4,7 @@ import { change, clearErrors, showError, showWho } from "../shared/access.js";
 import { $, el, getJSON, setText } from "../shared/dom.js";
 import { dayObsOf, makeExposureId } from "../shared/exposure_ids.js";
 import { clock, seq, utcMs } from "../shared/format.js";
+import { gently } from "../shared/live.js";
 
 const FLAGS = ["", "questionable", "junk", "none"];
 const WORDS = { "": "no flag", none: "remove the flag", questionable: "flag as questionable", junk: "flag as junk" };
@@ -67,7 +68,8 @@ export function mountComments(box, exposureId, onVerdicts = () => {}) {
     setText(count, entries.length ? String(entries.length) : "none");
     list.replaceChildren(...entries.map((entry) => entryOf(entry, { withExposure: false })));
   };
-  load().catch((error) => setText(count, error.message));
+  const reload = gently(load, (error) => setText(count, error.message)).now;
+  reload();
   showWho();
-  return () => load().catch((error) => setText(count, error.message));
+  return reload;
 }

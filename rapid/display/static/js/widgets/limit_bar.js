@@ -16,7 +16,8 @@ const scaleOf = (requirement) => (isPercent({ requirement }) ? 100 : 1);
 /** @param {Limit} limit */
 const shownLimit = ({ requirement, limit }) => String(Number((scaleOf(requirement) * limit).toPrecision(6)));
 /** @param {string} requirement */
-const unitOf = (requirement) => ({ image_quality: sizeUnit(), transparency: "%", sky: "× dark sky" })[requirement] ?? "";
+const unitOf = (requirement) =>
+  ({ image_quality: sizeUnit(), transparency: "%", sky: "× dark sky" })[requirement] ?? "";
 
 /** @param {Trial} trial */
 function describeEffect({ rejected, n_checked: nChecked, n_kept: nKept }) {

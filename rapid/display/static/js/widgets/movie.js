@@ -3,6 +3,7 @@
 import { $, below, el, getJSON, setText } from "../shared/dom.js";
 import { nameOf } from "../shared/exposure_names.js";
 import { day } from "../shared/format.js";
+import { gently } from "../shared/live.js";
 
 export class MoviePlayer {
   constructor(panel, button, dayObs) {
@@ -22,14 +23,16 @@ export class MoviePlayer {
     this.video.requestVideoFrameCallback?.(eachFrame);
     this.video.addEventListener("error", () => this.video.getAttribute("src") && setText(this.note, "this browser cannot play the movie; download it instead"));
     button.addEventListener("click", () => (panel.hidden ? this.open() : this.close()));
+    this.look = gently(() => this.find()).now;
     this.look();
   }
 
   /** Check for a movie or a newer one. */
-  async look() {
+  async find() {
     try {
       this.movie = await getJSON(`/api/nights/${this.dayObs}/movie`);
-    } catch {
+    } catch (error) {
+      if (error.isTemporary) throw error;
       this.movie = null; // none yet; an event will announce it
     }
     this.button.hidden = !this.movie;

@@ -2,7 +2,7 @@
 
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { find } from "../shared/find.js";
-import { clock, firstOf, markOf, taiMs, utcMs } from "../shared/format.js";
+import { clock, firstOf, localClock, markOf, taiMs, utcMs } from "../shared/format.js";
 import { shownNumber, shownValue } from "../shared/percent.js";
 import { pluralize } from "../shared/titles.js";
 import {
@@ -140,7 +140,9 @@ export class NightTimeline {
   update() {
     const rows = this.mainRows;
     const order = [
-      this.drag?.lane ? undefined : Object.keys(REQUIREMENTS).find((id) => REQUIREMENTS[id] === this.trial?.requirement),
+      this.drag?.lane
+        ? undefined
+        : Object.keys(REQUIREMENTS).find((id) => REQUIREMENTS[id] === this.trial?.requirement),
       ...this.chosen,
       findProblemLane(this.selected),
       this.selected?.headline.cause === "focus" ? "focus" : undefined,
@@ -322,7 +324,11 @@ export class NightTimeline {
   /** @param {TimedRow} exposure */
   describeExposure({ row, time }) {
     const arrival = this.isByOrder ? "" : `arrived at ${clock(time)} UTC`;
-    const start = row.begin ? `${clock(taiMs(row.begin))} UTC` : row.is_undated ? "(no start time)" : arrival;
+    const start = row.begin
+      ? `${clock(taiMs(row.begin))} UTC (${localClock(taiMs(row.begin))} local)`
+      : row.is_undated
+        ? "(no start time)"
+        : arrival;
     const { word, reason } = row.headline;
     const values = this.series.flatMap(({ tile }) => {
       const value = firstOf(row.metrics, tile.keys);

@@ -151,7 +151,8 @@ export class Review {
     const hasTargets = this.targets.length > 0;
     /** @type {Record<string, boolean>} */
     const isEnabled = { a: this.rows.length > 0, "=": this.position >= 0, z: this.done.length > 0 };
-    for (const button of this.bar.querySelectorAll("button")) button.disabled = !(isEnabled[button.value] ?? hasTargets);
+    for (const button of this.bar.querySelectorAll("button"))
+      button.disabled = !(isEnabled[button.value] ?? hasTargets);
     setText(find("[value=a]", this.bar), this.selected.size ? "Select none" : "Select all");
     setText(find("output", this.bar), this.selected.size ? `${this.selected.size} selected` : this.outcome);
     this.listeners.onSelect();

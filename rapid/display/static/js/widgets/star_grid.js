@@ -76,7 +76,11 @@ export class StarGrid {
     const card = el(
       "div",
       { class: "star-card", "data-id": id },
-      el("button", { type: "button", tabindex: -1, onclick }, isImported(row) ? "no pixels" : row.is_sky ? "…" : row.image_type),
+      el(
+        "button",
+        { type: "button", tabindex: -1, onclick },
+        isImported(row) ? "no pixels" : row.is_sky ? "…" : row.image_type,
+      ),
       el("a", { href: `/exposure/${id}`, tabindex: -1 }, row.short_name),
       el("span", { class: "mark" }),
     );

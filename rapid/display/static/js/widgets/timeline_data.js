@@ -12,7 +12,12 @@ import { whenOf } from "./charts.js";
 /** @typedef {{time: number, kind: "focus" | "filter" | "calib" | "note", label: string, text: string}} NightEvent */
 
 /** @type {Record<string, string>} The requirement that limits the number of a tile. */
-export const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
+export const REQUIREMENTS = {
+  seeing: "image_quality",
+  ellipticity: "ellipticity",
+  transparency: "transparency",
+  sky: "sky",
+};
 /** @type {Record<string, string>} The chart that shows a cause best. For other causes, it is that of a missed limit. */
 const LANE_OF_CAUSE = {
   tracking: "ellipticity",
@@ -82,7 +87,9 @@ export function makeSeries(rows, tile, goals) {
     const limit = tile.high ?? tile.low ?? (check ? check.limit * factor : null);
     const baseline = typeof check?.baseline === "number" ? check.baseline * factor : null;
     const goal = aim && check ? aim.value * factor : null;
-    return [{ row, time, value, factor, limit, baseline, goal, judgement: check?.judgement ?? "", isSweep: isSweep(row) }];
+    return [
+      { row, time, value, factor, limit, baseline, goal, judgement: check?.judgement ?? "", isSweep: isSweep(row) },
+    ];
   });
 }
 

@@ -5,6 +5,7 @@ import { $, el, getJSON, go, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { seqNumOf } from "../shared/exposure_ids.js";
 import { number, seq, taiMs, utcMs } from "../shared/format.js";
+import { gently } from "../shared/live.js";
 import { quantityOf } from "../shared/quantities.js";
 import { ask } from "../shared/orders.js";
 import { colours, Plot } from "./plot.js";
@@ -30,30 +31,34 @@ export function startTrends(theCamera, { detector }) {
   $("#trend-metric").addEventListener("change", (event) => showTrend({ metric: event.target.value }));
   $("#trend-amp").addEventListener("change", (event) => showTrend({ amp: event.target.value }));
   document.addEventListener("themechange", () => showTrend({}));
-  load();
+  gently(load, (error) => {
+    $("#trend-panel").hidden = false;
+    setText($("#trend-note"), error.status === 404 ? "trends are not available" : error.message);
+  }).now();
 }
 
 async function load() {
-  try {
-    const found = await getJSON("/api/trends/metrics");
-    metrics = found.series;
-  } catch (error) {
-    setText($("#trend-note"), error.status === 404 ? "trends are not available" : error.message);
-    metrics = [];
-  }
+  metrics = (await getJSON("/api/trends/metrics")).series;
+  setText($("#trend-note"), "");
   const select = $("#trend-metric");
   select.replaceChildren(...metrics.map((one) => el("option", { value: idOf(one), title: quantityOf(one.metric, camera).description }, labelOf(one))));
   if (!metrics.length) select.replaceChildren(el("option", {}, "no trend yet"));
-  $("#trend-panel").hidden = !metrics.length && !$("#trend-note").textContent;
+  $("#trend-panel").hidden = !metrics.length;
   wanted.metric ??= metrics.length ? idOf(metrics.find((one) => /read_noise/.test(one.metric)) ?? metrics[0]) : null;
   if (wanted.metric) select.value = wanted.metric;
   await Promise.all([showTrend({}), showAlarms()]);
 }
 
 /** Show another metric, detector or amp; others stay as they are. */
-export async function showTrend(change_) {
+export function showTrend(change_) {
   if ("detector" in change_ && change_.detector !== wanted.detector) wanted.amp = "";
   Object.assign(wanted, change_);
+  return reloadTrend();
+}
+
+const reloadTrend = gently(loadTrend, (error) => plot.show({ series: [], empty: error.message })).now;
+
+async function loadTrend() {
   if (wanted.detector !== null) $("#trend-detector").value = String(wanted.detector);
   const one = metrics.find((metric) => idOf(metric) === wanted.metric);
   if (!one || wanted.detector === null) {
@@ -63,13 +68,7 @@ export async function showTrend(change_) {
   $("#trend-metric").value = wanted.metric;
   const asked = `${wanted.metric} ${wanted.detector}`;
   const query = new URLSearchParams({ metric: one.metric, detector: wanted.detector, image_type: one.image_type, condition: one.condition, pipeline: one.pipeline });
-  let found;
-  try {
-    found = await getJSON(`/api/trends/series?${query}`);
-  } catch (error) {
-    plot.show({ series: [], empty: error.message });
-    return;
-  }
+  const found = await getJSON(`/api/trends/series?${query}`);
   if (asked !== `${wanted.metric} ${wanted.detector}`) return;
   const quantity = quantityOf(one.metric, camera);
   Object.assign(plot.y, { title: quantity.title, unit: quantity.unit || one.unit, decimals: Math.max(quantity.decimals, 3) });

@@ -1,13 +1,16 @@
-// The buttons beside a verdict that act on its cause: copy the focus correction, exclude faulty amplifiers.
+// The buttons beside a verdict that act on its cause: copy the focus correction or a fault report, exclude faulty amplifiers.
 
 import { change } from "../shared/access.js";
-import { el, setText } from "../shared/dom.js";
-import { errorMessage } from "../shared/find.js";
+import { below, el, getJSON, setText } from "../shared/dom.js";
+import { errorMessage, find } from "../shared/find.js";
 import { number } from "../shared/format.js";
 import { copyText } from "../viewer/share.js";
+import { askForChange, showNotice } from "./change_dialog.js";
 import { componentName } from "./component_map.js";
 
 /** @import { Component, Evidence, ExposureRow } from "../shared/types.js" */
+
+const COPIED_MS = 3000;
 
 /** @param {number} correctionUm */
 function makeCopyButton(correctionUm) {
@@ -28,6 +31,30 @@ function makeCopyButton(correctionUm) {
 }
 
 /**
+ * Make the button that copies a fault report work.
+ * @param {() => ?ExposureRow} rowOf Gives the exposure on show.
+ */
+export function mountFaultReport(rowOf) {
+  const button = find("#fault-report");
+  const label = button.textContent;
+  /** @param {string} outcome */
+  const tell = (outcome) => {
+    if (!outcome.startsWith("Copied")) return showNotice("Fault report", el("pre", { tabindex: 0 }, outcome));
+    setText(button, "Copied ✓");
+    setTimeout(() => setText(button, label), COPIED_MS);
+  };
+  button.addEventListener("click", async () => {
+    const id = rowOf()?.exposure_id;
+    try {
+      const { text } = await getJSON(`/api/exposures/${id}/evidence/report`);
+      await copyText(`${text}\n${location.origin}${below(`/exposure/${id}`)}`, { tell });
+    } catch (error) {
+      tell(errorMessage(error));
+    }
+  });
+}
+
+/**
  * Ask for confirmation and a reason, then exclude amplifiers from the next exposure on.
  * @param {Component[]} amplifiers
  * @param {ExposureRow} row
@@ -36,32 +63,13 @@ function makeCopyButton(correctionUm) {
 function askToExclude(amplifiers, row, onDone) {
   const suggestion = `Faulty in exposure ${row.name}`;
   const reason = el("input", { id: "exclude-reason", maxlength: 500, required: true, value: suggestion });
-  const error = el("p", { class: "error", role: "alert", hidden: true });
-  const cancel = el("button", { type: "button", onclick: () => dialog.close() }, "Cancel");
-  const buttons = el("div", { class: "buttons" }, el("button", { class: "primary" }, "Exclude"), cancel);
-  const form = el("form", {}, el("label", { for: reason.id }, "Reason"), reason, error, buttons);
-  const dialog = el(
-    "dialog",
-    { class: "form", "aria-label": "Exclude amplifiers" },
-    el("h1", {}, `Exclude ${amplifiers.map(componentName).join(", ")}?`),
-    el("p", { class: "dim" }, "The exclusion starts with the next exposure. The Log page lists it, with a link to end it."),
-    form,
-  );
-  form.addEventListener("submit", async (/** @type {SubmitEvent} */ event) => {
-    event.preventDefault();
-    const targets = amplifiers.map(({ detector_name: detector, amplifier }) => `${detector}/${amplifier}`);
-    try {
-      await change("POST", "/api/exclusions", { targets, reason: reason.value });
-      dialog.close();
-      onDone();
-    } catch (problem) {
-      error.hidden = false;
-      setText(error, errorMessage(problem));
-    }
+  const targets = amplifiers.map(({ detector_name: detector, amplifier }) => `${detector}/${amplifier}`);
+  askForChange({
+    title: `Exclude ${amplifiers.map(componentName).join(", ")}?`,
+    note: "The exclusion starts with the next exposure. The Log page lists it, with a link to end it.",
+    fields: [["Reason", reason]],
+    actions: [["Exclude", () => change("POST", "/api/exclusions", { targets, reason: reason.value }).then(onDone)]],
   });
-  dialog.addEventListener("close", () => dialog.remove());
-  document.body.append(dialog);
-  dialog.showModal();
 }
 
 /**

@@ -1,0 +1,66 @@
+"""Describe the faults of an exposure in plain text, for a message to an engineer."""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import takewhile
+
+from payloads.night.exposures import begin_utc
+from payloads.verdict.models import Cause, Evidence
+from payloads.verdict.verdict import Verdict
+from rapid.definitions.exposure.names import name_exposure
+from rapid.display.models import ExposureRow
+from rapid.stores.results.models import ExposureSummary
+
+
+def write_fault_report(camera: str, row: ExposureRow, night: Sequence[ExposureSummary]) -> str:
+    """Return the report on an exposure. ``night`` has the main summary of each exposure of its night, oldest first."""
+    setup = (row.image_type, row.physical_filter, row.object_name, row.exposure_time_s and f"{row.exposure_time_s:g} s")
+    position = next((index for index, summary in enumerate(night) if summary.exposure == row.exposure_id), None)
+    lines = [
+        f"{camera}, exposure {row.exposure_id}: {', '.join(str(part) for part in setup if part)}",
+        *([f"File: {row.file_name}"] if row.file_name else []),
+        *([f"Taken: {_describe_exposure(night[position])}"] if position is not None else []),
+        f"Verdict: {row.headline.word}. {row.headline.reason}".strip(),
+        *(f"CCD {one.name}: {one.state.value}, {one.reason or 'no reason given'}" for one in row.missing),
+    ]
+    if position is not None and (verdict := night[position].verdict) is not None:
+        # Calibrations between exposures of the sky do not interrupt a fault that only the sky shows.
+        earlier = [one for one in night[position::-1] if one.verdict and one.is_sky == night[position].is_sky]
+        lines += _describe_verdict(verdict, earlier)
+    return "\n".join(lines)
+
+
+def _describe_verdict(verdict: Verdict, earlier: Sequence[ExposureSummary]) -> Iterator[str]:
+    """Yield the lines about causes and missed limits. ``earlier`` goes back from the verdict's own exposure."""
+    for cause in verdict.causes_to_correct:
+        affected = list(takewhile(partial(_has_fault, cause=cause), earlier))
+        last_without = (
+            f"; the last without it was {_describe_exposure(earlier[len(affected)])}"
+            if len(affected) < len(earlier)
+            else ", the first of the night"
+        )
+        yield f"Fault: {cause.text}"
+        yield f"  Place: {', '.join(cause.components) or cause.place or 'the whole field'}"
+        yield f"  Since: {_describe_exposure(affected[-1])}{last_without}"
+        yield from (f"  {evidence.what}: {_format_evidence(evidence)}" for evidence in cause.evidence)
+    for check in verdict.checks:
+        if check.judgement.is_miss:
+            limit = f"{'at most' if check.is_upper else 'at least'} {check.limit:.3g} {check.unit}".strip()
+            yield f"Missed limit: {check.title} {check.value:.3g} ({limit})"
+
+
+def _has_fault(summary: ExposureSummary, cause: Cause) -> bool:
+    return summary.verdict is not None and any(
+        other.kind is cause.kind and set(other.components) >= set(cause.components)
+        for other in summary.verdict.causes_to_correct
+    )
+
+
+def _describe_exposure(summary: ExposureSummary) -> str:
+    begin, name = begin_utc(summary), name_exposure(summary.exposure, summary.info)
+    return f"{begin:%Y-%m-%d %H:%M:%S} UTC ({name})" if begin else name
+
+
+def _format_evidence(evidence: Evidence) -> str:
+    value = evidence.value if isinstance(evidence.value, str) else f"{evidence.value:.4g}"
+    return " ".join(filter(None, (value, f"± {evidence.error:.2g}" if evidence.error else "", evidence.unit)))
