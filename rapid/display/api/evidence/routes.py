@@ -146,7 +146,7 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         prefix="/api/exposures/{exposure_id}/evidence", responses=COMMON_ERROR_RESPONSES, tags=["exposures"]
     )
     evidence, archive = EvidenceReader(image_service, reader, results), image_service.archive
-    map_cache, stamp_cache, single_stamp_cache = SingleFlightCache(), SingleFlightCache(), SingleFlightCache()
+    map_cache, stamp_cache = SingleFlightCache(), SingleFlightCache()
 
     async def respond_from_cache(
         cache: SingleFlightCache,
@@ -194,8 +194,8 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         """Return the brightest PSF star of each ninth of the field."""
         view = await archive.exposure(exposure_id)
         make_stamps = partial(evidence.make_stamps, view.row, count=count, fwhm_arcsec=fwhm_arcsec)
-        # A grid of single stars must not hold up the nine stars of the newest exposure.
-        cache = stamp_cache if count > 1 else single_stamp_cache
-        return await respond_from_cache(cache, view, f"stamps {count} {fwhm_arcsec}", make_stamps)
+        if count == 1:  # A grid asks for each star once, and must not hold up the nine stars of the newest exposure.
+            return Response((await make_stamps()).model_dump_json(), media_type="application/json")
+        return await respond_from_cache(stamp_cache, view, f"stamps {count} {fwhm_arcsec}", make_stamps)
 
     return router

@@ -135,7 +135,7 @@ def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, a
     assert abs(x - expected.shape[1] / 2) < 8
     assert values["e⁻"] == pytest.approx(float(expected[y, x]), rel=1e-4)
     expect(page.locator("#plane")).to_have_attribute("data-detector", exposure.camera.by_id[detector].name)
-    page.get_by_role("button", name="sky-subtracted").click()
+    page.get_by_role("button", name="minus sky").click()
     expect(page.locator("#zoom-note")).to_have_text("sky-subtracted, full resolution")
     page.locator("#mosaic .pixels").hover()
     x, y, values = read_pixel_value(page)

@@ -177,9 +177,11 @@ function choosePanels() {
   setText($("#nothing"), `No focus sweep this night. ${night.note ?? ""}${night.note && !data.focuser && data.camera_file ? ` Its file is ${data.camera_file}.` : ""}`);
 }
 
+const hasNoPlots = () => !$("[data-half]:not([hidden])");
+
 /** Without sweeps or donuts, the stars tell the focus: list the periods of defocus, above the night's charts. */
 async function showDefocus() {
-  const rows = dayObs && !$("#empty-panel").hidden ? (await getJSON(`/api/nights/${dayObs}`)).exposures.filter((row) => row.is_sky) : [];
+  const rows = dayObs && hasNoPlots() ? (await getJSON(`/api/nights/${dayObs}`)).exposures.filter((row) => row.is_sky) : [];
   $("#night-timeline").hidden = !rows.length;
   if (!rows.length) return $("#defocus").replaceChildren();
   timeline.show(rows);
@@ -237,7 +239,7 @@ const live = startLive({
       // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
       const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.headline.reason.startsWith("Focus sweep") || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
       const isNewNight = followsNow && message.exposures.some(({ row }) => row.day_obs > dayObs);
-      if (ours || isNewNight || (!$("#empty-panel").hidden && message.exposures.some((one) => one.products))) live.later();
+      if (ours || isNewNight || (hasNoPlots() && message.exposures.some((one) => one.products))) live.later();
     },
   },
 });
