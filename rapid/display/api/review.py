@@ -15,6 +15,7 @@ from rapid.display.api.nightlog import name_observer
 from rapid.display.api.routes import COMMON_ERROR_RESPONSES, DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.reader import EventReader
+from rapid.display.live.summaries import read_hindsight
 from rapid.display.settings import DisplaySettings
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
@@ -81,6 +82,12 @@ def review_routes(
     async def announce(what: str, day_obs: int) -> None:
         await reader.announce(EventKind.LOG_CHANGED, "log", {"what": what, "day_obs": day_obs})
 
+    async def announce_limit(day_obs: int) -> None:
+        await read_hindsight(
+            reader, day_obs, is_for_report=True
+        )  # Pages do not judge a long night again by themselves.
+        await announce("limit", day_obs)
+
     @router.post("/grades", status_code=201, summary="Grade several exposures", responses=WRITE_ERROR_RESPONSES)
     async def grade(day_obs: DayObs, request: GradeRequest, user: Annotated[Principal, may_change]) -> LogEntryIds:
         """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
@@ -122,7 +129,7 @@ def review_routes(
         """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
         author, now = name_observer(user), datetime.now(UTC)
         await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
-        await announce("limit", day_obs)
+        await announce_limit(day_obs)
 
     @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit", responses=_REMOVAL_ERRORS)
     async def remove(
@@ -130,6 +137,6 @@ def review_routes(
     ) -> None:
         """Remove an accepted limit from all nights."""
         await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=datetime.now(UTC))
-        await announce("limit", day_obs)
+        await announce_limit(day_obs)
 
     return router

@@ -112,6 +112,7 @@ def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(o
     assert count_bad(url) == 0
     page.get_by_role("button", name="Apply to this and later nights").click()
     expect(page.locator("#limit-trial")).to_be_hidden()
+    expect(page.locator("td.grade [data-mark=bad]")).to_have_count(4)
     assert count_bad(url) == 4
     page.keyboard.down("Shift")
     drag((0.04, 0.5), (0.26, 0.5))
