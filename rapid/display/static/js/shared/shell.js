@@ -2,7 +2,7 @@
 
 import { tellUnknown } from "./addressvalues.js";
 import { startAlertBar } from "../widgets/alert_bar.js";
-import { $, el, setText } from "./dom.js";
+import { $, el, go, setText } from "./dom.js";
 import { clock, localClock } from "./format.js";
 import { showAge } from "../widgets/imageage.js";
 import { takeTokenFromLink } from "./link_token.js";
@@ -60,8 +60,8 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
     f: () => follow("#nav-focus"),
     v: () => follow("#nav-calibrations"),
     s: () => follow("#nav-cluster"),
-    c: () => follow("#nav-control"),
-    r: () => follow("#nav-requests"),
+    c: () => go("/control"),
+    r: () => go("/requests"),
     l: () => follow("#nav-now"),
     t: toggleTheme,
     "?": help,
