@@ -56,6 +56,7 @@ from rapid.display.api.nightlog import log_routes
 from rapid.display.api.requests import request_routes
 from rapid.display.api.review import review_routes
 from rapid.display.api.routes import api_routes
+from rapid.display.api.targets import target_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
 from rapid.display.api.uws import uws_routes
@@ -83,6 +84,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, ServedCamera, make_other_camera_settings
 from rapid.errors import MAX_NAME, ConfigurationError, RapidError
 from rapid.stores.exclusions.store import ExclusionStore
+from rapid.stores.nightlog.keepers import GradedNights
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.orders.store import ClusterOrderStore
@@ -324,6 +326,8 @@ def create_app(
         report_routes(reader, results, products, run=settings.run, requirements=settings.requirements),
         dependencies=[Depends(make_url_validator(archive))],
     )
+    graded = GradedNights(results, products, camera, run=settings.run, requirements=settings.requirements)
+    app.include_router(target_routes(reader, results, graded))
     app.include_router(handover_routes(settings, archive, reader, results, control_store))
     app.include_router(baseline_routes(settings, archive, reader, results.engine, access))
     app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))

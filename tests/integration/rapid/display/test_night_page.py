@@ -165,13 +165,16 @@ def test_the_keyboard_leads_to_an_exposure(open_page, stage, serve):
     page.wait_for_url(f"**/exposure/{DAY_OBS}00004")
 
 
-def test_the_calendar_leads_to_other_nights(open_page, stage, serve):
+def test_the_table_of_targets_leads_to_other_nights(open_page, stage, serve):
     stage.put_night(2, day_obs=20261117)
     stage.put_night(3)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("3")
     page.locator("#nights summary").click()
-    page.locator("#calendar a[href='/night/20261117']").click()
+    expect(page.locator("#season [role=status]")).to_have_text("Minutes over all nights")
+    page.locator("#season button").first.click()
+    expect(page.locator("#season button").first).to_have_attribute("aria-pressed", "true")
+    page.locator("#season a[href='/night/20261117']").click()
     page.wait_for_url("**/night/20261117")
     expect(page.locator("#count")).to_have_text("2")
 

@@ -2,7 +2,7 @@
 
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, elsewhere, getJSON, go, setText } from "../shared/dom.js";
-import { drawCalendar } from "../widgets/calendar.js";
+import { showSeasonIn } from "../widgets/season.js";
 import { ColourScale } from "../shared/colours.js";
 import { ALSO_IN_FILE, columnsOf, inFile } from "../shared/columns.js";
 import { chooseColumns, describeCommonSetup, PHONE_PX } from "../shared/default_columns.js";
@@ -364,8 +364,9 @@ async function load() {
   if (stream) stream.resumeAfter(night.as_of);
   reloadFlags.now();
   story();
-  drawCalendar($("#calendar"), await getJSON("/api/nights"), data.day_obs);
 }
+
+showSeasonIn($("#nights"), $("#season"), data.day_obs);
 
 const story = gently(() => timeline.loadStory(() => showStory($("#story"), data.day_obs, (first, last) => {
   filters = new Map([["seq_num", `${first}..${last}`]]);
