@@ -43,7 +43,7 @@ def decide_verdict(
     grades = [*(check.judgement for check in missed if not _is_total(check)), *(cause.grade for cause in causes)]
     no_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
     judgement = (
-        find_worst([no_fwhm and Judgement.CANNOT_TELL, *grades, *(check.judgement for check in missed)])
+        find_worst([Judgement.CANNOT_TELL if no_fwhm else None, *grades, *(check.judgement for check in missed)])
         or Judgement.GOOD
     )
     # The effective exposure time includes the other losses, so a miss is listed only if they do not give its grade.

@@ -89,7 +89,10 @@ def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
     (1.0, True)
     """
     series, n = list_measured(values) or [math.nan], N_LASTING_EXPOSURES
-    best = min(statistics.median_high(series[start : start + n]) for start in range(max(len(series) - n, 0) + 1))
+    windows = np.sort(
+        np.array(series)[np.arange(max(len(series) - n, 0) + 1)[:, None] + np.arange(min(n, len(series)))]
+    )
+    best = float(windows[:, windows.shape[1] // 2].min())
     ceiling = best + max(LASTING_WIDTH * measure_jitter(series), min_width)
     return statistics.median_high([value for value in series if not value > ceiling])
 

@@ -6,6 +6,7 @@ nearly all its light: what was measured on the remains is left out, and nothing 
 
 import math
 from collections.abc import Callable, Iterable
+from functools import cached_property
 from operator import attrgetter
 
 import numpy as np
@@ -200,6 +201,13 @@ class ExposureTable:
             is_sparse = n_usual >= MIN_USUAL_STARS and self.n_stars[index] < LOST_STAR_FRACTION * n_usual
             has_few[index] = is_sparse and not self.star_size[index] > MAX_GOOD_FWHM_RATIO * size
         return has_few
+
+    @cached_property
+    def rows_by_configuration(self) -> dict[tuple[str, str], Mask]:
+        """The rows of each filter and readout mode."""
+        numbers: dict[tuple[str, str], int] = {}
+        column = np.array([numbers.setdefault(record.setup.configuration, len(numbers)) for record in self.records])
+        return {configuration: column == number for configuration, number in numbers.items()}
 
     def where(self, condition: Callable[[Features], object]) -> Mask:
         """Return the rows whose features meet a condition."""

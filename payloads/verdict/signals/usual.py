@@ -6,6 +6,8 @@ from collections.abc import Callable
 from functools import cache
 from typing import NamedTuple
 
+import numpy as np
+
 from payloads.verdict.baselines import BaselineQuantity, QuantitySpec, summarise_quantity
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline, measure_scatter
 from payloads.verdict.peers import Night
@@ -60,9 +62,9 @@ class UsualValues:
 
     def __init__(self, night: Night, thresholds: Thresholds) -> None:
         self._night, self._thresholds = night, thresholds
-        self._valid_tonight = night.peers.tonight & night.table.is_valid
-        self._configurations = {other.configuration for other in night.earlier_nights}
-        self._configurations |= {other.setup.configuration for other in night.table.select(self._valid_tonight)}
+        is_valid, by_configuration = night.peers.tonight & night.table.is_valid, night.table.rows_by_configuration
+        self._rows_tonight = {key: valid for key, rows in by_configuration.items() if (valid := rows & is_valid).any()}
+        self._configurations = {*(other.configuration for other in night.earlier_nights), *self._rows_tonight}
         self.long_term, self.tonight = cache(self._learn_long_term), cache(self._summarise_tonight)
         self.is_established = len({other.day_obs for other in night.earlier_nights}) >= MIN_ESTABLISHED_NIGHTS
 
@@ -109,8 +111,8 @@ class UsualValues:
         """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
         table, selected = self._night.table, set(filter(is_selected, self._configurations))
         tonight = self.tonight(quantity)
-        if selected - {self._night.features.setup.configuration}:
-            rows = self._valid_tonight & table.where(lambda other: other.setup.configuration in selected)
+        if (selected & self._rows_tonight.keys()) - {self._night.features.setup.configuration}:
+            rows = np.logical_or.reduce([rows for key, rows in self._rows_tonight.items() if key in selected])
             tonight = summarise_quantity(quantity, table, rows)
         earlier = [
             other.quantities.get(quantity.name)
