@@ -7,6 +7,7 @@ the other tables come from our fit or from the observatory's ``ts_wep``. The CCD
 counts their tables to decide whether enough of them have a wavefront.
 """
 
+import contextlib
 import json
 from collections.abc import Collection, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -18,12 +19,14 @@ from astropy.table import QTable
 from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint_documents import PARTNER_METRIC, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import find_site_detector, physical_rotator_deg
+from payloads.focus.optics import z4_um_per_mm
 from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
+from rapid.errors import PayloadError
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
 from rapid.outside.butler.set_point import SetPoint, UnknownSetPointError
@@ -126,9 +129,12 @@ class ActiveOptics(ResultsDestination):
         """Give a table without values to each of these corners that has none. Raises as `send` does."""
         self._butler_thread.submit(self._complete, camera, visit, detectors).result()
 
-    def prepare(self, camera: str) -> None:  # noqa: ARG002 - the repository has all cameras
+    def prepare(self, camera: str) -> None:
         """Open the repository before the first exposure, and create the chained collection, which MTAOS needs at once."""
         self._butler_thread.submit(self._open).result()
+        # The tables need the optics, whose packages take a second to load. Without them, there is no fit either.
+        with contextlib.suppress(PayloadError):
+            z4_um_per_mm(camera, "r")
 
     def close(self) -> None:
         """Close the repository."""
