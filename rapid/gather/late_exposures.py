@@ -33,6 +33,8 @@ MAX_OTHER_NIGHT_AGE = timedelta(hours=12)
 """Verdicts of later nights are recomputed only if they are this recent. Observers have already acted on older ones."""
 DEBOUNCE_S = 0.5
 """Idle time after which verdicts are recomputed, so that a backlog needs one pass instead of one per exposure."""
+FINISH_TIMEOUT_S = 7.0
+"""Maximum time for which a stopping gather recomputes verdicts. `rapid up` waits a little longer for its roles."""
 
 
 def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> list[ExposureSummary]:
@@ -150,12 +152,26 @@ class LaterVerdictUpdater:
         while True:
             await self._new_summary.wait()
             await self._debounce()
-            while self._earliest_new_summary and not self._new_summary.is_set():
-                _, late_summary = self._earliest_new_summary.popitem()
-                try:
-                    await self._recompute(late_summary)
-                except Exception:  # The stored verdicts stay valid, and the gather must continue.
-                    log.exception("Later verdicts could not be recomputed", exposure_id=late_summary.exposure)
+            await self._recompute_pending()
+
+    async def finish(self) -> None:
+        """Recompute what is pending after `run` has been cancelled. No later start would know that it is due."""
+        self._new_summary.clear()
+        try:
+            await asyncio.wait_for(self._recompute_pending(), FINISH_TIMEOUT_S)
+        except TimeoutError:
+            log.warning("Some verdicts were not compared with the exposures that were processed after them")
+
+    async def _recompute_pending(self) -> None:
+        while self._earliest_new_summary and not self._new_summary.is_set():
+            _, late_summary = self._earliest_new_summary.popitem()
+            try:
+                await self._recompute(late_summary)
+            except asyncio.CancelledError:
+                self.record_summary(late_summary)
+                raise
+            except Exception:  # The stored verdicts stay valid, and the gather must continue.
+                log.exception("Later verdicts could not be recomputed", exposure_id=late_summary.exposure)
 
     async def _debounce(self) -> None:
         """Wait until no summary has arrived for `DEBOUNCE_S`. The wait is limited, because summaries may keep arriving."""

@@ -112,6 +112,7 @@ class Gatherer:
             self._on_stop()
             await asyncio.gather(*running)
         await cancel(verdict_update_task)
+        await self._later_verdict_updater.finish()
         log.info("gather stopped")
 
     async def read_ahead(self, camera: str) -> None:

@@ -73,7 +73,8 @@ def test_a_damaged_record_is_left_out(results):
     assert [record.exposure_id % 100_000 for record in store.tonight(summary)] == [2]
 
 
-async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(results, tmp_path):
+@pytest.mark.parametrize("is_stopping", [False, True])
+async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(results, tmp_path, is_stopping):
     announced = asyncio.Queue()
     later = LaterVerdictUpdater(results, open_products(str(tmp_path / "products")), announced.put)
     for summary, result in (
@@ -83,7 +84,7 @@ async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(r
     ):
         add_result_and_judge(results, summary, result)
         later.record_summary(summary)
-    task = asyncio.create_task(later.run())
+    task = asyncio.create_task(later.finish() if is_stopping else later.run())
     changed = [await asyncio.wait_for(announced.get(), TIMEOUT_S) for _ in range(2)]
     task.cancel()
     assert [(summary.seq_num, summary.verdict.main_cause) for summary in changed] == [(2, "clouds"), (3, "clouds")]
