@@ -22,8 +22,8 @@ from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.nightlog.export import as_csv
-from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, LogError, collect_flags, collect_overrides
-from rapid.stores.nightlog.night import name_entries
+from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, LogError, collect_flags
+from rapid.stores.nightlog.night import name_entries, read_observer_grades
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import ResultsStore
 
@@ -42,7 +42,7 @@ class NightLogView(BaseModel):
     entries: list[LogEntry] = Field(description="Entries in order of time.")
     flags: dict[int, Flag] = Field(description="Current flag by exposure id; exposures without a flag are omitted.")
     verdicts: dict[int, Judgement] = Field(
-        default_factory=dict, description="Observers' grade by exposure id, set directly or implied by a flag."
+        default_factory=dict, description="Observers' grade by exposure id, set directly, by a flag or by an exclusion."
     )
 
 
@@ -67,11 +67,6 @@ class LogRequest(NoExtraFieldsModel):
 def name_observer(user: Principal) -> str:
     """Return the author of a user's entries. Whoever has given no name, and has a token without one, is the observer."""
     return "observer" if user.name == UNNAMED_TOKEN else user.name
-
-
-def _make_view(day_obs: int, entries: list[LogEntry]) -> NightLogView:
-    flags, verdicts = collect_flags(entries), collect_overrides(entries)
-    return NightLogView(day_obs=day_obs, entries=entries, flags=flags, verdicts=verdicts)
 
 
 def log_routes(
@@ -103,7 +98,8 @@ def log_routes(
         entries = await reader.query_results(
             lambda: name_entries(results, store.entries(camera, day_obs=day_obs, history=history))
         )
-        return _make_view(day_obs, entries)
+        grades, _ = await reader.query_results(lambda: read_observer_grades(results, camera, day_obs))
+        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
 
     @router.get("/api/log/{day_obs}/csv", summary="The night log as CSV", response_class=Response)
     async def night_log_csv(day_obs: DayObs) -> Response:
@@ -118,7 +114,10 @@ def log_routes(
         entries = await reader.query_results(
             lambda: name_entries(results, store.entries(camera, exposure_id=exposure_id, history=history))
         )
-        return _make_view(exposure_id_to_day_obs(exposure_id), entries)
+        day_obs = exposure_id_to_day_obs(exposure_id)
+        grades, _ = await reader.query_results(lambda: read_observer_grades(results, camera, day_obs))
+        grades = {exposure_id: grades[exposure_id]} if exposure_id in grades else {}
+        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
 
     @router.post("/api/log", status_code=201, summary="Write a comment, set a flag", responses=WRITE_ERRORS)
     async def write(request: LogRequest, user: Annotated[Principal, Depends(access.may_change)]) -> LogEntry:

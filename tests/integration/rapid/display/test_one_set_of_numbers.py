@@ -6,6 +6,7 @@ import io
 import httpx
 import pytest
 
+from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from tests.support.waiting import TIMEOUT_S, wait_until
 from tests.unit.rapid.stores.nightlog.test_hindsight import CAMERA, DAY_OBS, expose
 
@@ -30,3 +31,14 @@ def test_all_routes_agree_on_a_night_that_began_under_cloud(make_stage, serve, i
     assert transparency == pytest.approx(0.4, abs=0.03)
     assert row["metrics"]["transparency_median"] == handover["min_transparency"]["value"] == transparency
     assert table[0]["verdict"].lower() == "bad"
+
+
+def test_an_excluded_exposure_is_bad_for_the_pages(make_stage, serve):
+    stage = make_stage(CAMERA)
+    exposure_id = expose(stage.results, 1).exposure
+    BadExposureStore(stage.results.engine).exclude(
+        CAMERA, [exposure_id], targets=[], reason="Torch.", author="observer", now=stage.now
+    )
+    url = serve(stage.settings)
+    for route in (f"log/{DAY_OBS}", f"exposures/{exposure_id}/log"):
+        assert httpx.get(f"{url}/api/{route}", timeout=TIMEOUT_S).json()["verdicts"] == {str(exposure_id): "bad"}

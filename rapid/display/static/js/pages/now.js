@@ -413,6 +413,7 @@ stream = new LiveStream({
     },
     sources: (message) => showSources(message.sources),
     log: (message) => message.day_obs === dayObs && loadObserved().catch(() => {}),
+    exclusions: () => loadObserved().catch(() => {}),
     reset: () => reload(),
   },
 });
