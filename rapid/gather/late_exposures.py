@@ -158,7 +158,8 @@ class LaterVerdictUpdater:
         """Recompute what is pending after `run` has been cancelled. No later start would know that it is due."""
         self._new_summary.clear()
         try:
-            await asyncio.wait_for(self._recompute_pending(), FINISH_TIMEOUT_S)
+            async with asyncio.timeout(FINISH_TIMEOUT_S):
+                await self._recompute_pending()
         except TimeoutError:
             log.warning("Some verdicts were not compared with the exposures that were processed after them")
 
