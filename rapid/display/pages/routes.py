@@ -337,10 +337,7 @@ def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> 
     camera_file, guessed_camera_values = load_guesses(settings.camera)
     focus_keyword = archive.camera.headers.focus
     focuser_unit = focus_keyword and {"unit": focus_keyword.unit_name, "mm": focus_keyword.unit_mm}
-    focus_data: dict[str, Any] = {
-        "focuser": focuser_unit,
-        "camera_file": None if camera_file is None else str(camera_file),
-    }
+    focus_data: dict[str, Any] = {"focuser": focuser_unit, "camera_file": str(camera_file)}
 
     @router.get("/focus")
     async def newest_focus() -> Response:
