@@ -13,7 +13,7 @@ import json
 import re
 import unicodedata
 import zlib
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -240,12 +240,18 @@ def read_table(
             cells = [cell.strip() for cell in _split_line(line, separator)]
             spellings = {normalize_column(name) for cell in cells for name in (cell, split_unit(cell)[0])}
             if len(column_by_normalized_name.keys() & spellings) >= min_matches:
-                names = [column_by_normalized_name.get(normalize_column(cell), cell.strip(' "')) for cell in cells]
+                names = [_name_column(cell, column_by_normalized_name) for cell in cells]
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
     reason = f"has no header row with the column names: {', '.join(columns)}"
     raise _make_file_error(path, field, reason + _describe_header(lines))
+
+
+def _name_column(cell: str, known_names: Mapping[str, str]) -> str:
+    """Return the known name that a header cell spells. A cell with a unit such as % stays, or the unit would be lost."""
+    unit, name = split_unit(cell)[1], cell.strip(' "')
+    return name if unit and not normalize_column(unit) else known_names.get(normalize_column(cell), name)
 
 
 def split_unit(name: str) -> tuple[str, str]:

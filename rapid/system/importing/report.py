@@ -143,7 +143,7 @@ def _list_doubts(summary: ExposureSummary) -> list[str]:
         "there is no start time, so alerts cannot be tried; import the table of visits in the same command": (
             metadata.begin is None
         ),
-        "there is no exposure time, so the sky level and a zero point per exposure are not used": (
+        "there is no exposure time, so the sky level and a zero point per exposure are not used; name it with --column exposure_s=COLUMN": (
             not metadata.exposure_time_s
         ),
         "there is no FWHM": "psf_fwhm_arcsec_median" not in summary.metrics,

@@ -269,6 +269,12 @@ def test_declared_units_and_time_scales_are_converted(run, results, tmp_path, te
     assert visit.metrics["psf_fwhm_arcsec_median"] == pytest.approx(0.9, rel=0.01)
 
 
+def test_a_unit_that_is_only_a_symbol_is_converted(run, results, tmp_path):
+    (tmp_path / "log.csv").write_text(f"visit,Transparency (%)\n{FIRST},98\n")
+    run(tmp_path / "log.csv")
+    assert read_night(results)[0].metrics["transparency_median"] == pytest.approx(0.98)
+
+
 def test_a_column_with_the_unit_of_another_quantity_is_left_out(run, tmp_path):
     (tmp_path / "log.csv").write_text(f"visit,sky_e (mag/arcsec2)\n{FIRST},21.3\n")
     assert "sky_e (mag/arcsec2) is left out" in run(tmp_path / "log.csv", exit_code=1).output
