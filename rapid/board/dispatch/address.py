@@ -52,6 +52,7 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
             _parse_sentinel_url(parts)
             return (url,)
         urls = tuple(parts._replace(netloc=f"{credentials}{at_sign}{host}").geturl() for host in hosts.split(","))
+        urls = urls if hosts else (url,)  # `geturl` would drop the slashes of unix:///PATH.
         for host_url in urls:
             redis.connection.parse_url(host_url)  # type: ignore[no-untyped-call]  # redis-py leaves it without types
     except ValueError:

@@ -146,7 +146,9 @@ def _is_named(exposure: ExposureSummary, name: str) -> bool:
 
 def _refuse_several(matches: Sequence[ExposureSummary], name: str) -> None:
     if len(matches) > 1:
-        listed = ", ".join(f"{one.exposure} ({name_exposure(one.exposure, one.info)})" for one in matches[:5])
+        listed = ", ".join(
+            f"{one.exposure} ({name_exposure(one.exposure, one.info)}, night of {one.day_obs})" for one in matches[:5]
+        )
         raise RefusedError(
             f"{name[:80]} fits {len(matches)} exposures. Give the path of the file, or one of their ids: {listed}"
         )

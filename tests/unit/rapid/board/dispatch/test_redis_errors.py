@@ -95,3 +95,7 @@ def test_a_url_that_cannot_be_read_is_explained_without_its_password(url):
         parse_redis_url(url)
     assert "correcthorse" not in str(refused.value)
     assert refused.value.__cause__ is None
+
+
+def test_the_url_of_a_socket_is_accepted():
+    assert parse_redis_url("unix:///run/valkey.sock") == ("unix:///run/valkey.sock",)
