@@ -48,6 +48,9 @@ FOLDERS = sorted(path.name for path in DATA.iterdir())
 MIRRORED_FOLDERS = ("e761e73", "2e0fdabf")
 """These commits stored mirrored sky positions."""
 
+CHANGED_BY_HINDSIGHT = {"4b31ace8": [f" /api/nights/{DAY_OBS} exposures 2 checks effective_time value"]}
+"""The night's first exposure of the sky had nothing to be compared with at the time. The table now compares it."""
+
 FIRST_LATER = DAY_OBS * 100_000 + 12
 VERDICT_WORDS = ("judgement", "reason", "advice")
 
@@ -102,7 +105,8 @@ def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
 
 
 def test_the_display_and_the_commands_give_the_recorded_responses(opened):
-    assert list(find_lost(opened.kept, opened.answers | read_commands(opened.system), "")) == []
+    lost = find_lost(opened.kept, opened.answers | read_commands(opened.system), "")
+    assert [line.partition(":")[0] for line in lost] == CHANGED_BY_HINDSIGHT.get(opened.commit, [])
 
 
 def test_a_metric_without_values_keeps_its_columns_and_its_unit(opened):
