@@ -15,13 +15,13 @@
   message: "Cloud in {n} exposures. Exposure {exposure}: {detail}"
 
 - name: lasting_loss
-  description: It fires when five exposures in a row are not Good because of wide or elongated stars, or a bright sky.
+  description: It fires when eight exposures in a row are not Good because of wide or elongated stars, or a bright sky.
   group: exposures
   formula: verdict
   by_cause: true
   causes: [image_quality, tracking, sky_background]
   when: [usable, bad]
-  in_a_row: 5
+  in_a_row: 8  # fewer occur by chance if the seeing is near its limit
   resolve_after: 3
   episode_gap_s: 1860
   during: [observing, paused]

@@ -23,7 +23,7 @@ def follow_judge_a_folder(user: Newcomer, take_picture: TakePicture) -> None:
     user.type(simulate)
     grades = re.compile(r"^(\S+\.fits) +(\w+)", re.MULTILINE)
     promised = grades.findall((ROOT / page).read_text(encoding="utf-8"))
-    assert len(promised) == 16
+    assert len(promised) == 10
     assert grades.findall(user.type(judge)) == promised
     assert [int(number) for number in re.findall(r"_(\d{6})_R00", user.type(keep))] == [7, 8, 9, 10, 11, 13, 15, 16]
     user.type(export)

@@ -1,6 +1,7 @@
 """PipelineTasks of the observatory's middleware run on our image, and give results like any other payload."""
 
 import json
+import os
 import sys
 import tempfile
 from pathlib import Path
@@ -48,7 +49,7 @@ def run(frame: Frame, **config: object) -> Frame:
 
 
 def folders() -> set[Path]:
-    return set(Path(tempfile.gettempdir()).glob("rapid-lsst-*"))
+    return set(Path(tempfile.gettempdir()).glob(f"rapid-lsst-{os.getpid()}-*"))
 
 
 def test_two_tasks_run_on_the_image_and_their_outputs_become_our_results():

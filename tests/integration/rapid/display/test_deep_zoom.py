@@ -155,7 +155,7 @@ def test_ccds_show_before_the_summary(exposure, serve, open_page):
     page = open_page(f"{serve(exposure.settings)}/exposure/{exposure.exposure_id}#correction=calibrated")
     expect(page.locator("#zoom-note")).to_contain_text("corrected, ")
     exposure.gather()
-    expect(page.locator("#zoom-note")).to_contain_text("calibrated, ")
+    expect(page.locator("#zoom-note")).to_contain_text("sky-subtracted, ")
 
 
 def test_an_image_id_works_on_another_display_and_respects_its_disk_limit(

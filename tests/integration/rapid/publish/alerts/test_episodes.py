@@ -32,7 +32,7 @@ NIGHTS = [
     pytest.param("cCNCc.cNC...", ["transparency"], id="related causes"),
     pytest.param("TtT.CCC.T", ["tracking", "transparency"], id="cloud during a tracking episode"),
     pytest.param("..ccc..", ["transparency"], id="lasting thin cloud"),
-    pytest.param("ssss.ttt.cc.s", [], id="usable frames"),
+    pytest.param("sssss.ttt.cc.s", [], id="usable frames"),
     pytest.param("..sssssssss.s", ["image_quality"], id="a lasting loss"),
 ]
 
