@@ -23,6 +23,7 @@ from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summa
 from rapid.stores.products.naming import make_grades_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.observer_input import read_observer_input
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import ResultsStore
 
 _EXPOSURES = TypeAdapter(list[GradedExposure])
@@ -91,5 +92,6 @@ class GradedNights:
             ignored = [(one, one in observers.accepted) for one in observers.ignored_by_night.get(day_obs, ())]
             inputs.update(repr((day_obs, results.night_stamp(name, day_obs=day_obs, run=self._run), ignored)).encode())
             if day_obs in days:
-                own = (inputs.hexdigest(), grade_night(results, name, day_obs, ()))
+                limits = ObserverLimitStore(results.engine).list_in_force(name, day_obs)
+                own = (inputs.hexdigest(), grade_night(results, name, day_obs, ()), limits)
                 yield day_obs, hashlib.sha256(repr(own).encode()).hexdigest().encode() + b"\n"

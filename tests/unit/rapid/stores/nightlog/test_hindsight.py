@@ -6,14 +6,17 @@ from datetime import UTC, datetime
 import pytest
 from typer.testing import CliRunner
 
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.cli import app
+from rapid.definitions.camera.store import load_camera
 from rapid.stores.nightlog import hindsight as hindsight_module
 from rapid.stores.nightlog.hindsight import HindsightCache
-from rapid.stores.nightlog.keepers import graded_exposures
+from rapid.stores.nightlog.keepers import GradedNights, graded_exposures
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.products.store import open_products
 from rapid.stores.results.learned import LearnedStore
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from rapid.stores.results.verdicts import judge_summary
 from rapid.system.running_system import remember_requirements
@@ -149,3 +152,18 @@ def test_a_page_with_invalid_requirements_keeps_the_stored_verdicts_and_says_why
     hindsight = HindsightCache(results, CAMERA, requirements=tmp_path / "absent.yaml").get(DAY_OBS)
     assert "absent.yaml" in hindsight.problem
     assert hindsight.revise(results.summaries(CAMERA)) == results.summaries(CAMERA)
+
+
+def test_the_cached_grades_follow_a_limit_that_an_observer_accepts_and_removes(results, tmp_path):
+    nights = GradedNights(results, open_products(str(tmp_path / "products")), load_camera(CAMERA))
+    limits = ObserverLimitStore(results.engine)
+
+    def read_second_grade():
+        exposures = nights.read([DAY_OBS])[DAY_OBS] or dict(nights.judge([DAY_OBS]))[DAY_OBS]
+        return exposures[1].grade
+
+    grades = [read_second_grade()]
+    limits.accept(CAMERA, DAY_OBS, LimitedQuantity.TRANSPARENCY, 0.95, author="observer", now=NOW)
+    grades.append(read_second_grade())
+    limits.remove(CAMERA, limits.list_in_force(CAMERA, DAY_OBS)[0].id, by="observer", now=NOW)
+    assert [*grades, read_second_grade()] == [GOOD, BAD, GOOD]
