@@ -7,7 +7,7 @@ import numpy as np
 
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.estimators import Array
-from payloads.verdict.features.models import Features
+from payloads.verdict.features.models import SIMILAR_TIME_RATIO, Features
 from payloads.verdict.table import ExposureTable, Mask
 
 MAX_RECENT_S = 1800.0
@@ -32,7 +32,7 @@ class Peers(NamedTuple):
     same_system
         The exposures whose fluxes have the same reference.
     similar_length, equal_length
-        The exposures that are as long to a factor of two, and to `EQUAL_TIME_RATIO`.
+        The exposures that are as long to `SIMILAR_TIME_RATIO`, and to `EQUAL_TIME_RATIO`.
     same_calibs
         The exposures to which the same kinds of calibs were applied.
     undimmed
@@ -113,7 +113,7 @@ class Night:
             same_setup=same_setup,
             same_field=same_field,
             same_system=same_system,
-            similar_length=longer_s <= 2.0 * shorter_s,
+            similar_length=longer_s <= SIMILAR_TIME_RATIO * shorter_s,
             equal_length=equal_length,
             same_calibs=same_calibs,
             undimmed=undimmed,

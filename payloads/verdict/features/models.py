@@ -25,6 +25,9 @@ DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 MIN_SKY_TO_NOISE = 3.0
 """Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""
 
+SIMILAR_TIME_RATIO = 2.0
+"""Maximum ratio of two exposure times that count as similar."""
+
 MAX_ASYMMETRY = 0.055
 """Maximum `Psf.asymmetry` of ordinary stars. LSSTCam's have up to 0.04, and those that people reject 0.07 to 0.2."""
 
@@ -330,10 +333,10 @@ class ExposureSetup(StoredRecord):
         pixel_arcsec = self.unbinned_pixel_arcsec or (None if self.readout_mode else self.pixel_arcsec)
         return Units(pixel_arcsec, self.gain, self.readout_mode)
 
-    def has_similar_exposure_time(self, other: "ExposureSetup", *, max_ratio: float = 2.0) -> bool:
+    def has_similar_exposure_time(self, other: "ExposureSetup") -> bool:
         """Return whether another exposure was about equally long."""
         time_s, other_time_s = self.exposure_time_s or 0.0, other.exposure_time_s or 0.0
-        return time_s <= max_ratio * other_time_s and other_time_s <= max_ratio * time_s
+        return max(time_s, other_time_s) <= SIMILAR_TIME_RATIO * min(time_s, other_time_s)
 
     def has_same_pointing(self, other: "ExposureSetup") -> bool:
         """Return whether another exposure overlaps this one well; without coordinates, whether it has the same target."""
