@@ -50,9 +50,9 @@ class NightAxis:
 
     def __init__(self, exposures: Sequence[ReportedExposure]) -> None:
         dated = {
-            one.exposure_id: (one.begin.timestamp(), one.begin.timestamp() + one.exposure_time_s)
-            for one in exposures
-            if one.begin is not None
+            exposure.exposure_id: (exposure.begin.timestamp(), exposure.begin.timestamp() + exposure.exposure_time_s)
+            for exposure in exposures
+            if exposure.begin is not None
         }
         self.is_by_order = 2 * len(dated) < len(exposures)
         in_order = {exposure.exposure_id: (n - 0.3, n + 0.3) for n, exposure in enumerate(exposures, 1)}
@@ -94,16 +94,22 @@ def draw_timeline(digest: NightDigest, axis: NightAxis) -> Markup:
     ) -> list[_Point]:
         readings = ((exposure, *read(exposure)) for exposure in placed if not exposure.is_for_focus)
         return [
-            _Point(axis.find_middle(one.exposure_id), scale * value, _grade(one), one.name, limit and scale * limit)
-            for one, value, limit in readings
+            _Point(
+                axis.find_middle(exposure.exposure_id),
+                scale * value,
+                _grade(exposure),
+                exposure.name,
+                limit and scale * limit,
+            )
+            for exposure, value, limit in readings
             if value is not None
         ]
 
     panels = {
-        f"FWHM [{digest.fwhm_unit}]": list_points(lambda one: (one.fwhm, one.fwhm_limit), 1.0),
-        "Transparency [%]": list_points(lambda one: (one.transparency, one.transparency_limit), 100.0),
+        f"FWHM [{digest.fwhm_unit}]": list_points(lambda exposure: (exposure.fwhm, exposure.fwhm_limit), 1.0),
+        "Transparency [%]": list_points(lambda exposure: (exposure.transparency, exposure.transparency_limit), 100.0),
     }
-    ellipticities = list_points(lambda one: (one.ellipticity, one.ellipticity_limit), 1.0)
+    ellipticities = list_points(lambda exposure: (exposure.ellipticity, exposure.ellipticity_limit), 1.0)
     if any(point.limit and point.value > point.limit and point.grade == "bad" for point in ellipticities):
         panels["Ellipticity"] = ellipticities
     elements = [*_draw_grades(placed, axis, top=ROW_PX)]

@@ -30,11 +30,11 @@ def sample_rejects(digest: NightDigest, limit: int) -> list[ReportedExposure]:
 def choose_comparison(digest: NightDigest) -> ReportedExposure | None:
     """Return a Good exposure of typical sharpness, if possible of the target and filter that most rejects have."""
     n_rejects = Counter((reject.target, reject.physical_filter) for reject in digest.rejects)
-    good = [one for one in digest.exposures if one.grade is Judgement.GOOD and not one.is_for_focus]
+    good = [exposure for exposure in digest.exposures if exposure.grade is Judgement.GOOD and not exposure.is_for_focus]
     if not (good and n_rejects):
         return None
-    most = max(n_rejects[one.target, one.physical_filter] for one in good)
-    return _find_median([one for one in good if n_rejects[one.target, one.physical_filter] == most])
+    most = max(n_rejects[exposure.target, exposure.physical_filter] for exposure in good)
+    return _find_median([exposure for exposure in good if n_rejects[exposure.target, exposure.physical_filter] == most])
 
 
 def list_pictured(digest: NightDigest) -> list[ReportedExposure]:

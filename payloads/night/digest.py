@@ -127,7 +127,9 @@ def _rate(exposures: Sequence[ReportedExposure]) -> str:
     weights = [exposure.exposure_time_s if is_timed else 1.0 for exposure in exposures]
 
     def fraction(*grades: Judgement | None) -> float:
-        return sum(weight for one, weight in zip(exposures, weights, strict=True) if one.grade in grades) / sum(weights)
+        return sum(
+            weight for exposure, weight in zip(exposures, weights, strict=True) if exposure.grade in grades
+        ) / sum(weights)
 
     if fraction(Judgement.BAD) >= MIN_BAD_OF_POOR_NIGHT:
         return "A poor night"
@@ -145,7 +147,7 @@ def _describe_losses(digest: NightDigest, *, has_stops: bool) -> str:
         if longest := max(digest.story, key=lambda chapter: len(chapter.exposures), default=None):
             affected = f"{pluralize(len(longest.exposures), 'exposure')}{_describe_time(longest)}"
             return f"No exposure was Bad, although {uncapitalise(longest.text)} affected {affected}"
-        is_all_good = all(one.grade is Judgement.GOOD or one.is_for_focus for one in digest.exposures)
+        is_all_good = all(exposure.grade is Judgement.GOOD or exposure.is_for_focus for exposure in digest.exposures)
         return "No time was lost" if is_all_good and not has_stops else "No exposure was found to be Bad"
     main_loss, *others = losses
     periods = [
@@ -178,7 +180,12 @@ def _suggest_setting(digest: NightDigest, night: Night[NightExposure]) -> str:
     defocused = [exposure for exposure in night.in_focus if night.find_main_cause(exposure) == CauseKind.FOCUS]
     if not any(loss.cause == CauseKind.FOCUS for loss in digest.lost):
         return ""
-    if any(cause.variant == "steady" for one in defocused if one.verdict for cause in one.verdict.causes_to_correct):
+    if any(
+        cause.variant == "steady"
+        for exposure in defocused
+        if exposure.verdict
+        for cause in exposure.verdict.causes_to_correct
+    ):
         return "if the steady defocus is deliberate, grade one of its exposures Good, or set a limit on the FWHM that allows it"
     if len(defocused) >= MIN_SWEEP_POINTS and all(exposure.metadata.focus_z_mm is None for exposure in defocused):
         return "if that was a focus sweep, name the focuser's keyword under `headers.focus` in the camera's definition"

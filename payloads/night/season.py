@@ -121,7 +121,11 @@ def add_up_season(
 ) -> Season:
     """Return the time of all targets, or of one in the nights that have it. A night that is None is not graded yet."""
     sky = {
-        day_obs: [one for one in exposures or () if one.is_sky and (target is None or is_of_target(one, target))]
+        day_obs: [
+            exposure
+            for exposure in exposures or ()
+            if exposure.is_sky and (target is None or is_of_target(exposure, target))
+        ]
         for day_obs, exposures in sorted(nights.items())
     }
     exposures = [exposure for of_night in sky.values() for exposure in of_night]
@@ -155,17 +159,17 @@ def weigh_exposures(exposures: Iterable[GradedExposure]) -> dict[int, float]:
 
 
 def _weigh_group(exposures: Sequence[GradedExposure]) -> dict[int, float]:
-    kept = [one for one in exposures if one.grade in {Judgement.GOOD, Judgement.USABLE}] or exposures
-    typical_fwhm = statistics.median([one.usual_fwhm for one in kept if one.usual_fwhm] or [1.0])
-    darkest = min((one.sky_variance for one in kept if one.sky_variance), default=None)
+    kept = [exposure for exposure in exposures if exposure.grade in {Judgement.GOOD, Judgement.USABLE}] or exposures
+    typical_fwhm = statistics.median([exposure.usual_fwhm for exposure in kept if exposure.usual_fwhm] or [1.0])
+    darkest = min((exposure.sky_variance for exposure in kept if exposure.sky_variance), default=None)
     depths = {}
-    for one in exposures:
-        fwhm, usual_fwhm = one.fwhm or typical_fwhm, one.usual_fwhm or typical_fwhm
+    for exposure in exposures:
+        fwhm, usual_fwhm = exposure.fwhm or typical_fwhm, exposure.usual_fwhm or typical_fwhm
         # The verdict gives no credit for stars that are sharper than usual. It leaves out moonlight, and any loss on which
         # the user has set a limit, so the measured FWHM, transparency and background bound the result.
-        light = 1.0 if one.transparency is None else min(one.transparency, 1.0) ** 2
-        darkness = darkest / one.sky_variance if darkest and one.sky_variance else 1.0
-        per_second = min((one.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light * darkness / fwhm**2)
-        depths[one.exposure_id] = (one.exposure_time_s or 1.0) * per_second
-    best = max(depths[one.exposure_id] for one in kept) or 1.0
+        light = 1.0 if exposure.transparency is None else min(exposure.transparency, 1.0) ** 2
+        darkness = darkest / exposure.sky_variance if darkest and exposure.sky_variance else 1.0
+        per_second = min((exposure.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light * darkness / fwhm**2)
+        depths[exposure.exposure_id] = (exposure.exposure_time_s or 1.0) * per_second
+    best = max(depths[exposure.exposure_id] for exposure in kept) or 1.0
     return {exposure_id: round(min(depth / best, 1.0), 3) for exposure_id, depth in depths.items()}

@@ -97,7 +97,9 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
 
 
 def _trim(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
-    degraded = [index for index, one in enumerate(period_exposures) if night.get_grade(one) in DEGRADED_GRADES]
+    degraded = [
+        index for index, exposure in enumerate(period_exposures) if night.get_grade(exposure) in DEGRADED_GRADES
+    ]
     ends = [index for index in degraded if night.find_main_cause(period_exposures[index]) == cause] or degraded
     return period_exposures[ends[0] : ends[-1] + 1] if ends else period_exposures
 
@@ -127,7 +129,9 @@ def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[s
 
 def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
     bad = [exposure for exposure in period_exposures if night.get_grade(exposure) is Judgement.BAD]
-    main_causes = {night.find_main_cause(one) for one in period_exposures if night.get_grade(one) in DEGRADED_GRADES}
+    main_causes = {
+        night.find_main_cause(exposure) for exposure in period_exposures if night.get_grade(exposure) in DEGRADED_GRADES
+    }
     begins = [
         (begin, get_exposure_time(exposure))
         for exposure in period_exposures

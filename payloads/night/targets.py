@@ -98,7 +98,9 @@ def _add_up(target: str, physical_filter: str | None, members: Sequence[Countabl
     def minutes(*grades: Judgement | None) -> float:
         return sum(exposure.exposure_time_s for exposure in members if exposure.grade in grades) / 60
 
-    fwhms = [one.fwhm for one in members if one.fwhm and one.grade in {Judgement.GOOD, Judgement.USABLE}]
+    fwhms = [
+        exposure.fwhm for exposure in members if exposure.fwhm and exposure.grade in {Judgement.GOOD, Judgement.USABLE}
+    ]
     return TargetTime(
         target=target,
         physical_filter=physical_filter,

@@ -207,7 +207,13 @@ def group_by_setup(files: Iterable[FileSetup]) -> list[list[FileSetup]]:
     groups: dict[FileSetup, list[FileSetup]] = {}
     for file in sorted(
         files,
-        key=lambda one: (not one.is_sky, one.is_stack, not one.rig.telescopes, not one.rig.camera_ids, not one.optics),
+        key=lambda setup: (
+            not setup.is_sky,
+            setup.is_stack,
+            not setup.rig.telescopes,
+            not setup.rig.camera_ids,
+            not setup.optics,
+        ),
     ):
         groups.setdefault(max(filter(file.may_join, groups), key=file.rank, default=file), []).append(file)
     return sorted(groups.values(), key=lambda group: min(file.path for file in group))

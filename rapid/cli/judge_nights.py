@@ -32,7 +32,12 @@ def arrange_judged(
 ) -> dict[str, list[str]]:
     """Return the files of each folder for a stacker. The parameters are those of `describe_nights`."""
     files = {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged}
-    chosen = [one for night in grade_judged(camera, judged).values() for one in night if one.grade.value in grades]
+    chosen = [
+        exposure
+        for night in grade_judged(camera, judged).values()
+        for exposure in night
+        if exposure.grade.value in grades
+    ]
     with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
         return arrange_for_stacking(results, camera.name, chosen, lambda exposure_id: files.get(exposure_id, []))
 
@@ -73,7 +78,7 @@ def _name_files(night: Sequence[JudgedExposure], camera: Camera) -> dict[tuple[i
         summary, path = exposure.summary, exposure.files[0]
         name = path.name if n_uses[path.name] == 1 else str(path.absolute().relative_to(root))
         if len(exposure.files) > 1:
-            detector_name = next((one.name for one in camera.detectors if one.name in path.name), "*")
+            detector_name = next((detector.name for detector in camera.detectors if detector.name in path.name), "*")
             name = name_exposure_files(path.name, detector_name, camera)
         info = summary.info | {"file_name": name}
         summaries[summary.exposure, summary.pipeline] = summary.model_copy(update={"info": info})

@@ -174,7 +174,7 @@ class GradeOutput(ABC):
         if nights:
             print("", *(f"{paragraph}\n" for paragraph in nights), sep="\n", file=sys.stderr)
         sky, calibrations = (
-            [one.verdict.judgement.value for one in self.exposures if one.summary.is_sky is is_sky]
+            [exposure.verdict.judgement.value for exposure in self.exposures if exposure.summary.is_sky is is_sky]
             for is_sky in (True, False)
         )
         n_errors = sum(problem.is_error for problem in self.problems)
@@ -281,12 +281,12 @@ class RowOutput(GradeOutput):
         """Print the rows and the totals."""
         added = {}
         for camera in self._cameras:
-            judged = [one for one in self.exposures if one.summary.camera == camera.name]
-            graded = [one for night in grade_judged(camera, judged).values() for one in night]
+            judged = [exposure for exposure in self.exposures if exposure.summary.camera == camera.name]
+            graded = [exposure for night in grade_judged(camera, judged).values() for exposure in night]
             weights = weigh_exposures(graded)
-            for one in graded:
-                numbers = {"effective_time_s": one.effective_time_s, "weight": weights.get(one.exposure_id)}
-                added[camera.name, one.exposure_id] = numbers
+            for exposure in graded:
+                numbers = {"effective_time_s": exposure.effective_time_s, "weight": weights.get(exposure.exposure_id)}
+                added[camera.name, exposure.exposure_id] = numbers
         rows = [row | added.get((row["camera"], row["exposure_id"]), {}) for row in self._rows]
         if self._as_csv:
             print_csv(COLUMNS, rows)

@@ -71,8 +71,14 @@ def write_report(
     RefusedError
         Raised if the file is the user's own, or cannot be written.
     """
-    nights = sorted([night for night in nights if night.report.exposures] or nights, key=lambda one: one.report.day_obs)
-    unused = [f"{os.fsencode(one.path).decode(errors='replace')}: {one.message}" for one in problems if one.is_error]
+    nights = sorted(
+        [night for night in nights if night.report.exposures] or nights, key=lambda night: night.report.day_obs
+    )
+    unused = [
+        f"{os.fsencode(problem.path).decode(errors='replace')}: {problem.message}"
+        for problem in problems
+        if problem.is_error
+    ]
     nights[-1] = replace(nights[-1], report=nights[-1].report.model_copy(update={"quarantined": unused}))
     if path is None:
         cameras = "+".join(list(dict.fromkeys(night.report.camera for night in nights))[:3])

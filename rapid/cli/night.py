@@ -76,7 +76,7 @@ def report(
 
         html.parent.mkdir(parents=True, exist_ok=True)
         products = open_products(stores.settings.products)
-        illustrated = [IllustratedReport(one, make_thumbnails(one, products)) for one in reports]
+        illustrated = [IllustratedReport(of_night, make_thumbnails(of_night, products)) for of_night in reports]
         write_output(html, render_reports(illustrated, link_to=link_to.rstrip("/")), force=force)
     if as_json:
         print_json(season or reports[0])

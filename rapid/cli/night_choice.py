@@ -102,9 +102,9 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
         for day_obs, night in cache.judge(days - graded.keys()):
             graded[day_obs] = night
             advance()
-    sky = [one for night in graded.values() for one in night.counted if one.is_sky]
-    if target is not None and not any(is_of_target(one, target) for one in sky):
-        names = {normalise_target(name): name for one in sky if (name := one.target or one.program)}
+    sky = [exposure for night in graded.values() for exposure in night.counted if exposure.is_sky]
+    if target is not None and not any(is_of_target(exposure, target) for exposure in sky):
+        names = {normalise_target(name): name for exposure in sky if (name := exposure.target or exposure.program)}
         raise NotFoundError("target", target, ", ".join(list(names.values())[-MAX_KNOWN_SHOWN:]))
     return dict(sorted(graded.items()))
 

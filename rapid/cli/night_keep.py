@@ -77,16 +77,18 @@ def keep(
     chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
     nights = grade_nights(stores, read_nights(stores, day_obs, target=target), target=target)
     exposures = [
-        one
+        exposure
         for of_night in nights.values()
-        for one in of_night.exposures
-        if (target is None or one.is_of(target) if one.is_sky else not sky_only)
+        for exposure in of_night.exposures
+        if (target is None or exposure.is_of(target) if exposure.is_sky else not sky_only)
     ]
-    graded = [one for one in exposures if one.grade.value in chosen_grades]
+    graded = [exposure for exposure in exposures if exposure.grade.value in chosen_grades]
     doubtful = [
-        one for one in graded if one.may_be_calibration and one.grade.value == Grade.BAD and not one.is_overridden
+        exposure
+        for exposure in graded
+        if exposure.may_be_calibration and exposure.grade.value == Grade.BAD and not exposure.is_overridden
     ]
-    chosen = [one for one in graded if one not in doubtful]
+    chosen = [exposure for exposure in graded if exposure not in doubtful]
     locator = open_locator(stores, archives or ())
     missing: dict[int, list[str]] = {}
 
@@ -96,7 +98,7 @@ def keep(
         missing[exposure_id] = sorted({raw.file for raw, file in found if not file})
         return sorted({file for _, file in found if file})
 
-    files = {one.exposure_id: find_files(one.exposure_id) for one in chosen}
+    files = {exposure.exposure_id: find_files(exposure.exposure_id) for exposure in chosen}
     if link is not None and by_target:
         link_files(arrange_for_stacking(stores.results, stores.camera.name, chosen, find_files), link)
     elif link is not None:
@@ -104,11 +106,15 @@ def keep(
     file_list, weights = ChosenFileList(null=null), weigh_exposures(exposures)
     fwhm_column = "fwhm_arcsec" if stores.camera.has_pixel_scale else "fwhm_px"
     rows = (
-        one.model_dump(mode="json")
-        | {"object_name": one.target, "is_regraded": one.is_regraded, "effective_time_s": one.effective_time_s}
-        | {"weight": weights.get(one.exposure_id), fwhm_column: one.fwhm and round(one.fwhm, 3)}
-        | {"files": files[one.exposure_id], "missing_files": missing[one.exposure_id]}
-        for one in chosen
+        exposure.model_dump(mode="json")
+        | {
+            "object_name": exposure.target,
+            "is_regraded": exposure.is_regraded,
+            "effective_time_s": exposure.effective_time_s,
+        }
+        | {"weight": weights.get(exposure.exposure_id), fwhm_column: exposure.fwhm and round(exposure.fwhm, 3)}
+        | {"files": files[exposure.exposure_id], "missing_files": missing[exposure.exposure_id]}
+        for exposure in chosen
     )
     if as_json:
         print_json(list(rows))
@@ -116,16 +122,16 @@ def keep(
         renamed = (row | {"cause": row["reason"], "filter": row["physical_filter"]} for row in rows)
         print_csv(CSV_COLUMNS, (row | {"file": file} for row in renamed for file in row["files"] or [""]))
     else:
-        for one in chosen:
-            file_list.add_exposure(files[one.exposure_id], Grade(one.grade.value), one.reason)
-    regraded = [one for one in exposures if one.is_regraded]
+        for exposure in chosen:
+            file_list.add_exposure(files[exposure.exposure_id], Grade(exposure.grade.value), exposure.reason)
+    regraded = [exposure for exposure in exposures if exposure.is_regraded]
     notes = [
-        f"{one.name} is {one.grade.word} with hindsight, and was {one.grade_at_the_time.word} at the time"
-        for one in regraded[:MAX_SHOWN]
+        f"{exposure.name} is {exposure.grade.word} with hindsight, and was {exposure.grade_at_the_time.word} at the time"
+        for exposure in regraded[:MAX_SHOWN]
     ]
     if regraded[MAX_SHOWN:]:
         notes.append(f"hindsight has also changed {pluralize(len(regraded) - MAX_SHOWN, 'other grade')}")
-    notes += [f"{one.name} is left out: {UNTYPED_NOTE}" for one in doubtful]
+    notes += [f"{exposure.name} is left out: {UNTYPED_NOTE}" for exposure in doubtful]
     if missing_files := [file for of_exposure in missing.values() for file in of_exposure]:
         notes += [
             f"{file} {'has been replaced by another file' if Path(file).exists() else 'is missing'}"
@@ -135,9 +141,11 @@ def keep(
             f"cannot find {pluralize(len(missing_files), 'raw')}; name the folder to which you have moved your files "
             "with --archive, or list all that are missing with --json"
         )
-    if n_without_raws := sum(not files[one] and not missing[one] for one in files):
+    if n_without_raws := sum(not files[exposure_id] and not missing[exposure_id] for exposure_id in files):
         notes.append(f"no raw is known for {pluralize(n_without_raws, 'exposure')}; --csv lists their ids and reasons")
-    totals = describe_grades((one.grade.value for one in exposures), "sky exposure" if sky_only else "exposure")
+    totals = describe_grades(
+        (exposure.grade.value for exposure in exposures), "sky exposure" if sky_only else "exposure"
+    )
     sys.stdout.flush()
     for note in (*notes, f"{totals}; {describe_choice(len(chosen), chosen_grades)}"):
         print(f"rapid: {one_line(note)}", file=sys.stderr)

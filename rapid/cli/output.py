@@ -1,12 +1,12 @@
 """Print the output of commands as text or as JSON."""
 
-import csv
 import json
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
+from rapid.base.text.plain_text import one_line
+from rapid.base.text.tables import format_csv
 
 _Item = TypeVar("_Item")
 
@@ -43,6 +43,4 @@ def print_list(items: Sequence[_Item], format_item: Callable[[_Item], str], *, a
 
 def print_csv(columns: Sequence[str], rows: Iterable[Mapping[str, object]]) -> None:
     """Print some columns of rows, below a header line. No cell can act as a formula in a spreadsheet."""
-    writer = csv.writer(sys.stdout, lineterminator="\n")
-    writer.writerow(columns)
-    writer.writerows([spreadsheet_safe_cell(row.get(column)) for column in columns] for row in rows)
+    sys.stdout.write(format_csv(columns, rows))

@@ -27,11 +27,13 @@ def arrange_for_stacking(
     """
     chooser = CalibChooser(results)
     groups: dict[str, dict[CalibrationFrames, list[int]]] = defaultdict(lambda: defaultdict(list))
-    for one in exposures:
-        if one.is_sky:
-            target = _name_folder(normalise_target(one.target)) or "no_target"
-            folder = f"{target}/{_name_folder(one.physical_filter or '') or 'no_filter'}"
-            groups[folder][_list_calibration_frames(results, chooser, camera, one.exposure_id)].append(one.exposure_id)
+    for exposure in exposures:
+        if exposure.is_sky:
+            target = _name_folder(normalise_target(exposure.target)) or "no_target"
+            folder = f"{target}/{_name_folder(exposure.physical_filter or '') or 'no_filter'}"
+            groups[folder][_list_calibration_frames(results, chooser, camera, exposure.exposure_id)].append(
+                exposure.exposure_id
+            )
     folders = {}
     for folder, sets in groups.items():
         for number, (frames, lights) in enumerate(sets.items(), start=1):

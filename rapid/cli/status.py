@@ -1,6 +1,5 @@
 """`rapid status`: the newest verdict and what needs attention, or the progress of one exposure."""
 
-import re
 import time
 from dataclasses import asdict
 from functools import lru_cache
@@ -113,10 +112,9 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     if newest_exposure["is_archival"]:
         lines.append("  It is from an archive, so it raises no alarm.")
     if (verdict := newest_exposure["verdict"]) is not None:
-        finding, separator, action = verdict["text"].partition(" Action: ")
-        finding += f" FWHM {recent.fwhm}." if recent.fwhm and not re.search(r"FWHM \d", finding) else ""
         label = label_exposure(verdict["exposure_id"], verdict["file_name"], verdict["name"])
-        lines[:0] = describe_verdict(label, finding + separator + action, recent.observer_grade)
+        text = verdict["text"] + (f" FWHM {recent.fwhm}." if recent.fwhm else "")
+        lines[:0] = describe_verdict(label, text, recent.observer_grade)
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():
@@ -226,29 +224,31 @@ def status(
 
     Example: rapid status --camera LSSTCam --watch
     """
+    from rapid.system.running_system import check_is_not_waiting
+    from rapid.system.settings import make_settings
+
+    own_settings = make_settings(inherit_from_running_system=False, camera=camera, data=data)
+    if "camera" not in own_settings.model_fields_set:
+        check_is_not_waiting(own_settings.data)
     if file_or_exposure := picture:
         from rapid.cli.status_progress import describe_progress
 
         with Stores(camera, redis_url=redis, data=data) as stores:
             print_list(describe_progress(file_or_exposure, stores), str, as_json=as_json, if_empty="")
         return
-    from rapid.system.settings import make_settings
-
+    settings = make_settings(camera=camera, redis_url=redis, data=data)
     with open_job_queue(camera, redis, data) as job_queue:
         # The argument is only a cache key: it changes once per refresh interval, which makes the cache expire.
         @lru_cache(maxsize=1)
         def read_alerts(_interval_number: float) -> list[str] | None:
-            return describe_firing_alerts(
-                make_settings(camera=camera, redis_url=redis, data=data).results, job_queue.instrument
-            )
+            return describe_firing_alerts(settings.results, job_queue.instrument)
 
         @lru_cache(maxsize=1)
         def read_disks(_interval_number: float) -> "list[DiskForecast]":
-            return read_disk_forecasts(make_settings(camera=camera, redis_url=redis, data=data))
+            return read_disk_forecasts(settings)
 
         @lru_cache(maxsize=1)
         def read_recent(exposure_id: int, _verdict_text: str, _interval_number: float) -> RecentResults:
-            settings = make_settings(camera=camera, redis_url=redis, data=data)
             return read_recent_results(settings, job_queue.instrument, exposure_id)
 
         def read_newest() -> tuple[dict[str, Any], RecentResults]:

@@ -16,7 +16,10 @@ MAX_SUMMARIES = 500
 
 @dataclass(frozen=True)
 class RecentResults:
-    """An exposure's verdict and FWHM as the pages show them, and what changed in the last hour."""
+    """An exposure's verdict and FWHM as the pages show them, and what changed in the last hour.
+
+    ``fwhm`` is None if the FWHM has missed its limit, because the verdict then says what is wrong with the stars.
+    """
 
     verdict: str | None = None
     observer_grade: str | None = None
@@ -38,7 +41,8 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     if is_missing_database(settings.results):
         return RecentResults()
     from payloads.last_hour import PERIOD, describe_last_hour, format_fwhm, get_fwhm
-    from payloads.night.exposures import begin_utc
+    from payloads.night.exposures import begin_utc, find_check
+    from payloads.verdict.grades import LimitedQuantity
     from rapid.cli.night_choice import apply_hindsight
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -51,13 +55,17 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
         end = max(filter(None, map(begin_utc, Night.of(summaries).in_focus)), default=None)
         if end:
             recent = [
-                one for one in summaries if (begin_utc(one) or end) >= end - PERIOD or one.exposure == exposure_id
+                summary
+                for summary in summaries
+                if (begin_utc(summary) or end) >= end - PERIOD or summary.exposure == exposure_id
             ]
             summaries = apply_hindsight(results, recent, settings)
         night = grade_night(results, camera, day_obs, summaries)
     last_hour = describe_last_hour(night, has_pixel_scale=has_pixel_scale)
-    newest = next((one for one in night.exposures if one.exposure == exposure_id), None)
-    fwhm = get_fwhm(newest) if newest and newest.is_sky else None
+    newest = next((exposure for exposure in night.exposures if exposure.exposure == exposure_id), None)
+    on_fwhm = find_check(newest, LimitedQuantity.IMAGE_QUALITY) if newest else None
+    is_in_verdict = on_fwhm is not None and on_fwhm.judgement.is_miss
+    fwhm = get_fwhm(newest) if newest and newest.is_sky and not is_in_verdict else None
     return RecentResults(
         verdict=newest.verdict.text if newest and newest.verdict else None,
         observer_grade=night.override_reasons.get(exposure_id),

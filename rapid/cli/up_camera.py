@@ -17,7 +17,7 @@ from rapid.cli.up_guesses import is_unnamed_master, mark_if_provisional, revise_
 from rapid.definitions.camera.guesses import find_guesses
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.system.running_system import CAMERAS_FOLDER
+from rapid.system.running_system import CAMERAS_FOLDER, read_running_settings, write_running_settings
 
 POLL_INTERVAL_S = 1.0
 """Polling interval while the folder has no raw [s]."""
@@ -69,16 +69,20 @@ def find_folder_camera(raws: Path, data: Path) -> str:
 
 
 def _wait_for_camera(raws: Path, data: Path) -> InferredCamera:
-    has_printed_notice = False
-    while True:
-        try:
+    def infer() -> InferredCamera | None:
+        with contextlib.suppress(NotFoundError):
             files = find_raws([raws], skipped=[data])
             return infer_camera([] if all(map(is_unnamed_master, files)) else files, data / CAMERAS_FOLDER)
-        except NotFoundError:
-            if not has_printed_notice:
-                print(f"rapid: waiting for the first raw in {raws} to infer the camera (or give --camera)", flush=True)
-            has_printed_notice = True
+        return None
+
+    if inferred := infer():
+        return inferred
+    is_in_use = read_running_settings(data)  # by another system, whose record must stay
+    with contextlib.nullcontext() if is_in_use else write_running_settings(data, {"raws": str(raws)}):
+        print(f"rapid: waiting for the first raw in {raws} to infer the camera (or give --camera)", flush=True)
+        while (inferred := infer()) is None:
             threading.Event().wait(POLL_INTERVAL_S)
+    return inferred
 
 
 class _Handler(BaseHTTPRequestHandler):

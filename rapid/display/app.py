@@ -51,7 +51,7 @@ from rapid.display.api.processing import processing_routes
 from rapid.display.api.requests import request_routes
 from rapid.display.api.review import review_routes
 from rapid.display.api.routes import api_routes
-from rapid.display.api.targets import grade_in_background, target_routes
+from rapid.display.api.targets import target_routes
 from rapid.display.api.trends import trend_routes
 from rapid.display.api.unknown_parameters import check_parameters
 from rapid.display.api.uws import uws_routes
@@ -69,7 +69,9 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.available_roles import poll_available_roles
 from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.follower import EventFollower
+from rapid.display.live.idle_grading import grade_when_idle
 from rapid.display.live.reader import EventReader
+from rapid.display.live.summaries import renew_hindsight
 from rapid.display.metrics import metrics_routes
 from rapid.display.pages.baselines import baseline_routes
 from rapid.display.pages.handover import handover_routes
@@ -222,8 +224,8 @@ def create_app(
     @contextlib.asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         role_polling = poll_available_roles(reader, ClusterOrderStore(results.engine), every_s=settings.heartbeat_s / 2)
-        grading = grade_in_background(reader, results, graded)
-        loops = (follower.run(), role_polling, reader.backend_monitor.run(), prefetcher.run(), grading)
+        grading = renew_hindsight(reader), grade_when_idle(reader, graded)
+        loops = (follower.run(), role_polling, reader.backend_monitor.run(), prefetcher.run(), *grading)
         background_tasks = [asyncio.create_task(loop) for loop in loops]
         for task in background_tasks:
             task.add_done_callback(_log_task_failure)
@@ -325,7 +327,7 @@ def create_app(
         report_routes(reader, results, products, run=settings.run, requirements=settings.requirements),
         dependencies=[Depends(make_url_validator(archive))],
     )
-    app.include_router(target_routes(reader, results, graded))
+    app.include_router(target_routes(reader, graded))
     app.include_router(handover_routes(settings, archive, reader, results, control_store))
     app.include_router(baseline_routes(settings, archive, reader, results.engine, access))
     app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))

@@ -1,14 +1,12 @@
 """List the observer overrides with the measurements and limits behind the computed verdicts, for tuning the limits."""
 
-import csv
-import io
 from collections.abc import Iterable
 from datetime import datetime
 
 from pydantic import Field
 
 from payloads.verdict.verdict import Check, Judgement
-from rapid.base.text.plain_text import spreadsheet_safe_cell
+from rapid.base.text.tables import format_csv
 from rapid.documents import FrozenModel
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
@@ -89,15 +87,10 @@ def verdicts_as_csv(overrides: Iterable[ObserverVerdict]) -> str:
     overrides = list(overrides)
     fields = [name for name in ObserverVerdict.model_fields if name != "checks"]
     requirements = list(dict.fromkeys(check.requirement for override in overrides for check in override.checks))
-    buffer = io.StringIO()
-    writer = csv.writer(buffer, lineterminator="\n")
-    writer.writerow([*fields, *(column for name in requirements for column in (name, f"{name}_limit"))])
-    for override in overrides:
-        row, checks = override.model_dump(mode="json"), {check.requirement: check for check in override.checks}
-        numbers = [
-            (checks[name].value, checks[name].limit) if name in checks else (None, None) for name in requirements
-        ]
-        writer.writerow(
-            [spreadsheet_safe_cell(value) for value in (*(row[name] for name in fields), *sum(numbers, ()))]
-        )
-    return buffer.getvalue()
+    rows = (
+        override.model_dump(mode="json")
+        | {check.requirement: check.value for check in override.checks}
+        | {f"{check.requirement}_limit": check.limit for check in override.checks}
+        for override in overrides
+    )
+    return format_csv([*fields, *(column for name in requirements for column in (name, f"{name}_limit"))], rows)

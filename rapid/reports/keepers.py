@@ -93,6 +93,10 @@ class GradedNights:
         """Return some nights, oldest first; None for a night that has to be judged again."""
         return {day: self._read(day, stamp) for day, stamp in self._list_stamps(days)}
 
+    def read_all(self) -> dict[int, GradedNight | None]:
+        """Return `read` for all nights."""
+        return self.read({day_obs for day_obs, _ in self._results.nights(self._camera.name)})
+
     def judge(self, days: Collection[int]) -> Iterator[tuple[int, GradedNight]]:
         """Judge some nights, oldest first. Each is yielded once it is in the cache."""
         for day_obs, stamp in self._list_stamps(days):
@@ -126,7 +130,10 @@ class GradedNights:
         )
         inputs, observers = hashlib.sha256(repr(settings).encode()), read_observer_input(results.engine, name)
         for day_obs in sorted(day for day, _ in results.nights(name) if day <= last_day):
-            ignored = [(one, one in observers.accepted) for one in observers.ignored_by_night.get(day_obs, ())]
+            ignored = [
+                (exposure_id, exposure_id in observers.accepted)
+                for exposure_id in observers.ignored_by_night.get(day_obs, ())
+            ]
             inputs.update(repr((day_obs, results.night_stamp(name, day_obs=day_obs, run=self._run), ignored)).encode())
             if day_obs in days:
                 limits = ObserverLimitStore(results.engine).list_in_force(name, day_obs)

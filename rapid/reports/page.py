@@ -120,6 +120,6 @@ def _lay_out(night: IllustratedReport, *, link_to: str, with_handover: bool) -> 
         "shown_rejects": sample_rejects(report, MAX_PICTURES if night.pictures else MAX_LISTED),
         "comparison": comparison if comparison and comparison.exposure_id in night.pictures else None,
         "stars": size_stars(list_pictured(report), largest_px=30.0),
-        "unjudged": [one for one in report.exposures if one.grade in {None, Judgement.CANNOT_TELL}],
+        "unjudged": [exposure for exposure in report.exposures if exposure.grade in {None, Judgement.CANNOT_TELL}],
         "handover": with_handover and render_handover(report.handover, link_to=link_to or None),
     }

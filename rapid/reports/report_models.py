@@ -116,7 +116,7 @@ class NightReport(NightDigest):
         """The periods that cost most, in order of time. A short one without a reject is none of them."""
         primary = (period for period in self.story if not period.is_secondary)
         notable = [period for period in primary if period.n_bad or len(period.exposures) >= MIN_EXPOSURES_OF_PERIOD]
-        worst = sorted(notable, key=lambda one: (-one.hours, -one.n_bad, -one.n_usable))[:MAX_MAIN_PERIODS]
+        worst = sorted(notable, key=lambda period: (-period.hours, -period.n_bad, -period.n_usable))[:MAX_MAIN_PERIODS]
         return [period for period in notable if period in worst]
 
     def list_warnings(self) -> list[str]:
@@ -125,8 +125,10 @@ class NightReport(NightDigest):
         warnings = [f"Still firing: {alert.problem.text}" for alert in firing[:MAX_ALERTS_NAMED]]
         if len(firing) > MAX_ALERTS_NAMED:
             warnings.append(f"In all, {len(firing)} alerts are firing.")
-        rejected = (one for one in self.calibrations if one.subject == "master" and one.state == "rejected")
-        if names := list(dict.fromkeys(f"{one.kind} {one.physical_filter or ''}".strip() for one in rejected)):
+        rejected = (calib for calib in self.calibrations if calib.subject == "master" and calib.state == "rejected")
+        if names := list(
+            dict.fromkeys(f"{exposure.kind} {exposure.physical_filter or ''}".strip() for exposure in rejected)
+        ):
             warnings.append(f"The master {join_with_and(names)} failed the verification.")
         if n_incomplete := self.n_failed + self.n_partial:
             warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")

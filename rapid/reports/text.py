@@ -105,8 +105,8 @@ def _describe_periods(report: "NightReport") -> Iterator[str]:
 
 
 def _describe_regraded(report: "NightReport") -> Iterator[str]:
-    for one in report.regraded[:MAX_REGRADED]:
-        name = report.names[one.exposure_id]
-        yield f"{name} is {one.grade.word} with hindsight, and was {one.grade_at_the_time.word} at the time."
+    for change in report.regraded[:MAX_REGRADED]:
+        name = report.names[change.exposure_id]
+        yield f"{name} is {change.grade.word} with hindsight, and was {change.grade_at_the_time.word} at the time."
     if len(report.regraded) > MAX_REGRADED:
         yield f"Hindsight has also changed {pluralize(len(report.regraded) - MAX_REGRADED, 'other grade')}."

@@ -11,7 +11,7 @@ from rapid.base.text.locations import split_locations
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.fwhm_limit import read_fwhm_limit, share_fwhm_limit
-from rapid.errors import StoreError
+from rapid.errors import RefusedError, StoreError
 
 CAMERAS_FOLDER = "cameras"
 """Subfolder of the data folder that holds camera definitions."""
@@ -38,21 +38,34 @@ DISK_TIMEOUT_S = 7.0
 
 @contextlib.contextmanager
 def write_running_settings(data: Path, settings: Mapping[str, str]) -> Iterator[None]:
-    """Write settings of this process to a file in the data folder for the duration of a ``with`` block."""
+    """Write settings of this process to a file in the data folder for the duration of a ``with`` block.
+
+    Without a camera, they say that the process is waiting for the first raw.
+    """
     path = data / RUNNING_FILE
     with contextlib.suppress(OSError):  # a full disk must not stop the start
         text = json.dumps({"pid": os.getpid(), "command": _read_command_line(os.getpid()), "settings": dict(settings)})
+        data.mkdir(parents=True, exist_ok=True)
         path.touch(mode=0o600)  # the Redis URL may contain a password
         path.write_text(text, encoding="utf-8")
-        last_start = {"camera": settings["camera"], "redis_url": strip_credentials(settings["redis_url"])}
-        last_start |= {"raws": strip_credentials(settings.get("raws", "")), "data": str(data.absolute())}
-        (data / LAST_START_FILE).write_text(json.dumps(last_start), encoding="utf-8")
+        if "camera" in settings:
+            last_start = {"camera": settings["camera"], "redis_url": strip_credentials(settings["redis_url"])}
+            last_start |= {"raws": strip_credentials(settings.get("raws", "")), "data": str(data.absolute())}
+            (data / LAST_START_FILE).write_text(json.dumps(last_start), encoding="utf-8")
     try:
         yield
     finally:
         with contextlib.suppress(OSError, StoreError):
             check_data_folder(data)
             path.unlink()
+
+
+def check_is_not_waiting(data: Path) -> None:
+    """Raise `RefusedError` if `rapid up` is waiting for the raw from which it infers the camera, and has no roles yet."""
+    if (running := read_running_settings(data)) and "camera" not in running:
+        raise RefusedError(
+            f"`rapid up` is running, and waits for the first raw in {running['raws']} to infer the camera"
+        )
 
 
 def remember_requirements(data: Path, requirements: Path | None) -> None:

@@ -59,7 +59,7 @@ def make_settings(
         and (running := read_running_settings(settings.data))
     ):
         explicit = settings.model_fields_set
-        if "camera" not in explicit or Path(settings.camera).stem.lower() == running["camera"].lower():
+        if "camera" not in explicit or Path(settings.camera).stem.lower() == running.get("camera", "").lower():
             settings = settings.model_copy(update={name: running[name] for name in running.keys() - explicit})
     if inherit_from_running_system and "camera" not in settings.model_fields_set:
         redis_url = settings.redis_url if "redis_url" in settings.model_fields_set else None

@@ -1,8 +1,10 @@
-"""Format tables for a terminal."""
+"""Format tables for a terminal or a spreadsheet."""
 
-from collections.abc import Iterable, Sequence
+import csv
+import io
+from collections.abc import Iterable, Mapping, Sequence
 
-from rapid.base.text.plain_text import one_line
+from rapid.base.text.plain_text import one_line, spreadsheet_safe_cell
 
 
 def format_table(headings: Sequence[str], rows: Iterable[Sequence[object]], *, align: str = "") -> list[str]:
@@ -22,3 +24,12 @@ def format_table(headings: Sequence[str], rows: Iterable[Sequence[object]], *, a
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     formats = [f"{side}{width}" for side, width in zip(align.ljust(len(widths), "<"), widths, strict=True)]
     return ["  ".join(map(format, row, formats)).rstrip() for row in cells]
+
+
+def format_csv(columns: Sequence[str], rows: Iterable[Mapping[str, object]]) -> str:
+    """Return some columns of rows as CSV, below a header line. No cell can act as a formula in a spreadsheet."""
+    buffer = io.StringIO()
+    writer = csv.writer(buffer, lineterminator="\n")
+    writer.writerow(columns)
+    writer.writerows([spreadsheet_safe_cell(row.get(column)) for column in columns] for row in rows)
+    return buffer.getvalue()

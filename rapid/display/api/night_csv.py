@@ -1,13 +1,12 @@
 """A night's exposures as CSV, for spreadsheets and scripts."""
 
-import csv
-import io
 from collections.abc import Iterable, Sequence
 
-from rapid.base.text.plain_text import spreadsheet_safe_cell
+from rapid.base.text.tables import format_csv
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import ExposureRow
 from rapid.stores.nightlog.models import LogEntry, collect_flags
+from rapid.stores.nightlog.night import Night
 
 EXPOSURE_COLUMNS = (
     "exposure_id",
@@ -36,14 +35,19 @@ EXPOSURE_COLUMNS = (
 LOG_COLUMNS = ("flag", "comments")
 """Columns with the observers' flags and comments."""
 
-VERDICT_COLUMNS = ("verdict", "reason", "begin_utc")
+VERDICT_COLUMNS = ("verdict", "reason", "begin_utc", "file_name", "grade", "override")
+"""``verdict`` and ``reason`` are computed. ``grade`` is the one that counts: an observer's, which ``override`` explains."""
 
 
-def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()) -> str:
+def night_as_csv(
+    rows: Sequence[ExposureRow], observed: Night, log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()
+) -> str:
     """Return rows as CSV, oldest first; a column for every metric that any exposure has.
 
     Parameters
     ----------
+    observed
+        The night with the grades that observers have set.
     log
         The entries of the night log, which provide each exposure's flag and comments.
     unmeasured
@@ -56,20 +60,18 @@ def night_as_csv(rows: Sequence[ExposureRow], log: Iterable[LogEntry] = (), unme
         if entry.exposure_id is not None and entry.text:
             comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
     metric_names = sorted({key for row in rows for key in row.metrics}.union(unmeasured))
-    buffer = io.StringIO()
-    writer = csv.writer(buffer, lineterminator="\n")
-    writer.writerow([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, "file_name", *metric_names])
-    for row in reversed(rows):
-        fields = row.model_dump(mode="json", include=set(EXPOSURE_COLUMNS))
-        values = [
-            *(fields[name] for name in EXPOSURE_COLUMNS),
-            flags.get(row.exposure_id),
-            " | ".join(comments.get(row.exposure_id, [])),
-            row.headline.mark.value,
-            row.headline.reason,
-            tai_to_utc(row.begin),
-            row.file_name,
-            *(row.metrics.get(key) for key in metric_names),
-        ]
-        writer.writerow([spreadsheet_safe_cell(value) for value in values])
-    return buffer.getvalue()
+    cells = (
+        row.metrics
+        | row.model_dump(mode="json", include={*EXPOSURE_COLUMNS, "file_name"})
+        | {
+            "flag": flags.get(row.exposure_id),
+            "comments": " | ".join(comments.get(row.exposure_id, [])),
+            "verdict": row.headline.mark.value,
+            "reason": row.headline.reason,
+            "begin_utc": tai_to_utc(row.begin),
+            "grade": observed.observer_overrides.get(row.exposure_id, row.headline.mark).value,
+            "override": observed.override_reasons.get(row.exposure_id),
+        }
+        for row in reversed(rows)
+    )
+    return format_csv([*EXPOSURE_COLUMNS, *LOG_COLUMNS, *VERDICT_COLUMNS, *metric_names], cells)

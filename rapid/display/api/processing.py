@@ -57,8 +57,12 @@ def processing_routes(
             deliveries = []  # The other times come from the results store.
         return make_timeline(
             exposure_id,
-            [one for one in await archive.results(exposure_id) if not is_calib_build_pipeline(one.pipeline)],
-            [one for one in await archive.versions(exposure_id) if not is_calib_build_pipeline(one.pipeline)],
+            [result for result in await archive.results(exposure_id) if not is_calib_build_pipeline(result.pipeline)],
+            [
+                summary
+                for summary in await archive.versions(exposure_id)
+                if not is_calib_build_pipeline(summary.pipeline)
+            ],
             info=view.info,
             # For an exposure read from the store, first_seen is only the time of its summary, not when it was enqueued.
             enqueued_at=view.row.first_seen if is_live and view.row.first_seen != view.row.updated else None,
@@ -84,7 +88,9 @@ def processing_routes(
     async def detector(exposure_id: ExposureId, detector: DetectorId) -> DetectorView:
         """Return a detector's results with amps, timings and provenance, and its failures."""
         view = await archive.exposure(exposure_id)
-        if (status := next((one for one in view.detectors if one.detector == detector), None)) is None:
+        if (
+            status := next((candidate for candidate in view.detectors if candidate.detector == detector), None)
+        ) is None:
             raise NotFoundError("detector of this exposure", detector)
         return DetectorView(
             exposure_id=exposure_id,

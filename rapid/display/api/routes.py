@@ -89,13 +89,17 @@ def api_routes(
 
     @router.get("/api/nights/{day_obs}/csv", tags=["exposures"], summary="A night as CSV", response_class=Response)
     async def night_csv(day_obs: DayObs) -> Response:
-        """Return all columns of all exposures, oldest first, with the night log's flags and comments."""
+        """Return all columns of all exposures, oldest first, with the observers' flags and comments.
+
+        ``verdict`` is the computed grade, and ``grade`` the one that counts, which may be an observer's.
+        """
         view = await archive.night(day_obs)
         log_entries = await reader.query_results(
             lambda: NightLog(results.engine).entries(archive.camera.name, day_obs=day_obs)
         )
         unmeasured = await archive.list_unmeasured_metrics(view.exposures)
-        text = await asyncio.to_thread(night_as_csv, view.exposures, log_entries, unmeasured)
+        observed = await reader.query_results(lambda: grade_night(results, archive.camera.name, day_obs, ()))
+        text = await asyncio.to_thread(night_as_csv, view.exposures, observed, log_entries, unmeasured)
         name = f"{archive.camera.name}_{day_obs}.csv"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
         return Response(text, media_type="text/csv; charset=utf-8", headers=headers)

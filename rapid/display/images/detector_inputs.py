@@ -207,7 +207,9 @@ class DetectorInputFinder:
     async def _read_results(self, exposure_id: int, detector: int | None = None) -> list[DetectorResult]:
         results = await self._archive.results(exposure_id, detector=detector)
         return [
-            one for one in results if not is_calib_build_pipeline(one.pipeline) and one.detector in self._camera.by_id
+            result
+            for result in results
+            if not is_calib_build_pipeline(result.pipeline) and result.detector in self._camera.by_id
         ]
 
     async def _find_unprocessed(self, view: ExposureView) -> tuple[dict[int, DetectorInput], bool]:

@@ -233,9 +233,11 @@ class LiveNight:
 
     def put_results(self, results: Iterable[DetectorResult]) -> None:
         """Record the stored results of some detectors."""
-        for one in results:
+        for result in results:
             state = DetectorState.FINISHED
-            self.put_detector(one.exposure, one.pipeline, one.detector, state, metrics=one.metrics, at=one.finished_at)
+            self.put_detector(
+                result.exposure, result.pipeline, result.detector, state, metrics=result.metrics, at=result.finished_at
+            )
 
     def put_summary(self, summary: ExposureSummary, *, at: datetime | None = None) -> list[LiveDetectorStatus] | None:
         """Record a summary; return the changed detector statuses, or `None` if it is not newer."""

@@ -2,14 +2,18 @@
 
 import asyncio
 import contextlib
+from functools import partial
 
 from rapid.display.live.reader import EventReader
-from rapid.errors import StoreError
+from rapid.errors import RapidError, StoreError
 from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.results.models import ExposureSummary
 
 HINDSIGHT_TIMEOUT_S = 5.0
 """Time after which a table is shown with the stored verdicts. Pages are updated when the night has been judged."""
+
+RENEW_S = 3.0
+"""Minimum interval between renewals of the hindsight on open pages."""
 
 
 async def read_hindsight(reader: EventReader, day_obs: int) -> Hindsight:
@@ -33,6 +37,19 @@ async def wait_for_hindsight(reader: EventReader, day_obs: int) -> Hindsight:
     if not task.done() and day_obs != reader.night.day_obs:
         task.add_done_callback(lambda _: reader.publish_reset("hindsight"))
     return reader.hindsight.get_cached(day_obs)
+
+
+async def renew_hindsight(reader: EventReader) -> None:
+    """Keep the current night's hindsight on open pages up to date. Without a new event, no store is asked."""
+    renewed_at = None
+    while True:
+        await asyncio.sleep(RENEW_S)
+        event_id, day_obs = reader.last_event_id, reader.night.day_obs
+        if event_id != renewed_at and reader.broadcaster.n_browsers and day_obs:
+            with contextlib.suppress(RapidError):  # The pages report the error to whoever asks for the night.
+                await read_hindsight(reader, day_obs)
+                if not await reader.query_results(partial(reader.hindsight.is_outdated, day_obs)):
+                    renewed_at = event_id
 
 
 async def read_stored_summaries(reader: EventReader, day_obs: int) -> list[ExposureSummary]:

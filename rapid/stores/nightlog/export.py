@@ -1,9 +1,6 @@
 """The night log as CSV."""
 
-import csv
-import io
-
-from rapid.base.text.plain_text import spreadsheet_safe_cell
+from rapid.base.text.tables import format_csv
 from rapid.stores.nightlog.models import LogEntry
 
 COLUMNS = (
@@ -23,10 +20,4 @@ COLUMNS = (
 
 def as_csv(entries: list[LogEntry]) -> str:
     """Return entries as CSV; an apostrophe goes before a text that a spreadsheet would read as a formula."""
-    buffer = io.StringIO()
-    writer = csv.writer(buffer, lineterminator="\n")
-    writer.writerow(COLUMNS)
-    for entry in entries:
-        fields = entry.model_dump(mode="json")
-        writer.writerow([spreadsheet_safe_cell(fields[name]) for name in COLUMNS])
-    return buffer.getvalue()
+    return format_csv(COLUMNS, (entry.model_dump(mode="json") for entry in entries))

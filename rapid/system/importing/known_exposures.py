@@ -79,10 +79,12 @@ class _Series:
 
     def __init__(self, rows: Mapping[int, Interval], stored: Mapping[int, Interval], slack_s: float) -> None:
         self._rows, self._ids, self._slack_s = rows, list(stored), slack_s
-        self._starts_s = starts_s = [one.begin_s for one in stored.values()]
+        self._starts_s = starts_s = [interval.begin_s for interval in stored.values()]
         self._step_s = min((second - first for first, second in pairwise(starts_s)), default=math.inf)
         # With a delay of a whole step, a log that continues the series would seem to repeat it.
-        self._max_delay_s = min(max(one.length_s for one in stored.values()) + MAX_DELAY_S, self._step_s - JITTER_S)
+        self._max_delay_s = min(
+            max(interval.length_s for interval in stored.values()) + MAX_DELAY_S, self._step_s - JITTER_S
+        )
         self._end_shifts_s = min(rows.values()).begin_s - starts_s[0], max(rows.values()).begin_s - starts_s[-1]
 
     def match(self, shift_s: float) -> dict[int, int]:

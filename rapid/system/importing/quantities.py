@@ -319,7 +319,11 @@ class ColumnFinder:
             if (key := normalize_column(column)) in available
         }
         self._used |= chosen.keys()
-        units |= {one: found[1] for one in chosen.values() if not units[one] and (found := _UNIT_IN_NAME.search(one))}
+        units |= {
+            heading: found[1]
+            for heading in chosen.values()
+            if not units[heading] and (found := _UNIT_IN_NAME.search(heading))
+        }
         day_column = next((available[key] for key in map(normalize_column, DAY_COLUMNS) if key in available), None)
         if day_column and (time_column := chosen.get("begin_utc") or available.get("time")):
             units[time_column] = units[time_column] or units[day_column]
@@ -327,7 +331,9 @@ class ColumnFinder:
         for name, quantity in self._quantities.items():
             keys = map(normalize_column, (name, *quantity.columns))
             usual = dict.fromkeys(available[key] for key in keys if key in available)
-            for column in [chosen[name]] if name in chosen else (one for one in usual if one not in chosen.values()):
+            for column in (
+                [chosen[name]] if name in chosen else (heading for heading in usual if heading not in chosen.values())
+            ):
                 try:
                     matches.append(self._match_unit(column, name, units[column], table, account.warnings))
                 except ValueError as error:

@@ -138,11 +138,11 @@ def _find_stored(
     for days in (0, -1, 1) if rows and may_be_local else (0,) * bool(rows):
         night = date_to_day_obs(date.fromisoformat(str(day_obs)) + timedelta(days))
         summaries, processed = results.summaries(camera.name, day_obs=night, limit=None), store.list_processed(night)
-        replaced = ({one.exposure for one in summaries} & visits.keys()) - processed
+        replaced = ({summary.exposure for summary in summaries} & visits.keys()) - processed
         stored = {
-            one.exposure: Interval.of(one.metadata.begin, one.metadata.exposure_time_s)
-            for one in summaries
-            if one.metadata.begin and one.exposure not in replaced
+            summary.exposure: Interval.of(summary.metadata.begin, summary.metadata.exposure_time_s)
+            for summary in summaries
+            if summary.metadata.begin and summary.exposure not in replaced
         }
         ids, zone_h = find_known(rows, stored, slack_s=slack_s, may_be_local=may_be_local and not replaced)
         known |= {key: _PROCESSED if ids[key] in processed else _IMPORTED for key in ids.keys() - replaced}

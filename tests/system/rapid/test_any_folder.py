@@ -9,8 +9,10 @@ import httpx
 import numpy as np
 import pytest
 from astropy.io import fits
+from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Judgement
+from rapid.cli import app
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
@@ -42,6 +44,8 @@ def test_an_empty_folder_has_a_page_that_gives_way_to_the_display(tmp_path):
         wait_until(lambda: "waiting for the first raw" in log.read_text() or system.poll() is not None)
         url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
         assert "Waiting for the first image" in httpx.get(url, timeout=TIMEOUT_S).text
+        status = CliRunner().invoke(app, ["status", "--data", str(tmp_path / "rapid-data")])
+        assert f"waits for the first raw in {tmp_path / 'night'}" in str(status.exception)
         write(tmp_path / "night/light.fits", 600, "LIGHT", make_sky((300, 400), fwhm_px=5.0, n_stars=30))
         wait_until(lambda: "Ctrl-C" in log.read_text() or system.poll() is not None)
         assert "Small" in httpx.get(url, timeout=TIMEOUT_S, follow_redirects=True).text

@@ -31,11 +31,16 @@ def write_fault_report(camera: str, row: ExposureRow, night: Sequence[ExposureSu
         *([f"Taken: {_describe_exposure(night[position])}"] if position is not None else []),
         *([grade] if grade else []),
         f"{'Computed verdict' if grade else 'Verdict'}: {row.headline.word}. {reason}".strip(),
-        *(f"CCD {one.name}: {one.state.value}, {one.reason or 'no reason given'}" for one in row.missing),
+        *(
+            f"CCD {detector.name}: {detector.state.value}, {detector.reason or 'no reason given'}"
+            for detector in row.missing
+        ),
     ]
     if position is not None and verdict is not None:
         # Calibrations between exposures of the sky do not interrupt a fault that only the sky shows.
-        earlier = [one for one in night[position::-1] if one.verdict and one.is_sky == night[position].is_sky]
+        earlier = [
+            summary for summary in night[position::-1] if summary.verdict and summary.is_sky == night[position].is_sky
+        ]
         lines += _describe_verdict(verdict, earlier)
     return "\n".join(lines)
 

@@ -33,12 +33,14 @@ def test_all_routes_agree_on_a_night_that_began_under_cloud(make_stage, serve, i
     assert table[0]["verdict"].lower() == "bad"
 
 
-def test_an_excluded_exposure_is_bad_for_the_pages(make_stage, serve):
+def test_an_excluded_exposure_is_bad_for_the_pages_and_the_csv(make_stage, serve):
     stage = make_stage(CAMERA)
     exposure_id = expose(stage.results, 1).exposure
     BadExposureStore(stage.results.engine).exclude(
         CAMERA, [exposure_id], targets=[], reason="Torch.", author="observer", now=stage.now
     )
     url = serve(stage.settings)
+    (row,) = csv.DictReader(io.StringIO(httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).text))
+    assert (row["verdict"], row["grade"], row["override"]) == ("good", "bad", "Excluded by observer: Torch.")
     for route in (f"log/{DAY_OBS}", f"exposures/{exposure_id}/log"):
         assert httpx.get(f"{url}/api/{route}", timeout=TIMEOUT_S).json()["verdicts"] == {str(exposure_id): "bad"}

@@ -116,7 +116,7 @@ def test_each_key_after_a_click_grades_another_star(open_page, stage, url):
 
 @pytest.mark.browser
 def test_now_gets_new_hindsight_without_asking(open_page, stage, serve, monkeypatch):
-    monkeypatch.setattr("rapid.display.api.targets.RENEW_S", 0.05)
+    monkeypatch.setattr("rapid.display.live.summaries.RENEW_S", 0.05)
     page = open_page(serve(stage.settings))
     expect(page.locator("#last-hour")).to_contain_text("12 Good")
     accept_limit(stage)
@@ -215,12 +215,12 @@ def test_the_plain_status_has_the_grades_of_the_pages(stage, url):
     CliRunner().invoke(app, ["night", "grade", "usable", "13", "--reason", "a rare field"], env=env)
     shown = CliRunner().invoke(app, ["status"], env=env).output
     assert re.search("Graded Usable by .+: a rare field\nComputed verdict: Bad", shown)
+    assert len(re.findall(r"FWHM \d", shown)) == 1
     assert httpx.get(f"{url}/api/nights/{DAY_OBS}/last-hour", timeout=TIMEOUT_S).json()["text"] in shown
 
 
 def test_an_idle_display_grades_the_nights_before_anybody_asks(stage, serve, monkeypatch):
-    monkeypatch.setattr("rapid.display.api.targets.IDLE_S", 0.05)
-    monkeypatch.setattr("rapid.display.api.targets.RENEW_S", 0.05)
+    monkeypatch.setattr("rapid.display.live.idle_grading.IDLE_S", 0.05)
     serve(stage.settings)
     nights = GradedNights(stage.results, stage.products, stage.camera)
     wait_until(lambda: nights.read([DAY_OBS])[DAY_OBS])

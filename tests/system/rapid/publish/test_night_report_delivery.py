@@ -6,7 +6,7 @@ from rapid.stores.alerts.night_state import NightState, NightStateChange, NightS
 from tests.integration.rapid.publish.alerts.services import serve_web
 from tests.support.waiting import wait_until
 from tests.system.rapid.conftest import Roles
-from tests.unit.rapid.stores.nightlog.test_digest import CLOUDS, expose
+from tests.unit.rapid.reports.test_digest import CLOUDS, expose
 
 
 def test_the_report_arrives_once_although_the_role_is_restarted(roles: Roles):

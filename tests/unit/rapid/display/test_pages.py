@@ -10,7 +10,8 @@ import pytest
 from astropy.io import fits
 from pydantic import ValidationError
 
-from rapid.display.api.night_csv import night_as_csv, spreadsheet_safe_cell
+from rapid.base.text.plain_text import spreadsheet_safe_cell
+from rapid.display.api.night_csv import night_as_csv
 from rapid.display.images.detector_routes import read_headers
 from rapid.display.live.metric_catalogue import add_derived_metrics, make_dashboard_tiles
 from rapid.display.models import ExposureRow, ExposureState
@@ -18,6 +19,7 @@ from rapid.display.pages.routes import encode_page_data, format_day, format_tile
 from rapid.display.settings import Tolerance
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.models import Flag, LogEntry
+from rapid.stores.nightlog.night import Night
 
 
 def make_row(seq_num: int, **changes) -> ExposureRow:
@@ -96,12 +98,12 @@ def test_a_day_is_shown_with_dashes():
 
 def test_a_csv_has_a_column_for_every_metric_and_no_formula():
     rows = [make_row(2, metrics={"b": 2.0}), make_row(1, metrics={"a": None}, object_name="=HYPERLINK(1)")]
-    header, first, second = night_as_csv(rows).splitlines()
+    header, first, second = night_as_csv(rows, Night(())).splitlines()
     assert header.endswith(
-        "n_expected,n_excluded,n_later,n_excluded_amps,flag,comments,verdict,reason,begin_utc,file_name,a,b"
+        "n_expected,n_excluded,n_later,n_excluded_amps,flag,comments,verdict,reason,begin_utc,file_name,grade,override,a,b"
     )
     assert first.startswith("2026112000001,20261120,1,science,,'=HYPERLINK(1)")
-    assert second.endswith(",9,0,9,0,0,0,,,not_judged,,,,,2.0")
+    assert second.endswith(",9,0,9,0,0,0,,,not_judged,,,,not_judged,,,2.0")
 
 
 def test_a_csv_has_the_comments_and_flags_of_observers():
@@ -115,7 +117,7 @@ def test_a_csv_has_the_comments_and_flags_of_observers():
         make_entry(3, text="the wind rises"),  # A comment on the whole night belongs to no row.
     ]
     rows = [make_row(2), make_row(1)]
-    first, second = csv.DictReader(night_as_csv(rows, iter(log)).splitlines())
+    first, second = csv.DictReader(night_as_csv(rows, Night(()), iter(log)).splitlines())
     assert (first["flag"], first["comments"]) == ("questionable", "ann: satellite trail | ann: =two of them")
     assert (second["flag"], second["comments"]) == ("", "")
 

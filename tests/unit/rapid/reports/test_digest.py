@@ -18,8 +18,8 @@ from rapid.reports.text import describe_report
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.store import NightLog
-from tests.unit.rapid.stores.nightlog.test_report import CAMERA, DAY, NOW, results
-from tests.unit.rapid.stores.nightlog.test_story import BEGIN, make_exposure
+from tests.unit.rapid.reports.test_report import CAMERA, DAY, NOW, results
+from tests.unit.rapid.reports.test_story import BEGIN, make_exposure
 
 __all__ = ["results"]
 

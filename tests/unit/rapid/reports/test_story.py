@@ -14,7 +14,7 @@ from rapid.stores.nightlog.night import Night
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
-from tests.unit.rapid.stores.nightlog.test_report import CAMERA, DAY
+from tests.unit.rapid.reports.test_report import CAMERA, DAY
 
 BEGIN = datetime(2026, 11, 21, 2, 26, 37)  # noqa: DTZ001 - TAI, 37 s ahead of UTC
 NOW = datetime(2026, 11, 21, 12, tzinfo=UTC)
