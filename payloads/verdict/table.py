@@ -130,7 +130,7 @@ class ExposureTable:
 
     configuration = Column(lambda record: _number(record.setup.configuration))
     corrections = Column(lambda record: _number(record.setup.corrections))
-    offsets = Column(lambda record: _number(frozenset(record.setup.corrections or ()) - {"flat"}))
+    corrections_except_flat = Column(lambda record: _number(frozenset(record.setup.corrections or ()) - {"flat"}))
     begin_s = Column(lambda record: record.setup.begin.timestamp() if record.setup.begin else None)
     exposure_time_s = Column("setup.exposure_time_s", is_positive=True)
     airmass = Column("setup.airmass", is_positive=True)

@@ -65,14 +65,14 @@ class SkySignals:
         self.sun_altitude_deg = night.own(table.sun_altitude_deg)
         self.level_e, variance = night.own(table.level_e), night.own(table.noise_e) ** 2
         # A flat leaves the level as it is, so an exposure whose stray light has made its flat unfit can be compared.
-        same_offsets = table.offsets == night.own(table.offsets)
-        expected_level_e, expected_variance, variance_at_level = predict_background(night, same_offsets)
+        same_calibs_except_flat = table.corrections_except_flat == night.own(table.corrections_except_flat)
+        expected_level_e, expected_variance, variance_at_level = predict_background(night, same_calibs_except_flat)
         self.level_ratio = self.level_e / expected_level_e
         self.min_twilight_ratio = self._predict_twilight()
         # Twilight adds to all of the variance except the read noise.
         night_variance = min(variance, MAX_READ_NOISE_E**2 + variance / self.min_twilight_ratio)
         self.sky_factor = min(1.0, expected_variance / min(variance, variance_at_level), night_variance / variance)
-        if (same_offsets != night.peers.same_calibs).any():  # It does change the noise.
+        if (same_calibs_except_flat != night.peers.same_calibs).any():  # It does change the noise.
             variance_at_level = predict_background(night, night.peers.same_calibs)[2]
         self.noise_factor = min(1.0, variance_at_level / variance)
         self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
