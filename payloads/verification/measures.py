@@ -30,6 +30,9 @@ The median of a few integer pixel values scatters more than the formula for cont
 """
 
 
+MIN_WORKING_NOISE_RATIO = 0.8
+"""Lowest ratio of a working amplifier's read noise to its nominal one. Less noise indicates a dead amplifier."""
+
 OFFSET_DRIFT_E = 3.0
 """Typical drift of the offset within a night for a camera without overscan [electron]."""
 
@@ -154,6 +157,10 @@ def _variance_after_subtraction(inputs: AmpInputs, variance: float) -> float:
     return variance + (inputs.number("residual_calib_variance_e2") or 0.0)
 
 
+def _has_certified_noise(inputs: AmpInputs) -> bool:
+    return inputs.metrics.get("read_noise_source") == "ptc"
+
+
 def _expected_read_noise(inputs: AmpInputs) -> float | None:
     """Return the expected read noise [electron]: the certified value, else the measured one, else the nominal one.
 
@@ -161,7 +168,7 @@ def _expected_read_noise(inputs: AmpInputs) -> float | None:
     guessed nominal value is ignored if there is a measurement.
     """
     expected, measured = inputs.number("read_noise_expected_e"), _measured_noise(inputs)
-    if expected is not None and inputs.metrics.get("read_noise_source") == "ptc":
+    if expected is not None and _has_certified_noise(inputs):
         return expected
     if inputs.metrics.get("read_noise_source") == "bias" and inputs.number("input_scatter_electron") is None:
         return expected  # the scatter of a single bias would also include the noise of the subtracted master bias
@@ -222,6 +229,10 @@ def _excess_noise(inputs: AmpInputs) -> Statistic:
         signal_e = max(inputs.number("mean_e") or 0.0, 0.0)
     factor = overscan_noise.overscan_variance_factor(inputs.amp)
     expected = math.sqrt(_variance_after_subtraction(inputs, read_noise**2 * factor + signal_e))
+    if stdev < expected and (measured := inputs.number("read_noise_electron")) and not _has_certified_noise(inputs):
+        # An amplifier may be quieter than its nominal value, so only a deficit that its overscan does not share counts.
+        lowest_noise = min(max(measured, MIN_WORKING_NOISE_RATIO * read_noise), read_noise)
+        expected = max(stdev, math.sqrt(_variance_after_subtraction(inputs, lowest_noise**2 * factor + signal_e)))
     # The noise added by a short overscan is known to about 25 %, which is treated as three standard errors.
     error = 1.0 / math.sqrt(2.0 * n_px) + OVERSCAN_NOISE_UNCERTAINTY / 3.0 * (math.sqrt(factor) - 1.0)
     if inputs.amp.has_overscan and (inputs.amp.is_guess or inputs.amp.serial_overscan is None):
@@ -251,7 +262,7 @@ def _read_noise_consistent(inputs: AmpInputs) -> Statistic:
     measured, expected = _measured_noise(inputs), inputs.number("read_noise_expected_e")
     if measured is None:
         return Statistic(note="there is no overscan")
-    if inputs.metrics.get("read_noise_source") != "ptc" or not expected:
+    if not _has_certified_noise(inputs) or not expected:
         return Statistic(note="there are no certified gains and read noises")
     return Statistic(measured / expected - 1.0, 1.0 / math.sqrt(2.0 * _n_read_noise_pixels(inputs.amp)))
 

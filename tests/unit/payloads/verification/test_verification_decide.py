@@ -101,6 +101,25 @@ def test_each_test_detects_its_fault(kind, change, test, outcome):
     assert verification.failing_amps == (("C10",) if outcome is Outcome.FAIL else ())
 
 
+@pytest.mark.parametrize(
+    ("image_ratio", "overscan_ratio", "outcome"),
+    [
+        pytest.param(0.85, 0.85, Outcome.PASS, id="quieter than its nominal value"),
+        pytest.param(1.0, 0.85, Outcome.PASS, id="only the overscan is quieter"),
+        pytest.param(0.85, 1.0, Outcome.WARN, id="only the image is quieter"),
+        pytest.param(0.05, 0.05, Outcome.FAIL, id="dead"),
+    ],
+)
+def test_without_certified_noise_a_deficit_counts_only_beyond_the_overscan(image_ratio, overscan_ratio, outcome):
+    perfect = make_perfect_amp_metrics("bias")["C10"]
+    verification = verify(
+        read_noise_source="camera",
+        residual_stdev_e=image_ratio * perfect["residual_stdev_e"],
+        read_noise_electron=overscan_ratio * perfect["read_noise_electron"],
+    )
+    assert verification.amps["C10"]["NOISE"].outcome is outcome
+
+
 def test_an_amp_brighter_than_its_detector_is_named():
     verification = verify("flat", light=20_000.0, residual_mean_e=23_000.0, residual_stdev_e=math.sqrt(23_000))
     assert "C10 RATIO" in verification.failures
