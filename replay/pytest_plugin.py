@@ -9,6 +9,7 @@ import math
 import os
 import sys
 from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -158,11 +159,8 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         )
     except RapidError as error:
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
-    results = open_results(str(folder / "data" / "results.sqlite"))
-    try:
+    with closing(open_results(str(folder / "data" / "results.sqlite"))) as results:
         failures = results.failures(replayed.manifest.camera, limit=1000)
-    finally:
-        results.close()
     violations = {name: problems for name, problems in replayed.manifest.invariants.items() if problems}
     if violations and options["strict"]:
         text = "\n".join(f"{name}: {problem}" for name, problems in violations.items() for problem in problems)

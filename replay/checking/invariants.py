@@ -15,21 +15,10 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
 from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.results.models import DetectorState, ExposureSummary
+from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.products import Interruption, ProductChecker
 from replay.recording.delivered import DeliveryLog
-
-FINAL_DETECTOR_STATES = frozenset(
-    {
-        DetectorState.FINISHED,
-        DetectorState.FAILED,
-        DetectorState.SUPERSEDED,
-        DetectorState.QUARANTINED,
-        DetectorState.EXCLUDED,
-    }
-)
-
 
 INTACT_RAW_FINAL_STATES = frozenset({"finished", "failed", "superseded", "excluded"})
 """Possible final states of a raw that was delivered undamaged."""
@@ -182,11 +171,9 @@ class RawStateChecker:
     def find_state_violations(self) -> Iterator[str]:
         """Yield violations of the rule that every raw has exactly one final state, and the right one (I1, I3)."""
         final_states = self.read_states()
-        n_failed = 0
         for exposure_id, raws in self._delivered.raws.items():
             for detector, delivery in raws.items():
                 detector_states = final_states[exposure_id].get_by_pipeline(detector)
-                n_failed += sum(final_state == ["failed"] for final_state in detector_states.values())
                 allowed = INTACT_RAW_FINAL_STATES if delivery.is_whole else {"quarantined"}
                 if not detector_states or any(
                     len(final_state) != 1 or final_state[0] not in allowed for final_state in detector_states.values()
@@ -300,7 +287,7 @@ def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterat
     waiting = sorted(
         number
         for number, status in state.detectors.items()
-        if status.state not in FINAL_DETECTOR_STATES
+        if status.state not in SETTLED
         and not (was_gathered and status.state is DetectorState.WAITING and number not in delivered)
     )
     if waiting:

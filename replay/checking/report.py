@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+from rapid.base.text.plurals import pluralize
 from replay.checking.compare import CheckReport, Finding, MetricDifferences
 from replay.recording.models import PixelKind
 
@@ -54,8 +55,7 @@ def _format_result_line(report: CheckReport) -> str:
     if report.is_good:
         return "the replay matches the recording"
     counts = ", ".join(f"{n} {name}" for name, n in report.count().items())
-    n = len(report.findings)
-    return f"{n} {'finding' if n == 1 else 'findings'}: {counts}"
+    return f"{pluralize(len(report.findings), 'finding')}: {counts}"
 
 
 def _describe_scope(report: CheckReport) -> str:

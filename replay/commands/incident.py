@@ -1,5 +1,6 @@
 """`rapid replay incident`: record a failure or a slow exposure, so that a replay reproduces it."""
 
+from contextlib import closing
 from pathlib import Path
 from typing import Annotated
 
@@ -51,8 +52,7 @@ def incident(
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     camera_definition = load_and_register_camera(settings.camera)
-    store = open_results(settings.results)
-    try:
+    with closing(open_results(settings.results)) as store:
         recording, notes = record_incident(
             subject,
             camera=camera_definition,
@@ -70,8 +70,6 @@ def incident(
             pixels=PixelKind.RICE if with_raw else PixelKind.SEED,
             overwrite=overwrite,
         )
-    finally:
-        store.close()
     print(
         f"{out}: {pluralize(recording.n_raws, 'raw')} of {pluralize(len(recording.exposures), 'exposure')}. {recording.manifest.story}"
     )

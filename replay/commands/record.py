@@ -3,6 +3,7 @@
 import asyncio
 import signal
 import sys
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -78,16 +79,13 @@ def record(
             _read_job_queue_events(redis, camera_definition.name, notes)
     else:
         notes = asyncio.run(_record_live(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
-    store = open_results(settings.results)
-    try:
+    with closing(open_results(settings.results)) as store:
         recorder = Recorder(camera_definition, store)
         recording = recorder.record(notes, truth=truth or find_truth_folder(settings.raws), title=title or out.stem)
         if no_results:
             recording.results, recording.summaries = [], []
         recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
         save_recording(recording, notes, camera_definition, out, pixels=pixels, binning=binning, overwrite=overwrite)
-    finally:
-        store.close()
     size = (
         out.stat().st_size if out.is_file() else sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
     )

@@ -68,6 +68,28 @@ def _parse_int(text: str) -> int:
         raise ConfigurationError("command", f"{text[:20]!r} is not a whole number") from error
 
 
+@contextlib.contextmanager
+def _watch(file: socket.socket | int, handle_input: Callable[[], None], *, name: str) -> Iterator[None]:
+    """Call a function in a thread whenever a socket or a file descriptor has input, until the context ends."""
+    wake_writer, wake_reader = socket.socketpair()
+
+    def listen() -> None:
+        with selectors.DefaultSelector() as selector:
+            selector.register(file, selectors.EVENT_READ)
+            selector.register(wake_reader, selectors.EVENT_READ)
+            while not any(key.fileobj is wake_reader for key, _ in selector.select()):
+                handle_input()
+
+    thread = threading.Thread(target=listen, name=name, daemon=True)
+    with wake_writer, wake_reader:
+        thread.start()
+        try:
+            yield
+        finally:
+            wake_writer.send(b"x")
+            thread.join(RESPONSE_TIMEOUT_S)
+
+
 class ControlSocket:
     """Listens on a Unix socket while a night is played.
 
@@ -84,8 +106,7 @@ class ControlSocket:
         self._clock = clock
         self._status = status
         self._server = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self._wake_writer, self._wake_reader = socket.socketpair()
-        self._thread = threading.Thread(target=self._serve, name="replay control", daemon=True)
+        self._watching = _watch(self._server, self._accept, name="replay control")
 
     def __enter__(self) -> "ControlSocket":
         with contextlib.suppress(FileNotFoundError):
@@ -97,28 +118,19 @@ class ControlSocket:
             raise StoreError(f"{self._path} cannot be listened on: {error}") from error
         self._path.chmod(0o600)
         self._server.listen(4)
-        self._thread.start()
+        self._watching.__enter__()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._wake_writer.send(b"x")
-        self._thread.join(RESPONSE_TIMEOUT_S)
-        for endpoint in (self._server, self._wake_writer, self._wake_reader):
-            endpoint.close()
+        self._watching.__exit__(None, None, None)
+        self._server.close()
         self._path.unlink(missing_ok=True)
 
-    def _serve(self) -> None:
-        with selectors.DefaultSelector() as selector:
-            selector.register(self._server, selectors.EVENT_READ)
-            selector.register(self._wake_reader, selectors.EVENT_READ)
-            while True:
-                for key, _ in selector.select():
-                    if key.fileobj is self._wake_reader:
-                        return
-                    client, _ = self._server.accept()
-                    with client, contextlib.suppress(OSError):
-                        client.settimeout(RESPONSE_TIMEOUT_S)
-                        self._respond(client)
+    def _accept(self) -> None:
+        client, _ = self._server.accept()
+        with client, contextlib.suppress(OSError):
+            client.settimeout(RESPONSE_TIMEOUT_S)
+            self._respond(client)
 
     def _respond(self, client: socket.socket) -> None:
         line = client.recv(MAX_LINE_BYTES).decode(errors="replace").split("\n", 1)[0]
@@ -191,27 +203,14 @@ def read_terminal_keys(clock: NightClock) -> Iterator[bool]:
 
     fd = sys.stdin.fileno()
     saved_attributes = termios.tcgetattr(fd)
-    wake_writer, wake_reader = socket.socketpair()
 
-    def listen() -> None:
-        with selectors.DefaultSelector() as selector:
-            selector.register(fd, selectors.EVENT_READ)
-            selector.register(wake_reader, selectors.EVENT_READ)
-            while True:
-                for key, _ in selector.select():
-                    if key.fileobj is wake_reader:
-                        return
-                    with contextlib.suppress(ConfigurationError):
-                        handle_key(clock, os.read(fd, 1).decode(errors="replace"))
+    def read_key() -> None:
+        with contextlib.suppress(ConfigurationError):
+            handle_key(clock, os.read(fd, 1).decode(errors="replace"))
 
-    thread = threading.Thread(target=listen, name="keys", daemon=True)
     try:
         tty.setcbreak(fd)
-        thread.start()
-        yield True
+        with _watch(fd, read_key, name="keys"):
+            yield True
     finally:
-        wake_writer.send(b"x")
-        thread.join(RESPONSE_TIMEOUT_S)
         termios.tcsetattr(fd, termios.TCSADRAIN, saved_attributes)
-        wake_writer.close()
-        wake_reader.close()

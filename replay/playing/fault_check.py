@@ -31,11 +31,11 @@ def check_exposures(night: Recording) -> None:
     ConfigurationError
         Raised, naming the fault's field.
     """
-    exposure_ids = {event.exposure for event in night.events if isinstance(event, RawsEvent)}
+    arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
+    exposure_ids = {event.exposure for event in arrivals}
     for field, exposure in _list_exposures_in_faults(night):
         if exposure not in exposure_ids and exposure not in {exposure_id_to_seq_num(number) for number in exposure_ids}:
             raise ConfigurationError(field, f"no raw of {exposure} arrives in this night")
-    arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
     for from_s, fault in list_faults(night):
         if isinstance(fault, RawFault | PayloadFault) and not any(
             _affects(fault, from_s, event, uses_raw_delays=isinstance(fault, RawFault)) for event in arrivals

@@ -15,6 +15,7 @@ A fault with a probability happens at the same points in every replay, because i
 
 import random
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
@@ -245,23 +246,7 @@ class PayloadFault(_RawFault):
 
 RawFault = Drop | Delay | Duplicate | Truncate | Corrupt
 ProcessFault = Kill | Freeze | Slow | Outage | S3Outage | PowerCut | FullDisk | ClockSkew
-Fault = Annotated[
-    Kill
-    | Freeze
-    | Slow
-    | Outage
-    | S3Outage
-    | PowerCut
-    | FullDisk
-    | ClockSkew
-    | Drop
-    | Delay
-    | Duplicate
-    | Truncate
-    | Corrupt
-    | PayloadFault,
-    Field(discriminator="kind"),
-]
+Fault = Annotated[ProcessFault | RawFault | PayloadFault, Field(discriminator="kind")]
 _FAULT_ADAPTER: TypeAdapter[Fault] = TypeAdapter(Fault)
 KINDS = tuple(kind.model_fields["kind"].default for kind in get_args(ProcessFault | RawFault | PayloadFault))
 
@@ -320,10 +305,7 @@ def is_power_cut(event: NightEvent) -> bool:
 
 def with_faults(recording: Recording, faults: Iterable[FaultEvent]) -> Recording:
     """Return a night with more faults."""
-    changed = recording.with_manifest()
-    # The sort is stable, so a fault at the moment of an arrival comes after it.
-    changed.events = sorted([*recording.events, *faults], key=lambda event: event.at_s)
-    return changed
+    return replace(recording, events=sorted([*recording.events, *faults], key=lambda event: event.at_s))
 
 
 def list_faults(recording: Recording) -> list[tuple[float, Fault]]:
@@ -372,9 +354,8 @@ def apply_raw_faults(recording: Recording) -> Recording:
             events += _apply_to_arrival(event, raw_faults, seed)
         else:
             events.append(event)
-    changed = recording.with_manifest()
-    changed.events = sorted(events, key=lambda event: event.at_s)
-    return changed
+    # The sort is stable, so a fault at the moment of an arrival comes after it.
+    return replace(recording, events=sorted(events, key=lambda event: event.at_s))
 
 
 def draw_random(seed: int, index: int, exposure: int, detector: str) -> float:

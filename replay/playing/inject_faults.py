@@ -187,7 +187,7 @@ class FaultInjector:
 
     def _await_job(self, worker: str) -> None:
         if not self.follower.wait_until(
-            lambda: has_job(self.follower.history, worker), timeout_s=self.condition_timeout_s
+            lambda: bool(find_running_jobs(self.follower.history, worker)), timeout_s=self.condition_timeout_s
         ):
             self.problems.append(f"{worker} took no job in {self.condition_timeout_s:.0f} s")
 
@@ -207,8 +207,3 @@ def find_running_jobs(history: QueueEventHistory, worker: str) -> frozenset[tupl
         for job, starts in history.starts.items()
         if starts[-1][1] == worker and history.ends.get(job, -1) < starts[-1][0]
     )
-
-
-def has_job(history: QueueEventHistory, worker: str) -> bool:
-    """Whether a worker has started a job that has not ended."""
-    return bool(find_running_jobs(history, worker))

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from types import TracebackType
 from typing import Any, Self
 
 from rapid.board.control.store import ControlStore
@@ -168,43 +167,32 @@ class ReplaySystem:
 
     def __enter__(self) -> Self:
         self._loop_times_s.append(measure_benchmark_s())
-        if self.bucket_proxy is not None:
-            self.bucket_proxy.__enter__()
-        self.supervisor.start()
-        try:
-            self.results = open_results(self.settings.results)
+        with contextlib.ExitStack() as stack:
+            if self.bucket_proxy is not None:
+                stack.enter_context(self.bucket_proxy)
+            self.supervisor.start()
+            stack.callback(self.supervisor.stop)
+            self.results = stack.enter_context(contextlib.closing(open_results(self.settings.results)))
             self.products = DirectoryStore(Path(self.settings.products))
-            self.board = JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
+            self.board = stack.enter_context(
+                JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)
+            )
             self.board.load()
             self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
             self.follower = QueueEventFollower(
                 self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event
             )
             self.follower.start()
+            stack.callback(self.follower.stop)
             if self._direct_source is not None:
-                self._head = self._start_head(self._direct_source)
-        except BaseException:
-            self.supervisor.stop()
-            self._close_proxy()
-            raise
+                self._head = stack.enter_context(self._make_head(self._direct_source))
+            self._cleanup = stack.pop_all()
         return self
 
-    def __exit__(
-        self, _kind: type[BaseException] | None, _error: BaseException | None, _trace: TracebackType | None
-    ) -> None:
-        if self._head is not None:
-            self._head.__exit__(None, None, None)
-        self.follower.stop()
-        self.board.close()
-        self.supervisor.stop()
-        self._close_proxy()
-        self.results.close()
+    def __exit__(self, *_: object) -> None:
+        self._cleanup.close()
 
-    def _close_proxy(self) -> None:
-        if self.bucket_proxy is not None:
-            self.bucket_proxy.__exit__(None, None, None)
-
-    def _start_head(self, source: DirectSource) -> HeadThread:
+    def _make_head(self, source: DirectSource) -> HeadThread:
         # Only one head per Redis database may take commands from RubinTV, and a replay needs none.
         overrides = {
             "redis_url": self.supervisor.redis_url,
@@ -212,7 +200,7 @@ class ReplaySystem:
             "metrics_host": self.settings.metrics_host or LOOPBACK,
         }
         settings = self.settings.model_copy(update=overrides)
-        return HeadThread(lambda stop: run_head(settings, stop, source=source)).__enter__()
+        return HeadThread(lambda stop: run_head(settings, stop, source=source))
 
     @property
     def system_target(self) -> SystemTarget:

@@ -21,8 +21,9 @@ import shutil
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 from pydantic import BaseModel, ValidationError
 
@@ -61,12 +62,6 @@ MAX_LINES, MAX_LINE_BYTES = 2_000_000, 1 << 24
 def _check_size(name: str, size_bytes: int, limit: int = MAX_FILE_BYTES, advice: str = "") -> None:
     if size_bytes > limit:
         raise ConfigurationError("recording", f"{name} is larger than {limit} bytes{advice}")
-
-
-class _FileReader(Protocol):
-    def read(self, name: str) -> bytes | None: ...
-
-    def close(self) -> None: ...
 
 
 class _FolderReader:
@@ -120,7 +115,7 @@ def _resolve_packaged(path: Path) -> Path:
     return packaged if is_packaged_name and not path.exists() and (packaged / MANIFEST_FILE).is_file() else path
 
 
-def _open(path: Path) -> _FileReader:
+def _open(path: Path) -> _FolderReader | _ZipReader:
     path = _resolve_packaged(path)
     if path.is_dir():
         return _FolderReader(path)
@@ -132,7 +127,7 @@ def _open(path: Path) -> _FileReader:
         raise ConfigurationError("recording", f"{path} is neither a folder nor a zip file: {error}") from error
 
 
-def _read_manifest(files: _FileReader, path: Path) -> Manifest:
+def _read_manifest(files: _FolderReader | _ZipReader, path: Path) -> Manifest:
     data = files.read(MANIFEST_FILE)
     if data is None:
         raise ConfigurationError("recording", f"{path} contains no {MANIFEST_FILE}")
@@ -153,14 +148,14 @@ def _read_manifest(files: _FileReader, path: Path) -> Manifest:
         raise ConfigurationError(MANIFEST_FILE, format_first_error(error)) from error
 
 
-def _read_text(files: _FileReader, name: str) -> bytes:
+def _read_text(files: _FolderReader | _ZipReader, name: str) -> bytes:
     data = files.read(name) or b""
     if max(data.count(b"\n"), data.count(b"\r")) > MAX_LINES:
         raise ConfigurationError(name, f"has more than {MAX_LINES} lines")
     return data
 
 
-def _parse_lines(files: _FileReader, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
+def _parse_lines(files: _FolderReader | _ZipReader, name: str, read: Callable[[str], Any]) -> Iterator[Any]:
     for number, line in enumerate(
         io.TextIOWrapper(io.BytesIO(_read_text(files, name)), "utf-8-sig", "replace"), start=1
     ):
@@ -181,8 +176,7 @@ def read_recording(path: Path) -> Recording:
     ConfigurationError
         Raised, naming file, line and field, for a file that is not a recording, or one of a later version.
     """
-    files = _open(path)
-    try:
+    with closing(_open(path)) as files:
         manifest = _read_manifest(files, path)
         headers = _read_text(files, "headers.txt").decode("ascii", "replace")
         exposures = _parse_lines(files, "exposures.jsonl", PlannedExposure.model_validate_json)
@@ -195,19 +189,14 @@ def read_recording(path: Path) -> Recording:
             summaries=list(_parse_lines(files, "summaries.jsonl", RecordedSummary.model_validate_json)),
             source=path,
         )
-    finally:
-        files.close()
 
 
 def read_pixels(recording: Recording, key: str) -> bytes | None:
     """Return a file of the recording's pixels; None if it does not exist."""
     if recording.source is None:
         return None
-    files = _open(recording.source)
-    try:
+    with closing(_open(recording.source)) as files:
         return files.read(f"{PIXELS_FOLDER}/{key}")
-    finally:
-        files.close()
 
 
 def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:

@@ -12,6 +12,7 @@ from typing import Any
 
 import yaml
 
+from rapid.base.text.plurals import pluralize
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, RequestRecord
 from rapid.definitions.camera.models import Camera
@@ -143,13 +144,8 @@ def record_incident(
         system=system.model_dump(),
         software_version=next((result.provenance.software_version for result in job_results), ""),
     )
-    recording.events = night.events
-    recording.results = [
-        table for table in (_restrict_table(item, subject) for item in night.results) if table is not None
-    ]
-    recording.summaries = [
-        item for item in (_restrict_summary(summary, subject) for summary in night.summaries) if item is not None
-    ]
+    recording.results = list(filter(None, (_restrict_table(table, subject) for table in night.results)))
+    recording.summaries = list(filter(None, (_restrict_summary(summary, subject) for summary in night.summaries)))
     return recording, incident_arrivals
 
 
@@ -338,11 +334,7 @@ def _measure_durations(
     versions: Iterable[ExposureSummary], subject: IncidentSubject, job_results: Sequence[DetectorResult]
 ) -> dict[str, float]:
     """Return how long the exposure took, from its first summary to its last, and what one of its jobs took."""
-    summaries = [
-        summary
-        for summary in versions
-        if subject.pipeline in {None, summary.pipeline} and summary.gathered_at is not None
-    ]
+    summaries = (summary for summary in versions if subject.pipeline in {None, summary.pipeline})
     times = sorted(summary.gathered_at.timestamp() for summary in summaries if summary.gathered_at is not None)
     durations = {"first_to_last_summary_s": round(times[-1] - times[0], 3)} if times else {}
     job_durations = [result.timings["total_s"] for result in job_results if "total_s" in result.timings]
@@ -356,11 +348,9 @@ def _describe_incident(text: str, incident: Incident) -> str:
     else:
         story = f"{text} as it was processed; recorded to investigate why it took so long."
     if (wait := incident.wait) is not None:
-        noun = "exposure" if len(wait.others) == 1 else "exposures"
-        workers = "worker" if wait.n_workers == 1 else "workers"
         story = (
             f"{story.rstrip('.')}. It took {wait.took_s:g} s from its last raw, its own jobs {wait.alone_s:g} s on "
-            f"{wait.n_workers} {workers}: it waited for {len(wait.others)} other {noun}."
+            f"{pluralize(wait.n_workers, 'worker')}: it waited for {pluralize(len(wait.others), 'other exposure')}."
         )
     if not incident.slowest:
         return story

@@ -1,6 +1,6 @@
 """The models of a recorded night: manifest, results, and the night in memory."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, Literal
@@ -178,15 +178,7 @@ class Recording:
     def with_manifest(self, **changes: Any) -> "Recording":
         """Return the recording with some fields of its manifest changed."""
         fields = self.manifest.model_dump() | changes
-        return Recording(
-            Manifest.model_validate(fields),
-            self.events,
-            self.headers,
-            self.exposures,
-            self.results,
-            self.summaries,
-            self.source,
-        )
+        return replace(self, manifest=Manifest.model_validate(fields))
 
     def camera(self) -> Camera:
         """Return the recorded camera.

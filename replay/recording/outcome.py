@@ -3,7 +3,7 @@
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 from replay.recording.models import RecordedSummary, ResultTable
 
@@ -11,7 +11,6 @@ SIGNIFICANT_DIGITS = 7
 """Significant digits in a recording: more than any tolerance needs, and about half as many as a float64 has."""
 
 
-UNFINISHED_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
 QUERY_LIMIT = 100_000
 
 
@@ -94,7 +93,7 @@ def _group_unfinished_by_state(
     for detector, status in sorted(summary.detectors.items()):
         state = status.state
         # A job that fails after the last summary does not trigger a new one, so the summary still shows it unfinished.
-        if state in UNFINISHED_STATES and (summary.run, summary.pipeline, detector) in failed:
+        if state in UNSETTLED and (summary.run, summary.pipeline, detector) in failed:
             state = DetectorState.FAILED
         if state is not DetectorState.FINISHED:
             by_state.setdefault(state.value, []).append(detector)

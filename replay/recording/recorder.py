@@ -120,7 +120,6 @@ class Recorder:
         *,
         truth: Path | None = None,
         title: str = "",
-        settings: Mapping[str, Any] | None = None,
         validates_times: bool = True,
     ) -> Recording:
         """Return a recording of the collected arrivals, with the results, requests and changes of the same period.
@@ -174,7 +173,6 @@ class Recorder:
                 duration_s=round(max(event.at_s for event in events), 3),
                 seed=1 if seed is None else seed,
                 is_exact=exposure_ids <= truths.keys(),
-                settings=dict(settings or {}),
             ),
             events=events,
             headers=headers,

@@ -17,18 +17,15 @@ from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import PayloadError
 from replay.simulated import kernels
+from replay.simulated.moffat_stars import MOFFAT_BETA
 from replay.simulated.plan import PlannedExposure
-from replay.simulated.star_image import NO_MOTION, Motion
+from replay.simulated.star_image import OVERSAMPLING, Motion, blur_rays
+from replay.simulated.telescope import N_RAYS_ACROSS
 
-OVERSAMPLING = 4
-"""Number of subpixels along the side of a detector pixel."""
-N_RAYS_ACROSS = 72
-"""Number of rays across the pupil. At a blur of two arcseconds they land less than a quarter pixel apart."""
 J_MAX = 11
 """Highest Noll index of the Zernike terms."""
 R_OUTER_M, R_INNER_M = 4.18, 2.5498
 """Outer and inner radius of the pupil, on which the annular Zernikes are defined [m]."""
-MOFFAT_BETA = 3.5
 ARCSEC_PER_RAD = math.degrees(1.0) * 3600.0
 FOCUS_STEP_MM = 0.1
 """Step for the numerical derivative of the aberrations with respect to focus. They are linear far beyond it."""
@@ -63,55 +60,6 @@ def _transform_seeing_profile(
     profile = (1.0 + radius2 / alpha2) ** -MOFFAT_BETA
     transform: NDArray[np.complex128] = np.fft.rfft2(profile / profile.sum())
     return transform
-
-
-def _render_star(
-    zernikes_um: NDArray[np.float64],
-    *,
-    seeing_arcsec: float,
-    pixel_scale_arcsec: float,
-    size_px: int,
-    motion: Motion = NO_MOTION,
-    e1: float = 0.0,
-    e2: float = 0.0,
-) -> NDArray[np.float32]:
-    """Return the image of a star, oversampled by `OVERSAMPLING` and normalized to a sum of one.
-
-    Parameters
-    ----------
-    zernikes_um : ndarray of shape (J_MAX + 1,), float64
-        Annular Zernike coefficients of the wavefront by Noll index. The first four are ignored.
-    seeing_arcsec
-        Full width at half maximum of the atmosphere's profile.
-    size_px
-        Side of the image in the detector's pixels.
-    e1, e2
-        Ellipticity components of the atmosphere's profile.
-
-    Returns
-    -------
-    image : ndarray of shape (size_px * OVERSAMPLING,) * 2, float32
-        Indexed ``[y, x]``, centred between the middle subpixels, in the focal plane's axes.
-    """
-    n, step = size_px * OVERSAMPLING, pixel_scale_arcsec / OVERSAMPLING
-    slope_x, slope_y = _compute_ray_slopes()
-    x, y = slope_x @ zernikes_um / step, slope_y @ zernikes_um / step
-    x, y = x - x.mean() + (n - 1) / 2, y - y.mean() + (n - 1) / 2
-    left, bottom = np.floor(x).astype(np.int64), np.floor(y).astype(np.int64)
-    fx, fy = x - left, y - bottom
-    light = np.zeros(n * n)
-    for dx, dy, weight in ((0, 0, (1 - fx) * (1 - fy)), (1, 0, fx * (1 - fy)), (0, 1, (1 - fx) * fy), (1, 1, fx * fy)):
-        light += np.bincount((bottom + dy) % n * n + (left + dx) % n, weight, minlength=n * n)
-    ky = np.fft.fftfreq(n, step)[:, None]
-    kx = np.fft.rfftfreq(n, step)[None, :]
-    transform = np.fft.rfft2(light.reshape(n, n)) * _transform_seeing_profile(seeing_arcsec, e1, e2, n, step)
-    (drift_x, drift_y), (shake_x, shake_y) = motion.drift_arcsec, motion.shake_arcsec
-    if drift_x or drift_y:
-        transform = transform * np.sinc(kx * drift_x + ky * drift_y)
-    if shake_x or shake_y:
-        transform = transform * np.exp(-2.0 * np.pi**2 * ((kx * shake_x) ** 2 + (ky * shake_y) ** 2))
-    image = np.fft.irfft2(transform, s=(n, n))
-    return np.asarray(image / image.sum(), dtype=np.float32)
 
 
 @lru_cache(maxsize=2048)
@@ -189,15 +137,13 @@ def add_blurred_moffat_stars(
     """
     scale = camera.plate_scale_arcsec_per_mm * detector.pixel_mm
     size = min(MAX_STAMP_PX, max(16, 2 * round(STAMP_ARCSEC / scale / 2)))
-    causes = exposure.causes
-    template = _render_star(
-        _compute_wavefront(exposure, camera, detector),
-        seeing_arcsec=seeing_arcsec,
-        pixel_scale_arcsec=scale,
-        size_px=size,
-        motion=Motion(causes.drift_arcsec, causes.shake_arcsec),
-        e1=exposure.e1,
-        e2=exposure.e2,
-    )
+    n, step = size * OVERSAMPLING, scale / OVERSAMPLING
+    zernikes_um = _compute_wavefront(exposure, camera, detector)
+    rays = (slopes @ zernikes_um / step for slopes in _compute_ray_slopes())
+    ray_x, ray_y = (positions - positions.mean() + (n - 1) / 2 for positions in rays)
+    transfer = _transform_seeing_profile(seeing_arcsec, exposure.e1, exposure.e2, n, step)
+    motion = Motion(exposure.causes.drift_arcsec, exposure.causes.shake_arcsec)
+    star = blur_rays(ray_x, ray_y, transfer, motion, step_arcsec=step)
+    template = np.asarray(star / star.sum(), dtype=np.float32)
     rotated = np.ascontiguousarray(np.rot90(template, k=detector.n_quarter))
     kernels.add_sampled(image, x, y, flux, rotated, OVERSAMPLING)

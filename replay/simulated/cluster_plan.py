@@ -8,6 +8,7 @@ expire. Latencies are measured from the first raw to the summary.
 
 import heapq
 import math
+from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -432,16 +433,9 @@ def _find_min_workers(demand: ClusterLoad, costs: JobCosts, target_s: float, see
         latency = simulate_latency(demand, costs, workers, n_exposures=60, seed=seed)
         return latency.p99_s <= target_s and latency.late == 0
 
-    low, high = 1, demand.detectors
-    if not is_sufficient(high):
+    if not is_sufficient(demand.detectors):
         return None
-    while low < high:
-        middle = (low + high) // 2
-        if is_sufficient(middle):
-            high = middle
-        else:
-            low = middle + 1
-    return low
+    return bisect_left(range(demand.detectors), True, lo=1, key=is_sufficient)
 
 
 def fit_costs(

@@ -16,6 +16,7 @@ from payloads.focus.optics import OPTICS_BY_CAMERA, intrinsic_zernikes_m
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.errors import PayloadError
+from replay.simulated.extended_sources import add_stamp
 from replay.simulated.plan import PlannedExposure
 
 
@@ -68,18 +69,5 @@ def add_corner_donuts(
             pixel_m=detector.pixel_mm * 1e-3,
         )
         donut = np.maximum(model.draw(make_parameters(float(star_flux), fwhm_px, zernikes_um)), 0.0)
-        _add_stamp(
-            image,
-            np.rot90(donut.T, k=detector.n_quarter),
-            round(float(star_x)) - half_size_px,
-            round(float(star_y)) - half_size_px,
-        )
-
-
-def _add_stamp(image: NDArray[np.float32], stamp: NDArray[np.float64], left: int, bottom: int) -> None:
-    """Add a stamp to an image, clipping it at the edges."""
-    height, width = image.shape
-    y0, y1 = max(0, bottom), min(height, bottom + stamp.shape[0])
-    x0, x1 = max(0, left), min(width, left + stamp.shape[1])
-    if y0 < y1 and x0 < x1:
-        image[y0:y1, x0:x1] += stamp[y0 - bottom : y1 - bottom, x0 - left : x1 - left].astype(np.float32)
+        stamp = np.rot90(donut.T, k=detector.n_quarter).astype(np.float32)
+        add_stamp(image, stamp, round(float(star_x)) - half_size_px, round(float(star_y)) - half_size_px)

@@ -45,6 +45,14 @@ def _deproject_disc(x: Array, y: Array, angle: float, axis_ratio: float) -> tupl
     return x * cos + y * sin, (y * cos - x * sin) / axis_ratio
 
 
+def add_stamp(image: NDArray[np.float32], stamp: NDArray[np.floating], left: int, bottom: int) -> None:
+    """Add the part of a stamp that falls on the image."""
+    y0, y1 = max(0, bottom), min(image.shape[0], bottom + stamp.shape[0])
+    x0, x1 = max(0, left), min(image.shape[1], left + stamp.shape[1])
+    if y0 < y1 and x0 < x1:
+        image[y0:y1, x0:x1] += stamp[y0 - bottom : y1 - bottom, x0 - left : x1 - left]
+
+
 def add_galaxies(
     image: NDArray[np.float32],
     x: Array,
@@ -68,7 +76,6 @@ def add_galaxies(
     """
     from scipy.signal import fftconvolve
 
-    height, width = image.shape
     for column, row, flux in zip(np.rint(x).astype(int), np.rint(y).astype(int), flux_e, strict=True):
         scale_px = GALAXY_RADIUS_ARCSEC * rng.lognormal(0.0, 0.45) / EXPONENTIAL_HALF_LIGHT / pixel_scale_arcsec
         half_size = min(math.ceil(7 * scale_px), MAX_GALAXY_HALF_SIZE_PX)
@@ -78,9 +85,7 @@ def add_galaxies(
         )
         disc = np.exp(-radius / scale_px)
         stamp = np.maximum(fftconvolve(disc * (flux / disc.sum()), psf), 0.0)
-        left, bottom = column - len(stamp) // 2, row - len(stamp) // 2
-        x0, x1, y0, y1 = max(left, 0), min(left + len(stamp), width), max(bottom, 0), min(bottom + len(stamp), height)
-        image[y0:y1, x0:x1] += stamp[y0 - bottom : y1 - bottom, x0 - left : x1 - left]
+        add_stamp(image, stamp, column - len(stamp) // 2, row - len(stamp) // 2)
 
 
 def add_aureoles(image: NDArray[np.float32], x: Array, y: Array, flux_e: Array, *, pixel_scale_arcsec: float) -> None:

@@ -6,7 +6,7 @@ string values, the placeholders ``{obs_id}`` and ``{detector}`` stand for the na
 """
 
 import re
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TypeVar
 
@@ -119,21 +119,15 @@ class NightHeaders:
 
     def to_text(self) -> str:
         """Return the headers as text."""
-
-        def lines() -> Iterator[str]:
-            yield "[night]"
-            yield from map(_format_card, self.night.items())
-            for detector, cards in sorted(self.detectors.items()):
-                yield f"[detector {detector}]"
-                yield from map(_format_card, cards.items())
-            for exposure, cards in sorted(self.exposures.items()):
-                yield f"[exposure {exposure}]"
-                yield from map(_format_card, cards.items())
-            for (exposure, detector), cards in sorted(self.raws.items()):
-                yield f"[raw {exposure} {detector}]"
-                yield from map(_format_card, cards.items())
-
-        return "\n".join(lines()) + "\n"
+        sections = [
+            ("night", self.night),
+            *((f"detector {detector}", cards) for detector, cards in sorted(self.detectors.items())),
+            *((f"exposure {exposure}", cards) for exposure, cards in sorted(self.exposures.items())),
+            *((f"raw {exposure} {detector}", cards) for (exposure, detector), cards in sorted(self.raws.items())),
+        ]
+        return "".join(
+            f"{line}\n" for name, cards in sections for line in (f"[{name}]", *map(_format_card, cards.items()))
+        )
 
     @classmethod
     def from_text(cls, text: str, order: Iterable[str] = ()) -> "NightHeaders":

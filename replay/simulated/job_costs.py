@@ -2,12 +2,13 @@
 
 import statistics
 from collections.abc import Iterable
+from contextlib import closing
 from datetime import datetime
-from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError
+from rapid.stores.results.location import is_missing_database
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from replay.simulated.cluster_plan import JobCosts, fit_costs
@@ -51,10 +52,9 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
                 "pipeline", f"there are no built-in costs for {pipeline}; give a results store with --costs-from"
             )
         return built_in_costs
-    if not _store_exists(results_url):
+    if is_missing_database(results_url):
         raise ConfigurationError("--costs-from", f"there is no results store at {results_url}")
-    results = open_results(results_url)
-    try:
+    with closing(open_results(results_url)) as results:
         summaries = results.summaries(camera.name, limit=3 * N_EXPOSURES)
         exposures = sorted({summary.exposure for summary in summaries})[-N_EXPOSURES:]
         detector_results = [
@@ -62,8 +62,6 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
             for exposure_id in exposures
             for result in results.results(exposure_id, camera=camera.name, pipeline=pipeline)
         ]
-    finally:
-        results.close()
     if not detector_results:
         raise ConfigurationError("--costs-from", f"{results_url} has no result of {pipeline} on {camera.name}")
     costs = built_in_costs or JobCosts(core_s=1.0)
@@ -101,13 +99,6 @@ def measure_gather_s(summaries: Iterable[ExposureSummary], results: Iterable[Det
     ]
     delays_s = [delay_s for delay_s in delays_s if delay_s >= 0.0]  # a result may have been replaced later
     return statistics.median(delays_s) if delays_s else None
-
-
-def _store_exists(url: str) -> bool:
-    """Whether the file of a results store exists, since opening it would create one. True for servers."""
-    if "://" not in url:
-        return Path(url).is_file()
-    return not url.startswith("sqlite:///") or Path(url.removeprefix("sqlite:///")).is_file()
 
 
 def _get_private_memory_mb(result: DetectorResult) -> float | None:

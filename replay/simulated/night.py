@@ -42,14 +42,6 @@ def directory_sink(root: Path) -> Sink:
 def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector) -> dict[str, CardValue]:
     """Return the primary header's keys as the camera writes them."""
     begin = exposure.begin.isoformat(timespec="milliseconds")
-    mjd = (
-        40587.0
-        + (
-            exposure.begin
-            - exposure.begin.replace(year=1970, month=1, day=1, hour=0, minute=0, second=0, microsecond=0)
-        ).total_seconds()
-        / 86400.0
-    )
     airmass = None
     if exposure.elevation_deg is not None:
         airmass = float(1.0 / np.sin(np.radians(exposure.elevation_deg)))
@@ -78,7 +70,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "DATE-END": exposure.begin.replace(microsecond=0).isoformat()
         if not exposure.exposure_time_s
         else _format_end_time(exposure),
-        "MJD-OBS": round(_compute_mjd(exposure), 9) if mjd else None,
+        "MJD-OBS": round(_compute_mjd(exposure), 9),
         "EXPTIME": float(exposure.exposure_time_s),
         "SHUTTIME": float(exposure.exposure_time_s),
         "DARKTIME": float(exposure.dark_time_s),

@@ -410,28 +410,14 @@ def _expand_block(block: Block, block_index: int, seed: int) -> Iterator[dict[st
     n = _count_exposures(block)
     for index in range(n):
         values: dict[str, object] = {"group_index": index + 1, "group_size": n, "physical_filter": None}
-        if isinstance(block, BiasBlock):
-            values |= {"image_type": ImageType.BIAS, "header_type": "BIAS", "exposure_time_s": 0.0, "dark_time_s": 0.0}
-        elif isinstance(block, DarkBlock):
+        time_s = 0.0 if isinstance(block, BiasBlock) else block.exposure_time_s
+        values |= {"exposure_time_s": time_s, "dark_time_s": time_s}
+        if isinstance(block, BiasBlock | DarkBlock | FlatBlock):
+            values |= {"image_type": ImageType(block.kind), "header_type": block.kind.upper()}
+        if isinstance(block, FlatBlock):
+            values |= {"physical_filter": block.physical_filter, "level_e": block.level_e}
+        elif isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
             values |= {
-                "image_type": ImageType.DARK,
-                "header_type": "DARK",
-                "exposure_time_s": block.exposure_time_s,
-                "dark_time_s": block.exposure_time_s,
-            }
-        elif isinstance(block, FlatBlock):
-            values |= {
-                "image_type": ImageType.FLAT,
-                "header_type": "FLAT",
-                "exposure_time_s": block.exposure_time_s,
-                "dark_time_s": block.exposure_time_s,
-                "physical_filter": block.physical_filter,
-                "level_e": block.level_e,
-            }
-        else:
-            values |= {
-                "exposure_time_s": block.exposure_time_s,
-                "dark_time_s": block.exposure_time_s,
                 "physical_filter": block.physical_filter,
                 "sees_sky": True,
                 "seeing_arcsec": block.seeing_arcsec,

@@ -97,8 +97,7 @@ def catalogue(camera: Camera, detector: Detector, field_seed: int, stars_per_det
     x = rng.uniform(0, detector.width, n)
     y = rng.uniform(0, detector.height, n)
     # dlogN/dm = 0.3 between the bright and the faint limit.
-    low, high = 10 ** (0.3 * 16.5), 10 ** (0.3 * 22.5)
-    magnitude = np.log10(rng.uniform(low, high, n)) / 0.3
+    magnitude = extended_sources.draw_magnitudes(rng, n, (16.5, 22.5), slope=0.3)
     return x, y, magnitude
 
 
@@ -144,7 +143,6 @@ def donut_template(
     coma_x, coma_y, astigmatism = (*zernikes, 0.0, 0.0, 0.0)[:3]
     # dx = 2 N dW/du; micrometres of wavefront to pixels.
     scale = 2 * f_ratio / (pixel_mm * 1000)
-    r2 = u * u + v * v
     gx = (
         coma_x * np.sqrt(8) * (9 * u * u + 3 * v * v - 2)
         + coma_y * np.sqrt(8) * 6 * u * v
@@ -155,7 +153,6 @@ def donut_template(
         + coma_y * np.sqrt(8) * (3 * u * u + 9 * v * v - 2)
         - astigmatism * np.sqrt(6) * 2 * v
     )
-    del r2
     sign = 1.0 if defocus_mm > 0 else -1.0
     # Beyond focus the rays have crossed, so the pupil appears turned by 180 degrees.
     x = n // 2 - sign * radius_px * u - scale * gx

@@ -99,19 +99,32 @@ def star_image(
         Indexed ``[y, x]``, centred between the middle subpixels, in the focal plane's axes.
     """
     n, step = size_px * OVERSAMPLING, pixel_scale_arcsec / OVERSAMPLING
+    ky = np.fft.fftfreq(n, step)[:, None]
+    kx = np.fft.rfftfreq(n, step)[None, :]
+    # A profile that is elongated along x is compressed along x in Fourier space.
+    stretched2 = ((1.0 + e1) * kx * kx + 2.0 * e2 * kx * ky + (1.0 - e1) * ky * ky) / math.sqrt(1.0 - e1 * e1 - e2 * e2)
+    transfer = np.interp(np.sqrt(stretched2), *_compute_mtf(air, round(seeing_arcsec, 4)), right=0.0)
     x, y = rays_arcsec / step + (n - 1) / 2
+    return _taper_edge(blur_rays(x, y, transfer, motion, step_arcsec=step))
+
+
+def blur_rays(
+    x: NDArray[np.floating],
+    y: NDArray[np.floating],
+    transfer: NDArray[np.inexact],
+    motion: Motion,
+    *,
+    step_arcsec: float,
+) -> NDArray[np.float64]:
+    """Return the image of rays at positions in subpixels, blurred by the atmosphere's transfer function and by motion."""
+    n = len(transfer)
     left, bottom = np.floor(x).astype(np.int64), np.floor(y).astype(np.int64)
     fx, fy = x - left, y - bottom
     light = np.zeros(n * n)
     for dx, dy, weight in ((0, 0, (1 - fx) * (1 - fy)), (1, 0, fx * (1 - fy)), (0, 1, (1 - fx) * fy), (1, 1, fx * fy)):
         light += np.bincount((bottom + dy) % n * n + (left + dx) % n, weight, minlength=n * n)
-    ky = np.fft.fftfreq(n, step)[:, None]
-    kx = np.fft.rfftfreq(n, step)[None, :]
-    # A profile that is elongated along x is compressed along x in Fourier space.
-    stretched2 = ((1.0 + e1) * kx * kx + 2.0 * e2 * kx * ky + (1.0 - e1) * ky * ky) / math.sqrt(1.0 - e1 * e1 - e2 * e2)
-    transform = np.fft.rfft2(light.reshape(n, n)) * np.interp(
-        np.sqrt(stretched2), *_compute_mtf(air, round(seeing_arcsec, 4)), right=0.0
-    )
+    kx, ky = np.fft.rfftfreq(n, step_arcsec)[None, :], np.fft.fftfreq(n, step_arcsec)[:, None]
+    transform = np.fft.rfft2(light.reshape(n, n)) * transfer
     (drift_x, drift_y), (shake_x, shake_y) = motion.drift_arcsec, motion.shake_arcsec
     if drift_x or drift_y:
         transform = transform * np.sinc(kx * drift_x + ky * drift_y)
@@ -119,7 +132,7 @@ def star_image(
         transform = transform * np.exp(-2.0 * np.pi**2 * ((kx * shake_x) ** 2 + (ky * shake_y) ** 2))
     if any(vibration := motion.vibration_arcsec):
         transform = transform * np.exp(-2.0 * np.pi**2 * (kx * vibration[0] + ky * vibration[1]) ** 2)
-    return _taper_edge(np.fft.irfft2(transform, s=(n, n)))
+    return np.fft.irfft2(transform, s=(n, n))
 
 
 def _taper_edge(image: NDArray[np.float64]) -> NDArray[np.float32]:

@@ -5,7 +5,7 @@ are random outliers. The caller adds the changes that the trend analysis is expe
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 
 import numpy as np
@@ -66,21 +66,10 @@ def _make_metrics() -> tuple[SimulatedMetric, ...]:
         SimulatedMetric("gain_electron_per_adu", scale=ratio, level=1.5, spread=0.05, noise=0.0008, **flat),  # type: ignore[arg-type]
         SimulatedMetric("read_noise_e", "bias", ratio, 5.5, 0.08, 0.006),
     )
-    variants = []
-    for k in range(32):
-        model = base[k % len(base)]
-        variants.append(
-            SimulatedMetric(
-                f"{model.name}_like_{k:02d}",
-                model.image_type,
-                model.scale,
-                model.level,
-                model.spread,
-                model.noise,
-                wander=(0.0, 0.3, 0.6, 1.0)[k % 4],
-                condition=model.condition,
-            )
-        )
+    variants = (
+        replace(model, name=f"{model.name}_like_{k:02d}", wander=(0.0, 0.3, 0.6, 1.0)[k % 4], shared=0.5)
+        for k, model in enumerate(base * 4)
+    )
     return (*base, *variants)
 
 
