@@ -46,10 +46,7 @@ class NightStateStore(SqlStore):
     def current(self, camera: str) -> NightStateChange:
         """Return the present state."""
         rows = self._fetch(
-            sa.select(state_changes)
-            .where(state_changes.c.camera == camera)
-            .order_by(state_changes.c.id.desc())
-            .limit(1)
+            sa.select(state_changes).filter_by(camera=camera).order_by(state_changes.c.id.desc()).limit(1)
         )
         return row_to_record(NightStateChange, rows[0]) if rows else NightStateChange()
 

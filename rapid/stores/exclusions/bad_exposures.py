@@ -125,7 +125,7 @@ class BadExposureStore(SoftDeleteStore):
                 )
         detectors = [(target.detector, target.detector_name) for target in targets] or [(ALL_DETECTORS, "")]
         rows = [
-            {**_make_row(camera, exposure, detector, author, now), "reason": reason}
+            _make_row(camera, exposure, detector, reason, author, now)
             for exposure in exposure_ids
             for detector in detectors
         ]
@@ -144,11 +144,7 @@ class BadExposureStore(SoftDeleteStore):
             For each match: the exposure id, the detector's number and name, and the reason with the measured value.
         """
         rows = [
-            {
-                **_make_row(camera, exposure, (detector, name), author, now),
-                "reason": reason[:MAX_REASON_LENGTH],
-                "rule": rule,
-            }
+            _make_row(camera, exposure, (detector, name), reason, author, now) | {"rule": rule}
             for exposure, detector, name, reason in matches
         ]
         return self._add(camera, rows, refuse_duplicates=False)
@@ -246,12 +242,15 @@ class BadExposureStore(SoftDeleteStore):
         return [_row_to_exclusion(row) for row in self._fetch(statement)]
 
 
-def _make_row(camera: str, exposure: int, detector: tuple[int, str], author: str, now: datetime) -> dict[str, Any]:
+def _make_row(
+    camera: str, exposure: int, detector: tuple[int, str], reason: str, author: str, now: datetime
+) -> dict[str, Any]:
     return {
         "camera": camera,
         "exposure": exposure,
         "detector": detector[0],
         "detector_name": detector[1],
+        "reason": reason[:MAX_REASON_LENGTH],
         "author": author[:MAX_NAME_LENGTH],
         "created_at": to_naive_utc(now),
     }

@@ -6,9 +6,9 @@ the inputs of a build can be explained years later, and each exclusion can be un
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from difflib import get_close_matches
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import sqlalchemy as sa
 from pydantic import Field
@@ -22,7 +22,7 @@ from rapid.stores.exclusions.models import EndedAlreadyError, ExclusionError
 from rapid.stores.exclusions.rules import MetricRule, RuleMatch, parse_rule
 from rapid.stores.results import schema
 from rapid.stores.results.models import DetectorResult
-from rapid.stores.results.sql import cast_to_text, row_to_fields
+from rapid.stores.results.sql import cast_to_text, row_to_record
 
 INPUT_PIPELINES = ("bias", "dark", "flat")
 """Pipelines of exposures from which calibs are built."""
@@ -97,7 +97,9 @@ class RuleStore(SoftDeleteStore):
         values = {"expression": rule.text, "reason": reason, "first_day": first_day, "last_day": last_day}
         rule_id = self._add_entry(schema.exclusion_rule, camera, author, now, **values)
         stored_rule = self.get(camera, rule_id)
-        return stored_rule, self._store_matches(stored_rule, self._find_matches(stored_rule, rule), now=now)
+        return stored_rule, self._store_matches(
+            stored_rule, self._find_matches(camera, rule, first_day, last_day), now=now
+        )
 
     def end(
         self, camera: str, rule_id: int, *, by: str, now: datetime, reason: str = "", undo: bool = False
@@ -123,13 +125,13 @@ class RuleStore(SoftDeleteStore):
 
     def get(self, camera: str, rule_id: int) -> ExclusionRule:
         """Return a rule; raises `NotFoundError` if the camera has none with that id."""
-        return _row_to_rule(self._find(schema.exclusion_rule, camera, rule_id, what="exclusion rule"))
+        return row_to_record(ExclusionRule, self._find(schema.exclusion_rule, camera, rule_id, what="exclusion rule"))
 
     def list_rules(self, camera: str, *, with_history: bool = False) -> list[ExclusionRule]:
         """Return the rules, newest first; optionally with ended ones."""
         conditions = [_COLUMNS.camera == camera, *(() if with_history else (_COLUMNS.ended_at.is_(None),))]
         statement = sa.select(schema.exclusion_rule).where(*conditions).order_by(_COLUMNS.id.desc()).limit(1000)
-        return [_row_to_rule(row) for row in self._fetch(statement)]
+        return [row_to_record(ExclusionRule, row) for row in self._fetch(statement)]
 
     def preview(
         self, camera: str, expression: str, *, first_day: int, last_day: int | None = None
@@ -137,17 +139,7 @@ class RuleStore(SoftDeleteStore):
         """Return the exposures that a rule would exclude, one at a time, and change nothing."""
         rule = parse_rule(expression)
         self._check_metrics(camera, rule)
-        draft = ExclusionRule(
-            id=0,
-            camera=camera,
-            expression=rule.text,
-            reason="preview",
-            author="",
-            created_at=datetime.now(UTC),
-            first_day=first_day,
-            last_day=last_day,
-        )
-        return self._find_matches(draft, rule)
+        return self._find_matches(camera, rule, first_day, last_day)
 
     def apply(self, camera: str, exposures: Sequence[int], *, now: datetime) -> list[ExcludedExposure]:
         """Apply every rule to some exposures before a build, and exclude the matches."""
@@ -155,7 +147,9 @@ class RuleStore(SoftDeleteStore):
         for rule in self.list_rules(camera):
             day_obs = {exposure_id_to_day_obs(exposure) for exposure in exposures}
             if any(rule.first_day <= day and (rule.last_day is None or day <= rule.last_day) for day in day_obs):
-                matches = self._find_matches(rule, parse_rule(rule.expression), exposures=exposures)
+                matches = self._find_matches(
+                    camera, parse_rule(rule.expression), rule.first_day, rule.last_day, exposures=exposures
+                )
                 new_records += self._store_matches(rule, matches, now=now)
         return new_records
 
@@ -167,8 +161,9 @@ class RuleStore(SoftDeleteStore):
             except ValueError as error:
                 raise ExclusionError("expression", str(error)) from None
         columns = schema.detector_result.c
-        text = sa.cast(columns.document, sa.Text).label("document")
-        statement = sa.select(text).where(columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES))
+        statement = sa.select(cast_to_text(columns.document)).where(
+            columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES)
+        )
         recent_results = [
             DetectorResult.model_validate_json(row.document)
             for row in self._fetch(statement.order_by(columns.id.desc()).limit(N_RECENT_RESULTS))
@@ -184,27 +179,30 @@ class RuleStore(SoftDeleteStore):
                 raise ExclusionError("expression", f"no result has the metric {name}; did you mean {suggestions[0]}?")
 
     def _find_matches(
-        self, rule: ExclusionRule, parsed_rule: MetricRule, *, exposures: Sequence[int] | None = None
+        self,
+        camera: str,
+        rule: MetricRule,
+        first_day: int,
+        last_day: int | None,
+        *,
+        exposures: Sequence[int] | None = None,
     ) -> Iterator[tuple[MatchedResult, RuleMatch]]:
-        for result in self._iter_results(rule, exposures):
-            rule_match = parsed_rule.find(result)
-            if rule_match is not None:
-                match = MatchedResult(result.exposure, result.detector, result.detector_name, result.image_type)
-                yield match, rule_match
-
-    def _iter_results(self, rule: ExclusionRule, exposures: Sequence[int] | None) -> Iterable[DetectorResult]:
         columns = schema.detector_result.c
-        conditions: list[Any] = [
-            columns.camera == rule.camera,
-            columns.run == "prompt",
-            columns.pipeline.in_(INPUT_PIPELINES),
-            columns.day_obs >= rule.first_day,
-        ]
-        if rule.last_day is not None:
-            conditions.append(columns.day_obs <= rule.last_day)
+        conditions = [columns.camera == camera, columns.run == "prompt", columns.pipeline.in_(INPUT_PIPELINES)]
+        conditions.append(
+            columns.day_obs >= first_day if last_day is None else columns.day_obs.between(first_day, last_day)
+        )
         if exposures is not None:
             conditions.append(columns.exposure.in_(list(exposures)))
-        last_id = 0
+        for result in self._iter_results(conditions):
+            if (rule_match := rule.find(result)) is not None:
+                yield (
+                    MatchedResult(result.exposure, result.detector, result.detector_name, result.image_type),
+                    rule_match,
+                )
+
+    def _iter_results(self, conditions: Sequence[sa.ColumnElement[bool]]) -> Iterator[DetectorResult]:
+        columns, last_id = schema.detector_result.c, 0
         while True:  # in chunks, because a season of flats would need too much memory
             statement = sa.select(columns.id, cast_to_text(columns.document)).where(*conditions, columns.id > last_id)
             rows = self._fetch(statement.order_by(columns.id).limit(CHUNK_SIZE))
@@ -222,7 +220,3 @@ class RuleStore(SoftDeleteStore):
             for result, rule_match in matches
         ]
         return BadExposureStore(self.engine).add_matches(rule.camera, rule.id, rows, author=rule.author, now=now)
-
-
-def _row_to_rule(row: sa.Row[Any]) -> ExclusionRule:
-    return ExclusionRule.model_validate(row_to_fields(row))

@@ -22,7 +22,7 @@ from rapid.stores.exclusions.models import (
     ExclusionTarget,
 )
 from rapid.stores.results import schema
-from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
+from rapid.stores.results.sql import SqlStore, add_row, match_values, record_to_row, row_to_fields, to_naive_utc
 
 EXCLUSION_LOCK = 0x6578636C
 """PostgreSQL advisory lock ("excl" in ASCII): nothing may be added between the search for overlaps and the insert."""
@@ -63,20 +63,9 @@ class ExclusionStore(SqlStore):
         reason = check_reason(reason)
         if valid_to is not None and valid_to <= valid_from:
             raise ExclusionError("valid_to", "must be after valid_from")
-        rows = [
-            {
-                "camera": camera,
-                "detector": target.detector,
-                "detector_name": target.detector_name,
-                "amp": target.amp or "",
-                "reason": reason,
-                "author": author[:MAX_NAME_LENGTH],
-                "created_at": to_naive_utc(now),
-                "valid_from": to_naive_utc(valid_from),
-                "valid_to": to_naive_utc(valid_to),
-            }
-            for target in targets
-        ]
+        times = {"created_at": now, "valid_from": valid_from, "valid_to": valid_to}
+        common = {"camera": camera, "reason": reason, "author": author[:MAX_NAME_LENGTH], **times}
+        rows = [record_to_row(schema.exclusion, target, amp=target.amp or "", **common) for target in targets]
         with self._begin("cannot write exclusion") as connection:
             self._lock(connection, EXCLUSION_LOCK)
             self._refuse_overlap(connection, camera, targets, valid_from, valid_to)

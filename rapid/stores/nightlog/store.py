@@ -111,9 +111,7 @@ class NightLog(SqlStore):
 
     def retract_all(self, camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> int:
         """Retract those of some entries that are still in force, and return their number."""
-        conditions = [_COLUMNS.camera == camera, _COLUMNS.id.in_(list(entry_ids)), _COLUMNS.retracted_at.is_(None)]
-        update = night_log.update().where(*conditions).values(retracted_by=by[:200], retracted_at=to_naive_utc(now))
-        return self._change(update)
+        return self._change(_make_retraction(camera, entry_ids, by=by, now=now))
 
     def get(self, camera: str, entry_id: int) -> LogEntry:
         """Return one entry; raises `NotFoundError`."""
@@ -148,11 +146,10 @@ class NightLog(SqlStore):
             _row_to_entry(row) for row in self._fetch(sa.select(night_log).where(*conditions).order_by(_COLUMNS.id))
         ]
 
-    def grading_entries(self, camera: str, *, first_day_obs: int = 0) -> list[LogEntry]:
+    def grading_entries(self, camera: str) -> list[LogEntry]:
         """Return the entries in force that have a flag or an observer's grade, of a night and of all later ones."""
         statement = sa.select(night_log).where(
             _COLUMNS.camera == camera,
-            _COLUMNS.day_obs >= first_day_obs,
             _COLUMNS.retracted_at.is_(None),
             sa.or_(_COLUMNS.flag.is_not(None), _COLUMNS.verdict.is_not(None)),
         )
@@ -170,19 +167,19 @@ class NightLog(SqlStore):
         is_replaced: bool = False,
     ) -> None:
         # One statement checks and changes the entry: if two people click at once, the second one gets an error.
-        conditions = [_COLUMNS.camera == camera, _COLUMNS.id == entry_id, _COLUMNS.retracted_at.is_(None)]
-        changed = connection.execute(
-            night_log.update().where(*conditions).values(retracted_by=by[:200], retracted_at=to_naive_utc(now))
-        )
-        row = connection.execute(
-            sa.select(night_log).where(_COLUMNS.camera == camera, _COLUMNS.id == entry_id)
-        ).one_or_none()
+        changed = connection.execute(_make_retraction(camera, [entry_id], by=by, now=now))
+        row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one_or_none()
         if row is None:
             raise NotFoundError("log entry", entry_id)
         if changed.rowcount != 1:
             raise RetractedAlreadyError(f"{row.retracted_by} has already retracted or replaced this entry")
         if is_replaced and row.exposure != replacement_for:
             raise LogError("replaces", f"entry {entry_id} belongs to another exposure")
+
+
+def _make_retraction(camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> sa.Update:
+    active = night_log.update().filter_by(camera=camera, retracted_at=None).where(_COLUMNS.id.in_(list(entry_ids)))
+    return active.values(retracted_by=by[:200], retracted_at=to_naive_utc(now))
 
 
 def _row_to_entry(row: sa.Row[Any]) -> LogEntry:

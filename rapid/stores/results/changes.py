@@ -14,6 +14,7 @@ import sqlalchemy as sa
 
 from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import (
+    NIGHT_KEY_COLUMNS,
     SUMMARY_KEY_COLUMNS,
     calib_put,
     night_change,
@@ -165,13 +166,8 @@ class DeliveryLedger(SqlStore):
     def due_nights(self, place: str, camera: str) -> list[DueNight]:
         """Return the nights with due summaries, newest first; the run ``prompt`` comes before reprocessing runs."""
         change_columns, delivery_columns = night_change.c, night_put.c
-        joined = night_change.outerjoin(
-            night_put,
-            (delivery_columns.place == place)
-            & (delivery_columns.camera == change_columns.camera)
-            & (delivery_columns.day_obs == change_columns.day_obs)
-            & (delivery_columns.run == change_columns.run),
-        )
+        key_matches = (delivery_columns[name] == change_columns[name] for name in NIGHT_KEY_COLUMNS)
+        joined = night_change.outerjoin(night_put, sa.and_(delivery_columns.place == place, *key_matches))
         statement = (
             sa.select(change_columns.day_obs, change_columns.run, change_columns.n)
             .select_from(joined)

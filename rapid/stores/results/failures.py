@@ -9,7 +9,7 @@ from rapid.base.text.json_text import replace_non_finite
 from rapid.errors import NOT_A_RAW_CODES
 from rapid.stores.results import schema
 from rapid.stores.results.models import MAX_REASON_LENGTH, QuarantineRecord
-from rapid.stores.results.sql import SqlStore, match_night, record_to_row, row_to_record, to_naive_utc
+from rapid.stores.results.sql import SqlStore, match_night, match_values, record_to_row, row_to_record, to_naive_utc
 
 
 class FailureStore(SqlStore):
@@ -74,11 +74,9 @@ class FailureStore(SqlStore):
     ) -> list[dict[str, Any]]:
         """Return failed jobs, newest first: the row's columns and the error document."""
         table = schema.failure
-        conditions = [table.c.camera == camera]
+        conditions = match_values((table.c.camera, camera), (table.c.exposure, exposure))
         if day_obs is not None:
             conditions.append(match_night(table.c.exposure, day_obs))
-        if exposure is not None:
-            conditions.append(table.c.exposure == exposure)
         rows = self._fetch(sa.select(table).where(*conditions).order_by(table.c.failed_at.desc()).limit(limit))
         return [{name: value for name, value in row._mapping.items() if name != "id"} for row in rows]
 

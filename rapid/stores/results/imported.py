@@ -46,13 +46,8 @@ class ImportedStore(SqlStore):
     def list_processed(self, day_obs: int) -> frozenset[int]:
         """Return the exposures of a night that this system has processed itself."""
         columns = exposure_summary.c
-        query = sa.select(columns.exposure).where(
-            columns.camera == self.series.camera,
-            columns.day_obs == day_obs,
-            columns.run == RUN,
-            columns.pipeline != IMPORTED_PIPELINE,
-        )
-        return frozenset(row.exposure for row in self._fetch(query))
+        query = sa.select(columns.exposure).filter_by(camera=self.series.camera, day_obs=day_obs, run=RUN)
+        return frozenset(row.exposure for row in self._fetch(query.where(columns.pipeline != IMPORTED_PIPELINE)))
 
     def count_visits(self, first: int, last: int) -> dict[int, int]:
         """Return the number of imported visits of each night in a range that has some."""

@@ -70,23 +70,23 @@ _INPUT_COUNTS = sa.union_all(
 )
 
 
-def read_observer_input(engine: sa.Engine, camera: str, *, first_day_obs: int = 0) -> ObserverInput:
-    """Return the observers' input on a camera's exposures. Input on nights before ``first_day_obs`` may be left out."""
+def read_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
+    """Return the observers' input on a camera's exposures."""
     counts, cache = ForgettingStore(engine).count_input(camera), _KNOWN_INPUT.setdefault(engine, {})
-    if (known := cache.get(camera)) is None or known[0] != (counts, first_day_obs):
-        known = cache[camera] = (counts, first_day_obs), _collect_observer_input(engine, camera, first_day_obs)
+    if (known := cache.get(camera)) is None or known[0] != counts:
+        known = cache[camera] = counts, _collect_observer_input(engine, camera)
     return known[1]
 
 
-def _collect_observer_input(engine: sa.Engine, camera: str, first_day_obs: int) -> ObserverInput:
-    entries = NightLog(engine).grading_entries(camera, first_day_obs=first_day_obs)
+def _collect_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
+    entries = NightLog(engine).grading_entries(camera)
     grades = collect_overrides(entries)
     overridden = {
         entry.exposure_id
         for entry in entries
         if entry.exposure_id is not None and entry.is_override and entry.verdict is grades.get(entry.exposure_id)
     }
-    left_out = ForgettingStore(engine).excluded_or_forgotten(camera, first_day_obs=first_day_obs)
+    left_out = ForgettingStore(engine).excluded_or_forgotten(camera)
     return ObserverInput(
         ignored=left_out.union(overridden, collect_flags(entries)),
         accepted=frozenset(exposure for exposure in overridden if grades[exposure] is Judgement.GOOD),
@@ -152,17 +152,11 @@ class ForgettingStore(SoftDeleteStore):
         )
         return frozenset(exposure for row in self._fetch(forgotten) for exposure in row.exposures)
 
-    def excluded_or_forgotten(self, camera: str, *, first_day_obs: int = 0) -> frozenset[int]:
+    def excluded_or_forgotten(self, camera: str) -> frozenset[int]:
         """Return the exposures that are forgotten, or excluded for all detectors."""
         columns = exposure_exclusion.c
-        excluded = sa.select(columns.exposure).where(
-            columns.camera == camera,
-            columns.exposure >= make_exposure_id(first_day_obs, 0),
-            columns.detector == ALL_DETECTORS,
-            columns.ended_at.is_(None),
-        )
-        forgotten = self.list_forgotten(camera, first_day_obs=first_day_obs)
-        return forgotten.union(row.exposure for row in self._fetch(excluded))
+        excluded = sa.select(columns.exposure).filter_by(camera=camera, detector=ALL_DETECTORS, ended_at=None)
+        return self.list_forgotten(camera).union(row.exposure for row in self._fetch(excluded))
 
 
 def _row_to_forgetting(row: sa.Row[Any]) -> Forgetting:

@@ -11,9 +11,9 @@ from pydantic import Field
 from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirements, load_requirements
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
-from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
+from rapid.stores.exclusions.models import EndedAlreadyError
 from rapid.stores.results.schema import observer_limit
-from rapid.stores.results.sql import add_row, row_to_fields, to_naive_utc
+from rapid.stores.results.sql import row_to_fields
 
 _COLUMNS = observer_limit.c
 
@@ -56,17 +56,8 @@ class ObserverLimitStore(SoftDeleteStore):
         self, camera: str, day_obs: int, quantity: LimitedQuantity, limit: float, *, author: str, now: datetime
     ) -> None:
         """Store a limit. It takes precedence over earlier ones on the same quantity, until it is removed."""
-        row = {
-            "camera": camera,
-            "requirement": quantity.value,
-            "value": limit,
-            "day_obs": day_obs,
-            "reason": "",
-            "author": author[:MAX_NAME_LENGTH],
-            "created_at": to_naive_utc(now),
-        }
-        with self._begin("cannot write the limit") as connection:
-            add_row(connection, observer_limit, row)
+        values = {"requirement": quantity.value, "value": limit, "day_obs": day_obs, "reason": ""}
+        self._add_entry(observer_limit, camera, author, now, **values)
 
     def remove(self, camera: str, limit_id: int, *, by: str, now: datetime) -> None:
         """End a limit for all nights; it stays in the table. Raises `NotFoundError` or `EndedAlreadyError`."""

@@ -2,10 +2,10 @@
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from itertools import groupby
 
-from rapid.stores.results.models import DetectorResult, SummaryProvenance
+from rapid.stores.results.models import DetectorResult, Provenance, SummaryProvenance
 
 
 def compute_checksum(checksums: Mapping[int, str]) -> str:
@@ -58,34 +58,27 @@ def summarise_provenance(
     """
     sorted_results = sorted(results, key=lambda item: item.detector)
     versions: dict[str, set[str]] = defaultdict(set)
-    detectors_by_field: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
     calibs: dict[str, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
-    raw_checksums: dict[int, str] = {}
-    inputs: set[int] = set()
+    raw_checksums = {result.detector: result.provenance.raw_sha256 for result in sorted_results}
     for result in sorted_results:
         provenance, detector = result.provenance, result.detector
-        detectors_by_field["results"][provenance.software_version].append(detector)
-        detectors_by_field["pipeline_versions"][provenance.pipeline_version].append(detector)
-        detectors_by_field["config_hashes"][provenance.config_hash].append(detector)
         for name, version in provenance.payloads.items():
             versions[name].add(version)
         for kind, calib_id in provenance.calibs.items():
             calibs[kind][without_detector(calib_id, detector)].append(detector)
-        raw_checksums[detector] = provenance.raw_sha256
-        inputs |= set(provenance.inputs)
     return SummaryProvenance(
         software_version=software_version,
         pipeline=pipeline,
-        results=_format_ranges_by_value(detectors_by_field["results"]),
-        pipeline_versions=_format_ranges_by_value(detectors_by_field["pipeline_versions"]),
-        config_hashes=_format_ranges_by_value(detectors_by_field["config_hashes"]),
+        results=_group_detectors(sorted_results, lambda provenance: provenance.software_version),
+        pipeline_versions=_group_detectors(sorted_results, lambda provenance: provenance.pipeline_version),
+        config_hashes=_group_detectors(sorted_results, lambda provenance: provenance.config_hash),
         payloads={name: sorted(payload_versions) for name, payload_versions in sorted(versions.items())},
         calibs={
             kind: _format_ranges_by_value(detectors_by_calib) for kind, detectors_by_calib in sorted(calibs.items())
         },
         raw_sha256=raw_checksums,
         raws_sha256=compute_checksum(raw_checksums) if raw_checksums else "",
-        inputs=sorted(inputs),
+        inputs=sorted({exposure for result in sorted_results for exposure in result.provenance.inputs}),
         afterburners=collect_afterburners(sorted_results),
         host=host,
     )
@@ -93,11 +86,20 @@ def summarise_provenance(
 
 def collect_afterburners(results: Iterable[DetectorResult]) -> dict[str, str]:
     """Return the configuration hashes of the afterburners in some results, with the detectors of each."""
-    by_afterburner: dict[str, list[int]] = defaultdict(list)
+    return _group_detectors(
+        results, lambda provenance: provenance.afterburner.config_hash if provenance.afterburner else None
+    )
+
+
+def _group_detectors(
+    results: Iterable[DetectorResult], get_value: Callable[[Provenance], str | None]
+) -> dict[str, str]:
+    """Return the ranges of the detectors that have each value in their provenance."""
+    detectors_by_value = defaultdict(list)
     for result in results:
-        if (afterburner := result.provenance.afterburner) is not None:
-            by_afterburner[afterburner.config_hash].append(result.detector)
-    return _format_ranges_by_value(by_afterburner)
+        if (value := get_value(result.provenance)) is not None:
+            detectors_by_value[value].append(result.detector)
+    return _format_ranges_by_value(detectors_by_value)
 
 
 def _format_ranges_by_value(detectors_by_value: Mapping[str, list[int]]) -> dict[str, str]:

@@ -83,9 +83,7 @@ class CalibRegistry(SqlStore):
         table = schema.calib
         draft = make(1)
         is_same_validity = (
-            (table.c.camera == draft.camera)
-            & (table.c.detector == draft.detector)
-            & (table.c.kind == draft.kind)
+            match_record(table, draft, ("camera", "detector", "kind"))
             & (table.c.physical_filter == (draft.physical_filter or ""))
             & (table.c.valid_from == to_naive_utc(draft.valid_from))
         )

@@ -35,7 +35,6 @@ def test_flagged_and_overridden_exposures_are_ignored(results):
     write(8, verdict=BAD, judged=BAD)
     expected = ObserverInput(frozenset({FIRST + 1, FIRST + 2, FIRST + 3}), frozenset({FIRST + 3}))
     assert read_observer_input(results.engine, "Cam") == expected
-    assert read_observer_input(results.engine, "Cam", first_day_obs=DAY_OBS + 1) == ObserverInput()
     assert read_observer_input(results.engine, "Other") == ObserverInput()
 
 
@@ -44,13 +43,13 @@ def test_only_wholly_excluded_exposures_are_ignored(results):
     undone, _ = sorted(store.exclude("Cam", [FIRST + 1, FIRST + 2], **who), key=lambda excluded: excluded.exposure)
     store.exclude("Cam", [FIRST + 3], targets=[ExclusionTarget(detector=4, detector_name="S11")], **who)
     store.undo("Cam", undone.id, by="ben", now=NOW)
-    assert read_observer_input(results.engine, "Cam", first_day_obs=DAY_OBS).ignored == {FIRST + 2}
+    assert read_observer_input(results.engine, "Cam").ignored == {FIRST + 2}
 
 
 def test_forgetting_is_recorded_and_can_be_undone_once(results):
     store = ForgettingStore(results.engine)
     entry = store.forget("Cam", [FIRST + 2, FIRST + 1], subject="field M13", author="ana", now=NOW)
-    assert read_observer_input(results.engine, "Cam", first_day_obs=DAY_OBS).ignored == {FIRST + 1, FIRST + 2}
+    assert read_observer_input(results.engine, "Cam").ignored == {FIRST + 1, FIRST + 2}
     with pytest.raises(NotFoundError):
         store.undo("Other", entry.id, by="ben", now=NOW)
     store.undo("Cam", entry.id, by="ben", now=NOW)
