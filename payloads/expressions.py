@@ -123,6 +123,16 @@ class _Parser(Generic[ExpressionT]):
         self._position += token[0] != "END"
         return token
 
+    def _accept(self, text: str) -> bool:
+        """Consume the next token if it is this word or sign, and return whether it was."""
+        if is_next := self._lookahead_is(text):
+            self._consume_token()
+        return is_next
+
+    def _expect(self, text: str, expected: str) -> None:
+        if not self._accept(text):
+            self._fail(f"expected {expected}", self._lookahead[2])
+
     def _lookahead_is(self, *texts: str) -> bool:
         return self._lookahead[0] in {"WORD", "SIGN"} and self._lookahead[1] in texts
 
@@ -137,8 +147,7 @@ class _Parser(Generic[ExpressionT]):
 
     def _parse_or(self) -> _Predicate:
         predicates = [self._parse_and()]
-        while self._lookahead_is("or"):
-            self._consume_token()
+        while self._accept("or"):
             predicates.append(self._parse_and())
         return (
             predicates[0] if len(predicates) == 1 else lambda values: any(predicate(values) for predicate in predicates)
@@ -146,8 +155,7 @@ class _Parser(Generic[ExpressionT]):
 
     def _parse_and(self) -> _Predicate:
         predicates = [self._parse_not()]
-        while self._lookahead_is("and"):
-            self._consume_token()
+        while self._accept("and"):
             predicates.append(self._parse_not())
         return (
             predicates[0] if len(predicates) == 1 else lambda values: all(predicate(values) for predicate in predicates)
@@ -164,9 +172,7 @@ class _Parser(Generic[ExpressionT]):
         self._depth -= 1
         if symbol == "not":
             return lambda values: not predicate(values)
-        if not self._lookahead_is(")"):
-            self._fail(f"expected ) to close the ( of column {column}", self._lookahead[2])
-        self._consume_token()
+        self._expect(")", f") to close the ( of column {column}")
         return predicate
 
     def _parse_operand(self) -> Callable[[Values], Metric]:
@@ -188,10 +194,8 @@ class _Parser(Generic[ExpressionT]):
         if symbol == "is" and kind == "WORD":
             return self._parse_null(left)
         if kind == "WORD" and symbol in {"in", "not"}:
-            if symbol == "not" and not self._lookahead_is("in"):
-                self._fail("expected in", self._lookahead[2])
             if symbol == "not":
-                self._consume_token()
+                self._expect("in", "in")
             if name not in {"detector", "raft", "image_type", "pipeline", "amp"}:
                 self._fail(f"in is for detector, raft, amp, image_type and pipeline, not {name[:40]!r}", column)
             listed_names = self._parse_list()
@@ -213,27 +217,19 @@ class _Parser(Generic[ExpressionT]):
         return lambda values: _compare(compare, left(values), right(values))
 
     def _parse_null(self, left: Callable[[Values], Metric]) -> _Predicate:
-        negated = self._lookahead_is("not")
-        if negated:
-            self._consume_token()
-        if not self._lookahead_is("null"):
-            self._fail("expected null", self._lookahead[2])
-        self._consume_token()
+        negated = self._accept("not")
+        self._expect("null", "null")
         return lambda values: (left(values) is None) is not negated
 
     def _parse_list(self) -> frozenset[str]:
-        if not self._lookahead_is("("):
+        if not self._accept("("):
             return frozenset({self._parse_item()})
-        self._consume_token()
         items = [self._parse_item()]
-        while self._lookahead_is(","):
-            self._consume_token()
+        while self._accept(","):
             items.append(self._parse_item())
             if len(items) > MAX_LIST_ITEMS:
                 self._fail(f"more than {MAX_LIST_ITEMS} names", self._lookahead[2])
-        if not self._lookahead_is(")"):
-            self._fail("expected , or ) in the list", self._lookahead[2])
-        self._consume_token()
+        self._expect(")", ", or ) in the list")
         return frozenset(items)
 
     def _parse_item(self) -> str:

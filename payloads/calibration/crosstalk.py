@@ -14,6 +14,7 @@ from pydantic import Field
 from payloads.calibration.crosstalk_fit import THRESHOLD_ELECTRON, Crosstalk, measure_crosstalk
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import InputExposure, calibrate_each, load_input_exposures
+from payloads.combine.inputs import refuse_input
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, CalibsWithReplacement, Frame, PayloadConfig
@@ -129,7 +130,7 @@ class BuildCrosstalk:
 
     def _measure(self, exposure: Frame) -> Crosstalk:
         if exposure.image is None or exposure.mask is None:
-            raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
+            raise refuse_input(exposure.info, "has no image")
         detector = exposure.detector
         layout = make_amp_layout(detector.amps, height=detector.height, width=detector.width)
         return measure_crosstalk(

@@ -10,6 +10,7 @@ from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import calibrate_each, load_input_exposures
+from payloads.combine.inputs import refuse_input
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.isr.payload import Isr, IsrConfig
@@ -76,7 +77,6 @@ def fit_linear_signal(times_s: NDArray[np.float64], measured: NDArray[np.float64
     degree = 1 if len(np.unique(np.round(times_s, 6))) < 6 else 2
     # The photon noise of the mean is negligible. The lamp varies by about 0.1 %, and the bias by about 3 electrons.
     weights = 1.0 / np.hypot(1e-3, 3.0 / measured) / rate
-    keep = np.ones(len(measured), dtype=bool)
     coefficients = np.polyfit(measured / scale, rate, degree, w=weights)
     deviations = np.abs(np.polyval(coefficients, measured / scale) - rate) * weights
     keep = deviations <= 5.0 * max(float(np.median(deviations)) * MAD_TO_SIGMA, 0.1)
@@ -212,10 +212,7 @@ class BuildLinearity:
         times = []
         for input_exposure in inputs:
             if not input_exposure.info.exposure_time_s:
-                raise PayloadError(
-                    f"exposure {input_exposure.info.exposure_id} has no exposure time",
-                    exposure=input_exposure.info.exposure_id,
-                )
+                raise refuse_input(input_exposure.info, "has no exposure time")
             times.append(input_exposure.info.exposure_time_s)
         if len({input_exposure.info.physical_filter for input_exposure in inputs}) > 1:
             raise PayloadError("the flats are in several filters: their fluxes cannot be compared")

@@ -101,8 +101,6 @@ def measure_pair(
     if mean <= 0 or abs(first_level - second_level) > MAX_LEVEL_DIFFERENCE * mean:
         return None
     difference = (np.float64(second_level) * first - np.float64(first_level) * second) / mean
-    used = good.copy()
-    centre, stdev = 0.0, float("inf")
     statistics = clipped_statistics(difference[good].astype(np.float32))
     if statistics is None:
         return None
@@ -233,8 +231,7 @@ def fit_photon_transfer(
         fit = least_squares(residuals, start, args=(keep,), x_scale=(0.01, 1.0, 0.1), max_nfev=200)
         if not fit.success or not np.isfinite(fit.x).all():
             return None
-        deviations = np.zeros(len(mean))
-        deviations[:] = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
+        deviations = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
         inliers = keep & (deviations <= max(N_SIGMA, 5.0 * MAD_TO_SIGMA * float(np.median(deviations[keep]))))
         if (inliers == keep).all():
             break
@@ -252,17 +249,12 @@ def fit_photon_transfer(
     # To second order C_ij = a_ij mu^2 (1 + 4/3 a00 mu g): charge that has moved once moves again.
     model_term = mean[keep] ** 2 * (1.0 + 4.0 / 3.0 * a00 * mean[keep] * gain)
     weights = n_pixels[keep] / np.maximum(variance[keep], 1e-9) ** 2
-    neighbour_coefficients = [
-        float(
-            np.sum(
-                weights
-                * model_term
-                * [p.covariance_adu2[j, i] for p, is_kept in zip(points, keep, strict=True) if is_kept]
-            )
-        )
+    kept = [point for point, is_kept in zip(points, keep, strict=True) if is_kept]
+    a10, a01 = (
+        float(np.sum(weights * model_term * [point.covariance_adu2[lag] for point in kept]))
         / float(np.sum(weights * model_term**2))
-        for j, i in ((0, 1), (1, 0))
-    ]
+        for lag in ((0, 1), (1, 0))
+    )
     brightest = float(mean[keep].max()) * gain
     scale = max(1.0, chi2) ** 0.5
     return PhotonTransfer(
@@ -270,8 +262,8 @@ def fit_photon_transfer(
         gain_error=gain * float(np.sqrt(covariance[0, 0])) * scale,
         a00=a00,
         a00_error=float(np.sqrt(covariance[1, 1])) * a00_scale * scale,
-        a10=neighbour_coefficients[0],
-        a01=neighbour_coefficients[1],
+        a10=a10,
+        a01=a01,
         noise_electron=float(np.sqrt(max(fit.x[2] * noise_guess, 0.0))) * gain,
         turnoff_electron=brightest if has_turnoff else None,
         brightest_electron=brightest,

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
-from payloads.combine.payload import is_calibrated_alike
+from payloads.combine.inputs import check_detector, record_calibration, refuse_input
 from payloads.isr.payload import Isr
-from payloads.plugin import EXCLUDED, Frame
+from payloads.plugin import Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import PayloadError
@@ -44,18 +44,11 @@ def load_input_exposures(
     inputs = []
     for load in frame.inputs:
         info = load().info
-        if info.is_guider or (info.camera, info.detector) != (frame.info.camera, frame.info.detector):
-            raise PayloadError(
-                f"exposure {info.exposure_id} is of {info.camera} {info.detector_name}, "
-                f"not {frame.info.camera} {frame.info.detector_name}",
-                exposure=info.exposure_id,
-            )
+        check_detector(frame, info)
         if info.image_type not in image_types:
             allowed = " or ".join(sorted(image_type.value for image_type in image_types))
-            raise PayloadError(
-                f"exposure {info.exposure_id} is a {info.image_type.value}, not a {allowed}: "
-                f"it cannot be used to build {calib_name}",
-                exposure=info.exposure_id,
+            raise refuse_input(
+                info, f"is a {info.image_type.value}, not a {allowed}: it cannot be used to build {calib_name}"
             )
         inputs.append(InputExposure(info, load))
     if len(inputs) < min_count:
@@ -94,25 +87,5 @@ def calibrate_each(frame: Frame, isr: Isr, inputs: list[InputExposure]) -> Itera
     for index, input_exposure in enumerate(inputs):
         exposure = input_exposure.load()
         isr.run(exposure)
-        if exposure.image is None or exposure.mask is None:
-            raise PayloadError(f"exposure {exposure.info.exposure_id} has no image", exposure=exposure.info.exposure_id)
-        is_first = index == 0 and not frame.applied
-        if is_first:
-            copy_calibration_metadata(frame, exposure)
-        elif not is_calibrated_alike(exposure, frame):
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} would be calibrated unlike the others "
-                f"({exposure.calib_ids}, not {frame.calib_ids})",
-                exposure=exposure.info.exposure_id,
-            )
-        excluded = {amp: str(row[EXCLUDED]) for amp, row in exposure.amps.items() if row.get(EXCLUDED)}
-        excluded_before = excluded if is_first else frame.excluded_amps
-        frame.excluded_amps = {amp: reason for amp, reason in excluded_before.items() if amp in excluded}
+        record_calibration(frame, exposure, is_first=index == 0 and not frame.applied)
         yield exposure
-
-
-def copy_calibration_metadata(frame: Frame, exposure: Frame) -> None:
-    """Copy the detector, the applied corrections and the calib ids of an input exposure to the new calib's frame."""
-    frame.detector = exposure.detector
-    frame.applied = list(exposure.applied)
-    frame.calib_ids = dict(exposure.calib_ids)

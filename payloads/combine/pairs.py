@@ -38,10 +38,7 @@ def measure_pair_scatter(stack: ImageStack, layout: AmpLayout) -> NDArray[np.flo
             a, b = _select_pixels(pair, layout, amp)
             difference_statistics = clipped_statistics(a - b)
             scatters[index, amp] = difference_statistics[2] / np.sqrt(2.0) if difference_statistics else np.nan
-    is_measured = np.isfinite(scatters).any(axis=0)
-    noise = np.full(len(layout.names), np.nan)
-    noise[is_measured] = np.nanmedian(scatters[:, is_measured], axis=0)
-    return noise
+    return _median_over_pairs(scatters)
 
 
 def measure_pair_gains(
@@ -93,10 +90,9 @@ def measure_pair_gains(
             if measured_photon_variance > 0:
                 gain_ratios[amp] = photon_variance / measured_photon_variance
         ratios.append(gain_ratios)
-    if not ratios:
-        return np.full(n_amps, np.nan)
-    stacked = np.array(ratios)
-    result = np.full(n_amps, np.nan)
-    is_measured = np.isfinite(stacked).any(axis=0)
-    result[is_measured] = np.nanmedian(stacked[:, is_measured], axis=0)
-    return result
+    return _median_over_pairs(np.reshape(ratios, (-1, n_amps)))
+
+
+def _median_over_pairs(values: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return each amp's median over the pairs in which it was measured; NaN if there are none."""
+    return np.array([np.nanmedian(column) if np.isfinite(column).any() else np.nan for column in values.T])

@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.combine.contamination import count_stars, measure_uneven_light
+from payloads.combine.inputs import check_detector, record_calibration, refuse_input
 from payloads.combine.kernels import combine_clipped, prepare_input
 from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
@@ -64,17 +65,6 @@ class _InputStatistics:
     amp_levels: list[NDArray[np.float64]] = field(default_factory=list)
     always_bad: NDArray[np.bool_] | None = None
     """Pixels that are masked as BAD in every input so far."""
-    excluded: dict[str, str] | None = None
-    """Amplifiers that are excluded in every input so far, with the reason."""
-
-    def record_excluded_amps(self, exposure: Frame) -> None:
-        """Record the amplifiers that are excluded in an input."""
-        excluded = {amp: str(row[EXCLUDED]) for amp, row in exposure.amps.items() if row.get(EXCLUDED)}
-        self.excluded = (
-            excluded
-            if self.excluded is None
-            else {amp_name: reason for amp_name, reason in self.excluded.items() if amp_name in excluded}
-        )
 
 
 class _BuildBase:
@@ -140,22 +130,11 @@ class _BuildBase:
                 exposure = load()
                 self._check_input(frame, exposure)
                 self._isr.run(exposure)
-                if exposure.image is None or exposure.mask is None:
-                    raise PayloadError(f"exposure {exposure.info.exposure_id} has no image to combine")
+                record_calibration(frame, exposure, is_first=stack is None)
                 if stack is None or layout is None:
-                    stack = cleanup.enter_context(ImageStack((exposure.detector.height, exposure.detector.width)))
-                    layout = make_amp_layout(
-                        exposure.detector.amps, height=exposure.detector.height, width=exposure.detector.width
-                    )
-                    frame.detector = exposure.detector
-                    frame.applied = list(exposure.applied)
-                    frame.calib_ids = dict(exposure.calib_ids)
-                elif not is_calibrated_alike(exposure, frame):
-                    raise PayloadError(
-                        f"exposure {exposure.info.exposure_id} would be calibrated unlike the others "
-                        f"({exposure.calib_ids}, not {frame.calib_ids})",
-                        exposure=exposure.info.exposure_id,
-                    )
+                    height, width = exposure.detector.height, exposure.detector.width
+                    stack = cleanup.enter_context(ImageStack((height, width)))
+                    layout = make_amp_layout(exposure.detector.amps, height=height, width=width)
                 self._add_input(stack, exposure, layout, inputs)
             if stack is None or layout is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
@@ -184,31 +163,16 @@ class _BuildBase:
         """Add the metrics of what does not belong into a calib of this kind."""
 
     def _check_input(self, frame: Frame, exposure: Frame) -> None:
-        if exposure.info.is_guider:
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} is a guider file", exposure=exposure.info.exposure_id
-            )
-        if (exposure.info.camera, exposure.info.detector) != (frame.info.camera, frame.info.detector):
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} is of {exposure.info.camera} {exposure.info.detector_name}, "
-                f"not {frame.info.camera} {frame.info.detector_name}",
-                exposure=exposure.info.exposure_id,
-            )
+        check_detector(frame, exposure.info)
         if CalibConditions.of(frame.info).is_upside_down_for(exposure.info.row_order):
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} has its rows {exposure.info.row_order}, unlike the newest one",
-                exposure=exposure.info.exposure_id,
-            )
+            raise refuse_input(exposure.info, f"has its rows {exposure.info.row_order}, unlike the newest one")
 
     def _add_input(self, stack: ImageStack, exposure: Frame, layout: AmpLayout, inputs: _InputStatistics) -> None:
         image, mask = exposure.image, exposure.mask
         if image is None or mask is None:
             return
         if image.shape != stack.shape:
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} has a different image size", exposure=exposure.info.exposure_id
-            )
-        inputs.record_excluded_amps(exposure)
+            raise refuse_input(exposure.info, "has a different image size")
         is_colour = has_colour_filters(exposure.header)
         if is_colour:
             sample = grey_sample(np.where((mask & INVALID_PIXEL_PLANES) == 0, image, np.float32(np.nan)))
@@ -216,9 +180,7 @@ class _BuildBase:
             sample = image[::16][(mask[::16] & INVALID_PIXEL_PLANES) == 0]
         statistics = clipped_statistics(sample)
         if statistics is None:
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} has no useful pixel", exposure=exposure.info.exposure_id
-            )
+            raise refuse_input(exposure.info, "has no useful pixel")
         scale = self._compute_scale(exposure, statistics[1])
         amps = [exposure.amps[name] for name in layout.names]
         # Use the measured noise, or that of the camera's definition if the overscan gave none.
@@ -258,8 +220,7 @@ class _BuildBase:
         mean, variance, counts = stack.combine(layout, noise, out=(last_input.image, last_input.variance))
         norm = self._normalise(frame, mean, variance)
         missing = counts == 0
-        excluded = inputs.excluded or {}
-        frame.excluded_amps = excluded
+        excluded = frame.excluded_amps
         known_bad = self._find_known_bad(frame, inputs)
         is_unexpectedly_missing = missing & ~known_bad
         missing_indices = np.flatnonzero(missing)
@@ -371,7 +332,7 @@ class BuildDark(_BuildBase):
     def _compute_scale(self, frame: Frame, level: float) -> float:  # noqa: ARG002 - a dark is scaled by time
         time_s = frame.info.dark_time_s or frame.info.exposure_time_s
         if not time_s:
-            raise PayloadError(f"exposure {frame.info.exposure_id} has no dark time", exposure=frame.info.exposure_id)
+            raise refuse_input(frame.info, "has no dark time")
         return time_s
 
     def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
@@ -411,10 +372,8 @@ class BuildFlat(_BuildBase):
     def _check_input(self, frame: Frame, exposure: Frame) -> None:
         super()._check_input(frame, exposure)
         if exposure.info.physical_filter != frame.info.physical_filter:
-            raise PayloadError(
-                f"exposure {exposure.info.exposure_id} is in filter {exposure.info.physical_filter}, "
-                f"not {frame.info.physical_filter}",
-                exposure=exposure.info.exposure_id,
+            raise refuse_input(
+                exposure.info, f"is in filter {exposure.info.physical_filter}, not {frame.info.physical_filter}"
             )
         if self._measures_gains_only:
             exposure.calibs = _WithoutGains(exposure.calibs)
@@ -429,7 +388,7 @@ class BuildFlat(_BuildBase):
         if not self._measures_gains_only:
             super()._combine(frame, stack, layout, inputs, last_input)
             return
-        frame.excluded_amps = excluded = inputs.excluded or {}
+        excluded = frame.excluded_amps
         frame.amps |= {name: {EXCLUDED: excluded[name]} if name in excluded else {} for name in layout.names}
         self._add_extra_metrics(frame, stack, layout, inputs)
         gains = [
@@ -443,10 +402,7 @@ class BuildFlat(_BuildBase):
 
     def _compute_scale(self, frame: Frame, level: float) -> float:
         if level <= 0:
-            raise PayloadError(
-                f"exposure {frame.info.exposure_id} has no light (level {level:.1f} electron)",
-                exposure=frame.info.exposure_id,
-            )
+            raise refuse_input(frame.info, f"has no light (level {level:.1f} electron)")
         return level
 
     def _normalise(self, frame: Frame, mean: NDArray[np.float32], variance: NDArray[np.float32]) -> float:
@@ -470,21 +426,13 @@ class BuildFlat(_BuildBase):
         gains = measure_pair_gains(stack, layout, np.array(inputs.scales), np.array(inputs.noise))
         nominal_gains = {amp.name: amp.gain for amp in frame.detector.amps}
         for index, name in enumerate(layout.names):
-            if name in (inputs.excluded or {}):
+            if name in frame.excluded_amps:
                 continue
             ratio = gains[index]
             frame.amps[name]["gain_pair_ratio"] = float(ratio) if np.isfinite(ratio) else None
             frame.amps[name]["gain_pair_electron_per_adu"] = (
                 float(ratio * nominal_gains[name]) if np.isfinite(ratio) and "ptc" not in frame.calib_ids else None
             )
-
-
-def is_calibrated_alike(first: Frame, second: Frame) -> bool:
-    """Return whether two exposures had the same corrections and calibs. They may differ in their excluded
-    amplifiers.
-    """
-    steps = [[step for step in frame.applied if step != "excluded_amps"] for frame in (first, second)]
-    return steps[0] == steps[1] and first.calib_ids == second.calib_ids
 
 
 def _clipped_fraction(counts: NDArray[np.int32], n_images: int, known_bad: NDArray[np.bool_]) -> float:

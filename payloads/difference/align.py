@@ -177,9 +177,8 @@ def align_images(input_images: Sequence[InputImage]) -> tuple[list[AlignedImage]
     reference_stars = _ReferenceStars()
     aligned: list[AlignedImage] = []
     left_out: list[RejectedImage] = []
-    reference_image = sorted_images[0] if sorted_images else None
     for input_image in sorted_images:
-        assert reference_image is not None  # noqa: S101 - the list is not empty
+        reference_image = sorted_images[0]
         points = input_image.detector_wcs.to_plane(input_image.stars[:, 0], input_image.stars[:, 1])
         reference_points, fluxes = reference_stars.around(input_image.detector_wcs, points)
         match = match_points(points, reference_points, radius_arcsec=MAX_POINTING_OFFSET_ARCSEC)

@@ -2,7 +2,6 @@
 
 import math
 import tempfile
-from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -67,7 +66,6 @@ def build_templates(
     band: str,
     min_exposures: int = 3,
     max_exposures: int = 20,
-    temporary_directory: Path | None = None,
 ) -> Iterator[TileReport]:
     """Make the templates of all tiles that the images of one band overlap, one after the other.
 
@@ -79,9 +77,7 @@ def build_templates(
         Tiles and pixels with fewer exposures get no template, because it would contain transient sources.
     max_exposures
         Maximum number of exposures for a tile. If there are more, those with the best seeing are used.
-    temporary_directory
-        Folder for temporary images; None for the system's temporary folder. Each exposure needs 45 MB for a tile with
-        pixels of 0.4 arcsec.
+        Each needs 45 MB in the system's temporary folder for a tile with pixels of 0.4 arcsec.
 
     Yields
     ------
@@ -99,7 +95,7 @@ def build_templates(
             by_tile.setdefault(tile, []).append(aligned_image)
     cache = _ImageCache()
     for tile in sorted(by_tile):
-        by_exposure: OrderedDict[int, list[AlignedImage]] = OrderedDict()
+        by_exposure: dict[int, list[AlignedImage]] = {}
         for aligned_image in sorted(
             by_tile[tile],
             key=lambda aligned_image: (aligned_image.input_image.exposure_id, aligned_image.input_image.detector.id),
@@ -120,16 +116,7 @@ def build_templates(
         if len(exposure_groups) < min_exposures:
             yield replace(empty_report, reason=f"only {len(exposure_groups)} of {pluralize(min_exposures, 'exposure')}")
             continue
-        yield _build_tile(
-            tile,
-            band,
-            exposure_groups,
-            store,
-            cache,
-            empty_report,
-            min_exposures=min_exposures,
-            temporary_directory=temporary_directory,
-        )
+        yield _build_tile(exposure_groups, store, cache, empty_report, min_exposures=min_exposures)
 
 
 class _ImageCache:
@@ -140,34 +127,29 @@ class _ImageCache:
 
     def get(self, input_image: InputImage, scale_arcsec: float) -> tuple[BinnedPlanes | None, str]:
         """Return the binned image, or None and the reason if it cannot be used."""
-        key = (input_image.exposure_id, input_image.detector.id)
-        if key not in self._planes:
+
+        def read() -> tuple[BinnedPlanes | None, str]:
             try:
-                image, variance, mask = input_image.load()
                 factor = choose_bin_factor(input_image.pixel_arcsec, scale_arcsec)
-                entry: tuple[BinnedPlanes | None, str] = prepare_planes(image, variance, mask, factor=factor), ""
+                return prepare_planes(*input_image.load(), factor=factor), ""
             except PayloadError as error:
-                entry = None, error.message
-            self._planes[key] = entry
-        self._planes.move_to_end(key)
-        return self._planes[key]
+                return None, error.message
+
+        return self._planes.fetch((input_image.exposure_id, input_image.detector.id), read)
 
 
 def _build_tile(
-    tile: Tile,
-    band: str,
     exposure_groups: list[list[AlignedImage]],
     store: TemplateStore,
     cache: _ImageCache,
     empty_report: TileReport,
     *,
     min_exposures: int,
-    temporary_directory: Path | None,
 ) -> TileReport:
-    geometry = make_tile_geometry(tile, store.metadata.scale_arcsec)
+    geometry = make_tile_geometry(empty_report.tile, store.metadata.scale_arcsec)
     shape = (geometry.height, geometry.width)
     inputs: list[dict[str, Any]] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=temporary_directory) as folder:
+    with tempfile.TemporaryDirectory(prefix="rapid-templates-") as folder:
         values, variances, quality = (
             np.memmap(Path(folder) / name, dtype=dtype, mode="w+", shape=(len(exposure_groups), *shape))
             for name, dtype in (("values", np.float32), ("variances", np.float32), ("quality", np.uint8))
@@ -202,19 +184,11 @@ def _build_tile(
                 counts[rows],
             )
         del values, variances, quality
-    covered_fraction = float(np.mean(coadd_quality < NO_DATA))
     if not (coadd_quality < BAD).any():
         return replace(empty_report, reason=f"no pixel has {pluralize(min_exposures, 'exposure')}")
+    covered_report = replace(empty_report, covered_fraction=float(np.mean(coadd_quality < NO_DATA)))
     return _store_template(
-        tile,
-        band,
-        geometry,
-        (coadd, variance, coadd_quality, counts),
-        exposure_groups,
-        inputs,
-        store,
-        empty_report,
-        covered_fraction,
+        geometry, (coadd, variance, coadd_quality, counts), exposure_groups, inputs, store, covered_report
     )
 
 
@@ -230,15 +204,12 @@ def _scale_planes(planes: BinnedPlanes, scale: float) -> BinnedPlanes:
 
 
 def _store_template(
-    tile: Tile,
-    band: str,
     geometry: TileGeometry,
     planes: tuple[NDArray[np.float32], NDArray[np.float32], NDArray[np.uint8], NDArray[np.uint8]],
     exposure_groups: list[list[AlignedImage]],
     inputs: list[dict[str, Any]],
     store: TemplateStore,
-    empty_report: TileReport,
-    covered_fraction: float,
+    report: TileReport,
 ) -> TileReport:
     image, variance, quality, counts = planes
     stars, fwhm = measure_stars(image, quality, geometry)
@@ -247,8 +218,8 @@ def _store_template(
         stars, fwhm = collect_input_stars(exposure_groups, geometry)
     first = exposure_groups[0][0]
     template = Template(
-        tile=tile,
-        band=band,
+        tile=report.tile,
+        band=report.band,
         version=0,
         geometry=geometry,
         image=image,
@@ -258,7 +229,7 @@ def _store_template(
         zero_point_mag=first.zero_point_mag,
         zero_point_system=first.zero_point_system,
         fwhm_arcsec=fwhm,
-        exposures=empty_report.exposures,
+        exposures=report.exposures,
         parity=first.input_image.camera.parity,
     )
     provenance = {
@@ -268,9 +239,9 @@ def _store_template(
         "software_version": rapid.__version__,
     }
     version, is_new = store.put(
-        tile, band, encode_template(template, variance=variance, counts=counts, provenance=provenance)
+        report.tile, report.band, encode_template(template, variance=variance, counts=counts, provenance=provenance)
     )
-    return replace(empty_report, version=version, is_new=is_new, covered_fraction=covered_fraction, fwhm_arcsec=fwhm)
+    return replace(report, version=version, is_new=is_new, fwhm_arcsec=fwhm)
 
 
 def collect_input_stars(

@@ -2,7 +2,7 @@
 
 import io
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Protocol
@@ -143,7 +143,7 @@ def _make_input_image(
             table, aperture_loss_mag=aperture_loss_mag if isinstance(aperture_loss_mag, float) else None
         ),
         fwhm_arcsec=fwhm,
-        load=_make_loader(products, result.products["calibrated"]),
+        load=partial(_load_pixels, products, result.products["calibrated"]),
         zero_point_mag=zero_point if isinstance(zero_point, float) else None,
         zero_point_system=str(system) if isinstance(zero_point, float) else None,
         is_solved=isinstance(metrics.get("n_astrometry_stars"), int),
@@ -167,10 +167,6 @@ def _read_header(products: Products, key: str) -> Mapping[str, Any]:
             return dict(hdus[0].header)
     except OSError as error:
         raise PayloadError(f"product {key} is not a FITS file") from error
-
-
-def _make_loader(products: Products, key: str) -> Callable[[], ImagePlanes]:
-    return partial(_load_pixels, products, key)
 
 
 def _load_pixels(products: Products, key: str) -> ImagePlanes:

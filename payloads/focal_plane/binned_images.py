@@ -1,6 +1,5 @@
 """Read the binned images of a mosaic, subtract their sky and correct their throughput."""
 
-import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -8,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import Metric
+from payloads.measured import Metric, as_finite_float
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.strips import N_STRIPS
 
@@ -172,9 +171,11 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
     zero_points: dict[int, float] = {}
     systems = set()
     for detector_id, detector_metrics in metrics.items():
-        value, error = detector_metrics.get("zero_point_mag"), detector_metrics.get("zero_point_error_mag")
-        if _is_number(value) and (not _is_number(error) or float(error or 0) <= MAX_ZERO_POINT_ERROR_MAG):
-            zero_points[detector_id] = float(value)  # type: ignore[arg-type]  # _is_number has checked it
+        value, error = (
+            as_finite_float(detector_metrics.get(name)) for name in ("zero_point_mag", "zero_point_error_mag")
+        )
+        if value is not None and (error or 0.0) <= MAX_ZERO_POINT_ERROR_MAG:
+            zero_points[detector_id] = value
             systems.add(detector_metrics.get("zero_point_system"))
     if not zero_points:
         return FluxScale("e⁻", dict.fromkeys(metrics, 1.0))
@@ -188,7 +189,3 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
         for detector_id in metrics
     }
     return FluxScale("nJy" if is_absolute else "e⁻", factors)
-
-
-def _is_number(value: Metric) -> bool:
-    return isinstance(value, int | float) and not isinstance(value, bool) and math.isfinite(value)

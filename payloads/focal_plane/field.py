@@ -12,9 +12,9 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
-from payloads.measured import Metric
+from payloads.measured import Metric, as_finite_float
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
-from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.definitions.camera.models import Camera
 
 CLIP_SIGMA = 4.0
 """Detectors farther from the surface than this many robust standard deviations are left out of the fit."""
@@ -130,19 +130,10 @@ def field_metrics(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]]) -
 
 
 def _fit_metric(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key: str) -> Surface | None:
-    positions, values = [], []
-    for detector_id, detector_metrics in metrics.items():
-        detector = camera.by_id.get(detector_id)
-        value = detector_metrics.get(key)
-        if detector is None or detector.purpose is not DetectorPurpose.SCIENCE or isinstance(value, bool):
-            continue
-        if isinstance(value, int | float):
-            positions.append((detector.x_mm, detector.y_mm))
-            values.append(float(value))
-    if not values:
-        return None
-    x_mm, y_mm = np.array(positions).T
-    return fit_surface(*focal_plane_to_field_angle(camera, x_mm, y_mm), values)
+    science = [camera.by_id[detector_id] for detector_id in metrics if detector_id in camera.science_ids]
+    values = np.array([as_finite_float(metrics[detector.id].get(key)) for detector in science], dtype=np.float64)
+    x_mm, y_mm = np.reshape([(detector.x_mm, detector.y_mm) for detector in science], (-1, 2)).T
+    return fit_surface(*focal_plane_to_field_angle(camera, x_mm, y_mm), values) if np.isfinite(values).any() else None
 
 
 def _surface_metrics(surface: Surface, prefix: str, unit: str) -> dict[str, Metric]:

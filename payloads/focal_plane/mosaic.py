@@ -38,10 +38,9 @@ def locate_detector(
     detector: Detector, *, x_min_mm: float, y_max_mm: float, pixels_per_mm: float
 ) -> tuple[int, int, int, int]:
     """Return a detector's rectangle in a mosaic: left, top, width and height [px], row 0 at the top (largest y)."""
-    x0, y1 = x_min_mm, y_max_mm
     w_mm, h_mm = detector.focal_plane_size_mm
-    left = round((detector.x_mm - w_mm / 2 - x0) * pixels_per_mm)
-    top = round((y1 - detector.y_mm - h_mm / 2) * pixels_per_mm)
+    left = round((detector.x_mm - w_mm / 2 - x_min_mm) * pixels_per_mm)
+    top = round((y_max_mm - detector.y_mm - h_mm / 2) * pixels_per_mm)
     return left, top, max(round(w_mm * pixels_per_mm), 1), max(round(h_mm * pixels_per_mm), 1)
 
 

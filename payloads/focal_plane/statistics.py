@@ -1,16 +1,11 @@
 """Compute the median and scatter of every detector metric over the focal plane."""
 
+import statistics
 from collections import defaultdict
 from collections.abc import Mapping
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import Metric, as_finite_float
-
-
-def _median(ordered: list[float]) -> float:
-    """Return the median of a sorted list."""
-    middle = len(ordered) // 2
-    return ordered[middle] if len(ordered) % 2 else 0.5 * (ordered[middle - 1] + ordered[middle])
 
 
 def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str, Metric]:
@@ -35,9 +30,9 @@ def focal_plane_metrics(results: Mapping[int, Mapping[str, Metric]]) -> dict[str
                 values[name].append(number)
     summary: dict[str, Metric] = {}
     for name, samples in sorted(values.items()):
-        median = _median(sorted(samples))
+        median = statistics.median(samples)
         summary[f"{name}_median"] = median
-        summary[f"{name}_scatter"] = MAD_TO_SIGMA * _median(sorted([abs(value - median) for value in samples]))
+        summary[f"{name}_scatter"] = MAD_TO_SIGMA * statistics.median([abs(value - median) for value in samples])
         if len(samples) < len(results):
             summary[f"n_detectors_{name}"] = len(samples)
     for name in ("n_stars", "n_saturated_px"):

@@ -11,9 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
-
-Metric = float | int | str | bool | None
-
+from payloads.measured import Metric
 
 CLIP_SIGMA = 4.0
 N_ITERATIONS = 4

@@ -15,7 +15,7 @@ from pydantic import Field, model_validator
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig
-from payloads.quality.measure import QualitySettings, measure_quality
+from payloads.quality.measure import QualitySettings, measure_quality, robust_scatter
 from payloads.quality.sky import SkyWorkspace
 from payloads.quality.stars import STAR_REJECT_PLANES
 
@@ -155,8 +155,7 @@ class EncircledEnergy:
         if len(growth_curves) >= self.config.min_stars:
             for fraction, values in radii.items():
                 metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values))
-            median_ee80 = np.median(radii[0.8])
-            metrics["ee80_radius_scatter_arcsec"] = float(MAD_TO_SIGMA * np.median(np.abs(radii[0.8] - median_ee80)))
+            metrics["ee80_radius_scatter_arcsec"] = robust_scatter(radii[0.8])
             frame.tables["growth"] = {
                 "radius_arcsec": [float(k * STEP_PX * scale_arcsec) for k in range(curves.shape[1])],
                 "fraction": [float(value) for value in np.median(curves, axis=0)],

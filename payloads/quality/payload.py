@@ -197,9 +197,7 @@ class ImageQuality:
         sky = measure_sky(
             image, frame.mask, factor=bin_factor, workspace=self._choose_workspace(frame), blocks=frame.blocks
         )
-        gain = frame.gain
-        frame.metrics.update(_sky_metrics(sky.level, sky.noise, sky.gradient, gain))
-        frame.metrics.update({"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px})
+        frame.metrics.update(_sky_metrics(sky, frame.gain))
 
     def _measure_stars(self, frame: Frame, image: Any) -> SkyBackground | None:
         """Add the results of a star field to the frame, and return its sky; None if the image is a spectrum."""
@@ -226,10 +224,8 @@ class ImageQuality:
         sky = quality.sky
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
-        metrics |= _sky_metrics(sky.level, sky.noise, sky.gradient, gain)
+        metrics |= _sky_metrics(sky, gain)
         metrics |= {
-            "n_saturated_px": sky.n_saturated_px,
-            "n_bad_px": sky.n_bad_px,
             "n_sources": len(quality.sources),
             "n_stars": quality.n_star_like,
             "n_psf_stars": int(np.count_nonzero(quality.stars.is_psf)) if quality.has_psf else 0,
@@ -305,12 +301,10 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     return metrics, streaks
 
 
-def _sky_metrics(level: float | None, noise: float | None, gradient: float | None, gain: float) -> dict[str, Metric]:
-    return {
-        "sky_level_e": None if level is None else level * gain,
-        "sky_noise_e": None if noise is None else noise * gain,
-        "sky_gradient_e": None if gradient is None else gradient * gain,
-    }
+def _sky_metrics(sky: SkyBackground, gain: float) -> dict[str, Metric]:
+    values = {"sky_level_e": sky.level, "sky_noise_e": sky.noise, "sky_gradient_e": sky.gradient}
+    counts = {"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px}
+    return {**{name: None if value is None else value * gain for name, value in values.items()}, **counts}
 
 
 def _psf_metrics(quality: QualityResult, scale_arcsec: float) -> dict[str, Metric]:

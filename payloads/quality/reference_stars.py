@@ -7,12 +7,12 @@ from numpy.typing import NDArray
 
 from payloads.plugin import Frame
 from payloads.quality.bands import photometric_band
-from payloads.quality.zero_point import ReferenceValues, load_reference_values
+from payloads.quality.zero_point import load_reference_values
 from rapid.definitions.camera.models import Parity
 
 
 def collect_reference_stars(
-    frames: Iterable[Frame], *, values: ReferenceValues | None = None
+    frames: Iterable[Frame],
 ) -> tuple[NDArray[np.float64], NDArray[np.float64], dict[str, NDArray[np.float64]], int, Parity]:
     """Return the PSF stars of measured frames, for a reference catalogue in the instrument's own magnitude system.
 
@@ -20,8 +20,6 @@ def collect_reference_stars(
     ----------
     frames
         Frames after payload ``quality``. Those without position, airmass or exposure time are ignored.
-    values
-        Extinction per airmass; default: the values of the package.
 
     Returns
     -------
@@ -33,7 +31,7 @@ def collect_reference_stars(
     parity
         Parity of the camera: whether its images are mirrored.
     """
-    reference_values = values or load_reference_values()
+    reference_values = load_reference_values()
     positions: list[tuple[float, float]] = []
     band_magnitudes: list[tuple[str, float]] = []
     n_frames = 0

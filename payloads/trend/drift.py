@@ -1,5 +1,6 @@
 """Measure how much a metric changed over a range of days, in each channel (amplifier or whole detector) of a camera."""
 
+from itertools import combinations
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -51,12 +52,9 @@ def measure_drift(values: NDArray[np.float64], days: NDArray[np.float64]) -> tup
             sigma = np.where(error > 0.0, change / error, np.nan)
         else:
             sigma = np.full(n_channels, np.nan)
-    pairs = [(a, b) for a in range(len(segments)) for b in range(a + 1, len(segments)) if times[b] > times[a]]
-    if pairs:
-        slopes = np.stack([(medians[b] - medians[a]) / (times[b] - times[a]) for a, b in pairs])
-        slope = kernels.column_medians(slopes)
-    else:
-        slope = np.full(n_channels, np.nan)
+    pairs = [(a, b) for a, b in combinations(range(len(segments)), 2) if times[b] > times[a]]
+    slopes = [(medians[b] - medians[a]) / (times[b] - times[a]) for a, b in pairs]
+    slope = kernels.column_medians(np.reshape(slopes, (len(pairs), n_channels)))
     return first, last, change, percent, sigma, slope
 
 

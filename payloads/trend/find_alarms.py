@@ -1,5 +1,6 @@
 """Find alarms in the metrics of a whole camera, and report each change at its origin with its size and unit."""
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -69,11 +70,7 @@ def _parse_raft(name: str) -> str | None:
 def _merge_by_raft(findings: Sequence[DetectedChange], channels: Channels) -> list[DetectedChange]:
     """Merge findings that half of a raft's detectors share at the same time."""
     names = {row.detector: row.detector_name for row in channels.rows}
-    raft_sizes: dict[str, int] = {}
-    for name in names.values():
-        raft = _parse_raft(name)
-        if raft:
-            raft_sizes[raft] = raft_sizes.get(raft, 0) + 1
+    raft_sizes = Counter(map(_parse_raft, names.values()))
     merged_findings = [finding for finding in findings if finding.scope != "detector"]
     by_raft: dict[str, list[DetectedChange]] = {}
     for finding in findings:
@@ -129,7 +126,7 @@ def _make_alarm(
     first_exposure_index = finding.row if finding.row is not None else int(np.searchsorted(days, round(finding.onset)))
     sizes: dict[str, Any] = _convert_sizes(finding, scale)
     if finding.kind is Kind.MISSING:
-        sizes = {"size": None, "size_error": None, "relative": None, "slope_per_day": None}
+        sizes = dict.fromkeys(sizes)
     raft = _parse_raft(name) if name else None
     if finding.scope == "raft" and finding.detectors:
         raft = _parse_raft(names[finding.detectors[0]])

@@ -87,30 +87,28 @@ def merge_shared_findings(findings: list[DetectedChange], decomposition: Decompo
                 )
             else:
                 unmerged_amps += cluster
+
+    def add_camera_finding(cluster: list[DetectedChange], n_channels: int) -> None:
+        if not any(finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings):
+            shared = merge_cluster(cluster, "camera", detector=None, n_channels=n_channels)
+            camera_findings.append(
+                replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster})))
+            )
+
     unmerged: list[DetectedChange] = []
     for cluster in cluster_findings(detector_findings):
         detectors = {finding.detector for finding in cluster if finding.detector is not None}
         if len(detectors) < max(4, len(decomposition.detectors) // 4):
             unmerged += cluster
-        elif not any(
-            finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings
-        ):
-            shared = merge_cluster(
-                cluster, "camera", detector=None, n_channels=sum(n_channels_by_detector[d] for d in detectors)
-            )
-            camera_findings.append(replace(shared, detectors=tuple(sorted(detectors))))
+        else:
+            add_camera_finding(cluster, sum(n_channels_by_detector[detector] for detector in detectors))
     n_camera_channels = len(decomposition.detector_indices)
     for cluster in cluster_findings(unmerged_amps):
         channels = {finding.channel for finding in cluster}
         if len(channels) < max(8, 0.15 * n_camera_channels) or len({finding.detector for finding in cluster}) < 4:
             unmerged += cluster
-        elif not any(
-            finding.kind == cluster[0].kind and _same_time(finding, cluster[0]) for finding in camera_findings
-        ):
-            shared = merge_cluster(cluster, "camera", detector=None, n_channels=len(channels))
-            camera_findings.append(
-                replace(shared, detectors=tuple(sorted({finding.detector or 0 for finding in cluster})))
-            )
+        else:
+            add_camera_finding(cluster, len(channels))
     findings_with_counts = []
     for finding in [*camera_findings, *unmerged]:
         n = finding.n_channels

@@ -62,27 +62,18 @@ def group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_grou
     -------
     medians : ndarray of shape (n_rows, n_groups), float64
     """
-    return _group_medians(np.ascontiguousarray(values), groups, n_groups)
+    order = np.argsort(groups, kind="stable")
+    group_starts = np.searchsorted(groups[order], np.arange(n_groups + 1))
+    return _group_medians(np.ascontiguousarray(values), order, group_starts)
 
 
 @kernel
-def _group_medians(values: NDArray[np.float64], groups: NDArray[np.int64], n_groups: int) -> NDArray[np.float64]:
+def _group_medians(
+    values: NDArray[np.float64], order: NDArray[np.intp], group_starts: NDArray[np.intp]
+) -> NDArray[np.float64]:
     n_rows, n_columns = values.shape
+    n_groups = len(group_starts) - 1
     out = np.full((n_rows, n_groups), np.nan)
-    group_sizes = np.zeros(n_groups, np.int64)
-    for column in range(n_columns):
-        if groups[column] >= 0:
-            group_sizes[groups[column]] += 1
-    group_starts = np.zeros(n_groups + 1, np.int64)
-    for group in range(n_groups):
-        group_starts[group + 1] = group_starts[group] + group_sizes[group]
-    next_slot = group_starts[:n_groups].copy()
-    order = np.empty(group_starts[n_groups], np.int64)
-    for column in range(n_columns):
-        group = groups[column]
-        if group >= 0:
-            order[next_slot[group]] = column
-            next_slot[group] += 1
     buffer = np.empty(n_columns)
     for row in range(n_rows):
         for group in range(n_groups):

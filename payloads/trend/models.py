@@ -9,7 +9,6 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import BaseModel, Field
 
-from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
 from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
@@ -43,8 +42,7 @@ def day_obs_of_ordinal(ordinal: float) -> int:
 
 def days_before(day_obs: int, n_days: int) -> int:
     """Return the observing day some days earlier."""
-    day = day_obs_to_date(day_obs) - timedelta(days=n_days)
-    return day.year * 10_000 + day.month * 100 + day.day
+    return date_to_day_obs(day_obs_to_date(day_obs) - timedelta(days=n_days))
 
 
 class NoTrendError(NotFoundError):
@@ -193,20 +191,12 @@ class Alarm(NoExtraFieldsModel):
         """Name of the amp, detector, raft or camera: R22_S11/C00, R22_S11, R22."""
         if self.scope is Scope.AMP:
             return f"{self.detector_name}/{self.amp}" if self.amp else f"{self.detector_name}"
-        return {
-            Scope.DETECTOR: self.detector_name or "",
-            Scope.RAFT: self.raft or "",
-            Scope.CAMERA: self.camera,
-            Scope.AMP: "",
-        }[self.scope]
+        return {Scope.DETECTOR: self.detector_name, Scope.RAFT: self.raft, Scope.CAMERA: self.camera}[self.scope] or ""
 
     @property
     def text(self) -> str:
         """The alarm as a sentence."""
-        title = SeriesKey(
-            camera=self.camera, metric=self.metric, image_type=self.image_type, condition=self.condition,
-            pipeline=self.pipeline, run=self.run,
-        ).title  # fmt: skip
+        title = SeriesKey.model_validate(self.model_dump(include=set(SeriesKey.model_fields))).title
         location = self.target
         if self.scope is Scope.CAMERA:
             location = f"all of {self.camera}" if self.n_channels else self.camera
@@ -219,7 +209,6 @@ class Alarm(NoExtraFieldsModel):
             Kind.GROWTH: "has been growing, so far by",
             Kind.DEAD: "fell to nothing, by",
             Kind.OUTLIER: "is off by",
-            Kind.MISSING: "",
         }[self.kind]
         size = self.size_text
         preposition = "on" if self.kind is Kind.OUTLIER else "since"
@@ -293,25 +282,3 @@ class SeriesArrays:
 def utc_now() -> datetime:
     """Return the current time in UTC."""
     return datetime.now(UTC)
-
-
-__all__ = [
-    "Alarm",
-    "AlarmState",
-    "AmpDrift",
-    "CalibBoundary",
-    "DriftMap",
-    "ExclusionEvent",
-    "Kind",
-    "Scale",
-    "Scope",
-    "SeriesArrays",
-    "SeriesHistory",
-    "SeriesKey",
-    "SeriesSummary",
-    "TrendEvents",
-    "day_obs_of_ordinal",
-    "day_obs_to_date",
-    "days_before",
-    "utc_now",
-]

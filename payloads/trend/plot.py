@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from payloads.figures import encode_figure
-from payloads.trend.models import DriftMap, Kind, SeriesHistory, TrendEvents, day_obs_to_date
+from payloads.trend.findings import Kind
+from payloads.trend.models import DriftMap, SeriesHistory, TrendEvents, day_obs_to_date
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
 from rapid.definitions.camera.models import Camera
@@ -71,21 +72,18 @@ def plot_history(
     return encode_figure(figure, file_format)
 
 
+def _label_line(axes: "Axes", text: str, position: tuple[Any, float], *, colour: str, align: str) -> None:
+    """Write a label along a vertical line, at a date and a fraction of the axes' height."""
+    coordinates = ("data", "axes fraction")
+    axes.annotate(text, position, xycoords=coordinates, rotation=90, fontsize=6, color=colour, ha="right", va=align)
+
+
 def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> None:
     x: Any
     for boundary in events.calibs:
         x = np.datetime64(day_obs_to_date(boundary.day))
         axes.axvline(x, color=_CALIB_COLOUR, lw=0.9, ls="--")
-        axes.annotate(
-            f"{boundary.kind} v{boundary.version}",
-            (x, 1.0),
-            xycoords=("data", "axes fraction"),
-            rotation=90,
-            fontsize=6,
-            color=_CALIB_COLOUR,
-            ha="right",
-            va="top",
-        )
+        _label_line(axes, f"{boundary.kind} v{boundary.version}", (x, 1.0), colour=_CALIB_COLOUR, align="top")
     for exclusion in events.exclusions:
         last = exclusion.last_day or history.days[-1]
         begin = np.datetime64(day_obs_to_date(max(exclusion.first_day, history.days[0])))
@@ -98,15 +96,8 @@ def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> N
         x = np.datetime64(day_obs_to_date(alarm.onset_day))
         colour = _ACKNOWLEDGED_COLOUR if alarm.acknowledged_at else _ALARM_COLOUR
         axes.axvline(x, color=colour, lw=1.2, ls=":" if alarm.kind is Kind.OUTLIER else "-")
-        axes.annotate(
-            f"{alarm.amp or alarm.scope.value} {alarm.kind.value}",
-            (x, 0.02),
-            xycoords=("data", "axes fraction"),
-            rotation=90,
-            fontsize=6,
-            color=colour,
-            ha="right",
-            va="bottom",
+        _label_line(
+            axes, f"{alarm.amp or alarm.scope.value} {alarm.kind.value}", (x, 0.02), colour=colour, align="bottom"
         )
 
 

@@ -273,12 +273,8 @@ def _find_outlier_exposures(
         return []
     # Compare with the median of the day; the scatter comes from all such days of the window together.
     rows = np.concatenate([np.arange(first[k], first[k] + count[k]) for k in full_days])
-    deviations = np.concatenate(
-        [
-            values[first[k] : first[k] + count[k]] - kernels.column_medians(values[first[k] : first[k] + count[k]])
-            for k in full_days
-        ]
-    )
+    by_day = (values[first[k] : first[k] + count[k]] for k in full_days)
+    deviations = np.concatenate([day_values - kernels.column_medians(day_values) for day_values in by_day])
     if len(rows) < MIN_VALUES_FOR_SCATTER:
         return []
     decomposition = decompose_series(deviations, base, metric_values.detectors, Scale.DIFFERENCE)
@@ -337,8 +333,7 @@ def _find_missing_channels(
     """Return channels that were measured before, but not in the last two days or more, though their detector was."""
     measured, _ = compute_daily_medians(np.where(np.isfinite(metric_values.values), 1.0, 0.0), metric_values.days)
     has_value = measured > 0.0
-    n_days = len(days)
-    if n_days < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP:
+    if len(days) < MIN_BASELINE_VALUES + MIN_VALUES_FOR_LARGE_STEP or days[-1] < first_outlier_day:
         return []
     sizes = np.bincount(decomposition.detector_indices, minlength=len(decomposition.detectors))
     is_detector_measured = (
@@ -365,8 +360,6 @@ def _find_missing_channels(
         ):
             continue
         onset = float(days[rows[last + 1]])
-        if days[-1] < first_outlier_day:
-            continue
         findings.append(
             DetectedChange(
                 scope="amp",

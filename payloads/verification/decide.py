@@ -16,7 +16,6 @@ from payloads.verification.measures import (
     EXPOSURE_MEASURES,
     AmpInputs,
     DetectorInputs,
-    ExposureInputs,
     Statistic,
     get_number,
     is_applicable,
@@ -146,6 +145,13 @@ def verify_detector(
     amp_limits: dict[str, Limits] = {}
     # Few tests apply to a master of another program, and it passes unless one of them objects.
     outcomes = [Outcome.PASS] if metrics.get("is_imported") else []
+
+    def record(place: str, test: str, measurement: Measurement, test_limits: Limits) -> None:
+        if limits.setdefault(test, test_limits) != test_limits:
+            amp_limits[f"{place} {test}"] = test_limits
+        if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
+            outcomes.append(measurement.outcome)
+
     for amp in target.detector.amps:
         if amp.name in excluded:
             continue
@@ -165,27 +171,16 @@ def verify_detector(
             if amp.is_guess and test in ELECTRONICS_TESTS.get(target.kind, ()):
                 measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
             row[test] = measurement
-            if limits.setdefault(test, test_limits) != test_limits:
-                amp_limits[f"{amp.name} {test}"] = test_limits
-            if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
-                outcomes.append(measurement.outcome)
+            record(amp.name, test, measurement, test_limits)
     tests: dict[str, Measurement] = {}
     included_amp_metrics = {name: row for name, row in amps.items() if name not in excluded}
-    detector_inputs = DetectorInputs(
-        metrics=metrics, metrics_by_amp=included_amp_metrics, subject=target.subject, kind=target.kind
-    )
+    detector_inputs = DetectorInputs(metrics=metrics, metrics_by_amp=included_amp_metrics, kind=target.kind)
     detector_thresholds = limits_for(Scope.DETECTOR)
     if len(measured_values) < MIN_AMPS_FOR_SCATTER:
         detector_thresholds.pop("SCATTER", None)  # this test compares amplifiers
     for test, threshold in detector_thresholds.items():
-        tests[test] = measurement = compare_with_limits(
-            DETECTOR_MEASURES[target.kind][test](detector_inputs), threshold
-        )
-        test_limits = threshold.limits(target.subject)
-        if limits.setdefault(test, test_limits) != test_limits:
-            amp_limits[f"DET {test}"] = test_limits
-        if measurement.outcome is not Outcome.NOT_MEASURED or test_limits.required:
-            outcomes.append(measurement.outcome)
+        tests[test] = compare_with_limits(DETECTOR_MEASURES[target.kind][test](detector_inputs), threshold)
+        record("DET", test, tests[test], threshold.limits(target.subject))
     return Verification(
         camera=target.camera,
         kind=target.kind,
@@ -251,8 +246,7 @@ def combine_verifications(
     )
     outcomes = [verification.outcome for verification in by_detector]
     for test, threshold in exposure_thresholds.items():
-        exposure_inputs = ExposureInputs(levels_e=levels_e or {})
-        tests[test] = compare_with_limits(EXPOSURE_MEASURES[first.kind][test](exposure_inputs), threshold)
+        tests[test] = compare_with_limits(EXPOSURE_MEASURES[first.kind][test](levels_e or {}), threshold)
         limits[test] = threshold.limits(first.subject)
         if tests[test].outcome is not Outcome.NOT_MEASURED or limits[test].required:
             outcomes.append(tests[test].outcome)

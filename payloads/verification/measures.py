@@ -9,7 +9,7 @@ flat includes the read noise; and scatter is relative to the mean. The functions
 import math
 import statistics
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from payloads.combine.sampling import PAIR_ROW_STEP
@@ -105,15 +105,7 @@ class DetectorInputs:
 
     metrics: Mapping[str, Metric]
     metrics_by_amp: Mapping[str, Mapping[str, Metric]]
-    subject: Subject
     kind: str
-
-
-@dataclass(frozen=True)
-class ExposureInputs:
-    """The metrics of all detectors."""
-
-    levels_e: Mapping[str, float] = field(default_factory=dict)
 
 
 def get_number(amp_metrics: Mapping[str, Metric], name: str) -> float | None:
@@ -274,14 +266,9 @@ def _n_read_noise_pixels(amp: Amp) -> int:
     )
 
 
-def _amp_corner(inputs: AmpInputs) -> Statistic:
-    value = inputs.number("amp_corner_e")
-    return Statistic(value) if value is not None else Statistic(note="too few good pixels in the corner")
-
-
-def _amp_metric(name: str, note: str = "not measured") -> Callable[["AmpInputs"], Statistic]:
-    def measure(inputs: AmpInputs) -> Statistic:
-        value = inputs.number(name)
+def _metric(name: str, note: str = "not measured") -> Callable[[AmpInputs | DetectorInputs], Statistic]:
+    def measure(inputs: AmpInputs | DetectorInputs) -> Statistic:
+        value = get_number(inputs.metrics, name)
         return Statistic(value) if value is not None else Statistic(note=note)
 
     return measure
@@ -355,68 +342,50 @@ def _level_relative_to_detector(inputs: AmpInputs) -> Statistic:
     return Statistic(mean / inputs.level_e - 1.0)
 
 
-def _turnoff(inputs: AmpInputs) -> Statistic:
-    value = inputs.number("turnoff_electron")
-    if value is None:
-        return Statistic(note="the fit has no value")
-    return Statistic(value)
+_EVERY_IMAGE_MEASURES: dict[str, Callable[[AmpInputs], Statistic]] = {
+    "NOISE": _excess_noise,
+    "READ_NOISE": _read_noise_ratio,
+    "READ_NOISE_CONSISTENT": _read_noise_consistent,
+    "INPUT_SCATTER": _input_scatter,
+    "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
+}
 
+_UNLIT_IMAGE_MEASURES: dict[str, Callable[[AmpInputs], Statistic]] = {
+    **_EVERY_IMAGE_MEASURES,
+    "MEAN": _residual_mean,
+    "CR_NOISE": _cosmic_ray_noise,
+    "AMP_CORNER": _metric("amp_corner_e", "too few good pixels in the corner"),
+    "BIAS_SHIFTS": _metric("n_bias_shifts"),
+}
 
 AMP_MEASURES: dict[str, dict[str, Callable[[AmpInputs], Statistic]]] = {
-    "bias": {
-        "MEAN": _residual_mean,
-        "NOISE": _excess_noise,
-        "CR_NOISE": _cosmic_ray_noise,
-        "READ_NOISE": _read_noise_ratio,
-        "READ_NOISE_CONSISTENT": _read_noise_consistent,
-        "AMP_CORNER": _amp_corner,
-        "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
-        "LEVEL": _amp_metric("calib_mean_electron"),
-        "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
-    },
-    "dark": {
-        "MEAN": _residual_mean,
-        "NOISE": _excess_noise,
-        "CR_NOISE": _cosmic_ray_noise,
-        "READ_NOISE": _read_noise_ratio,
-        "READ_NOISE_CONSISTENT": _read_noise_consistent,
-        "AMP_CORNER": _amp_corner,
-        "BIAS_SHIFTS": _amp_metric("n_bias_shifts"),
-        "DARK_CURRENT": _dark_current,
-        "HOT_PIXELS": _fraction_of_pixels("n_hot_px"),
-        "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
-    },
+    "bias": {**_UNLIT_IMAGE_MEASURES, "LEVEL": _metric("calib_mean_electron")},
+    "dark": {**_UNLIT_IMAGE_MEASURES, "DARK_CURRENT": _dark_current, "HOT_PIXELS": _fraction_of_pixels("n_hot_px")},
     "flat": {
-        "NOISE": _excess_noise,
+        **_EVERY_IMAGE_MEASURES,
         "RATIO": _level_relative_to_detector,
-        "LEVEL": _amp_metric("mean_e"),
+        "LEVEL": _metric("mean_e"),
         "SATURATED": _fraction_of_pixels("n_saturated"),
-        "READ_NOISE": _read_noise_ratio,
-        "READ_NOISE_CONSISTENT": _read_noise_consistent,
         "GAIN": _pair_gain,
-        "INPUT_SCATTER": _input_scatter,
-        "PIXELS": _fraction_of_pixels("n_pixels_without_input"),
     },
     "ptc": {
         "GAIN": _difference_from_nominal("gain", "gain", "gain_error"),
         "NOISE": _difference_from_nominal("read_noise", "read_noise"),
-        "TURNOFF": _turnoff,
-        "A00": _amp_metric("a00_per_electron", "the fit has no value"),
-        "CHI2": _amp_metric("chi2_per_dof", "the fit has no value"),
+        "TURNOFF": _metric("turnoff_electron", "the fit has no value"),
+        "A00": _metric("a00_per_electron", "the fit has no value"),
+        "CHI2": _metric("chi2_per_dof", "the fit has no value"),
     },
     "linearity": {
-        "RESIDUAL": _amp_metric("residual_max_percent", "there are no flats of increasing level to fit"),
-        "CORRECTION": _amp_metric("correction_max_percent", "there are no flats of increasing level to fit"),
+        "RESIDUAL": _metric("residual_max_percent", "there are no flats of increasing level to fit"),
+        "CORRECTION": _metric("correction_max_percent", "there are no flats of increasing level to fit"),
     },
     "crosstalk": {
-        "RESIDUAL": _amp_metric("n_residual", "no other amp had bright pixels at the matching positions"),
-        "COEFFICIENT": _amp_metric("coefficient_max", "no other amp had bright pixels at the matching positions"),
+        "RESIDUAL": _metric("n_residual", "no other amp had bright pixels at the matching positions"),
+        "COEFFICIENT": _metric("coefficient_max", "no other amp had bright pixels at the matching positions"),
     },
     "defects": {
-        "FRACTION": _amp_metric("defect_fraction"),
-        "OUTLIERS": _amp_metric("unmasked_outlier_fraction"),
+        "FRACTION": _metric("defect_fraction"),
+        "OUTLIERS": _metric("unmasked_outlier_fraction"),
     },
 }
 
@@ -443,14 +412,6 @@ def _input_level_scatter(inputs: DetectorInputs) -> Statistic:
     return Statistic(scatter / mean) if mean and mean > 0 else Statistic(note="there is no light")
 
 
-def _detector_metric(name: str) -> Callable[[DetectorInputs], Statistic]:
-    def measure(inputs: DetectorInputs) -> Statistic:
-        value = get_number(inputs.metrics, name)
-        return Statistic(value) if value is not None else Statistic(note="not measured")
-
-    return measure
-
-
 def _uneven_light(inputs: DetectorInputs) -> Statistic:
     value, time_s = (get_number(inputs.metrics, name) for name in ("uneven_light_e_per_s", "input_time_s"))
     if value is None or not time_s:
@@ -471,28 +432,28 @@ def is_applicable(test: str, kind: str, metrics: Mapping[str, Metric]) -> bool:
 _METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "STARS": "n_stars_in_flat"}
 """The tests that are not made for Rubin's cameras, whose builds lack these metrics."""
 
-_BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _detector_metric("n_clipped_fraction")}
+_BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _metric("n_clipped_fraction")}
 
 DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Statistic]]] = {
     "bias": dict(_BUILD_MEASURES),
     "dark": {**_BUILD_MEASURES, "LIGHT": _uneven_light},
-    "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter, "STARS": _detector_metric("n_stars_in_flat")},
-    "ptc": {"N_PAIRS": _detector_metric("n_pairs")},
-    "linearity": {"N_LEVELS": _detector_metric("n_levels")},
+    "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter, "STARS": _metric("n_stars_in_flat")},
+    "ptc": {"N_PAIRS": _metric("n_pairs")},
+    "linearity": {"N_LEVELS": _metric("n_levels")},
     "crosstalk": {},
-    "defects": {"FRACTION": _detector_metric("defect_fraction"), "BAD_COLUMNS": _detector_metric("n_bad_columns")},
+    "defects": {"FRACTION": _metric("defect_fraction"), "BAD_COLUMNS": _metric("n_bad_columns")},
 }
 
 
-def _exposure_scatter(inputs: ExposureInputs) -> Statistic:
-    levels = list(inputs.levels_e.values())
+def _exposure_scatter(levels_e: Mapping[str, float]) -> Statistic:
+    levels = list(levels_e.values())
     average = statistics.fmean(levels) if levels else 0.0
     if len(levels) < 2 or average <= 0:
         return Statistic(note="fewer than two detectors have light")
     return Statistic(statistics.pstdev(levels) / average)
 
 
-EXPOSURE_MEASURES: dict[str, dict[str, Callable[[ExposureInputs], Statistic]]] = {
+EXPOSURE_MEASURES: dict[str, dict[str, Callable[[Mapping[str, float]], Statistic]]] = {
     "flat": {"SCATTER": _exposure_scatter}
 }
 
