@@ -14,7 +14,6 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date
-from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 from urllib.parse import quote
@@ -279,15 +278,12 @@ def write_catalogue(
     # Sort once and take slices, instead of searching all stars for each tile.
     tile_keys = zones * 1000 + tiles
     order = np.argsort(tile_keys, kind="stable")
-    tile_boundaries = (
-        [0, *(np.flatnonzero(np.diff(tile_keys[order])) + 1).tolist(), len(tile_keys)] if len(tile_keys) else []
-    )
-    for first, last in pairwise(tile_boundaries):
-        rows = order[first:last]
+    rows_by_tile = np.split(order, np.flatnonzero(np.diff(tile_keys[order])) + 1) if len(order) else []
+    for rows in rows_by_tile:
         tile_magnitudes = {band: values[rows] for band, values in columns.items()}
         write_tile(directory, int(zones[rows[0]]), int(tiles[rows[0]]), ra[rows], dec[rows], tile_magnitudes)
     write_metadata(directory, metadata)  # last, because a directory without this file is not a catalogue
-    return max(len(tile_boundaries) - 1, 0)
+    return len(rows_by_tile)
 
 
 def _tile_path(directory: Path, zone: int, tile: int) -> Path:

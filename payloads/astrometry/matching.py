@@ -184,10 +184,10 @@ class PointMatch:
         """Return the transformed points."""
         origin, shift = complex(*self.origin), complex(*self.shift_arcsec)
         factor = cmath.rect(self.scale, math.radians(self.rotation_deg))
-        return _from_complex(origin + shift + factor * (_to_complex(points) - origin))
+        return _from_complex(origin + shift + factor * (to_complex(points) - origin))
 
 
-def _to_complex(points: CoordinateArray) -> NDArray[np.complex128]:
+def to_complex(points: CoordinateArray) -> NDArray[np.complex128]:
     """Return points as x + 1j * y, so that a similarity is one multiplication and one addition."""
     return np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0]
 
@@ -208,7 +208,7 @@ def _find_most_voted_offset(
     points: CoordinateArray, references: CoordinateArray, radius_arcsec: float, vote_radius_arcsec: float
 ) -> _Vote | None:
     """Return the offset on which the most pairs agree; None if so many could agree by chance."""
-    all_offsets = (_to_complex(references) - _to_complex(points)[:, None]).ravel()
+    all_offsets = (to_complex(references) - to_complex(points)[:, None]).ravel()
     offsets = all_offsets[all_offsets.real**2 + all_offsets.imag**2 <= radius_arcsec**2]
     if not len(offsets):
         return None
@@ -273,7 +273,7 @@ def _fit_similarity(
     """Return a match with the similarity that fits some pairs. Outliers beyond three median distances are clipped."""
     (point_indices, reference_indices), origin = pairs, complex(*match.origin)
     for _ in range(2):
-        matched, target = _to_complex(points)[point_indices], _to_complex(references)[reference_indices]
+        matched, target = to_complex(points)[point_indices], to_complex(references)[reference_indices]
         centre, target_centre = matched.sum() / len(matched), target.sum() / len(target)
         u, v = matched - centre, target - target_centre
         factor = complex(np.vdot(u, v) / norm) if (norm := np.vdot(u, u).real) > 0 else 1.0 + 0.0j

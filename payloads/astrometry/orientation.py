@@ -20,6 +20,7 @@ from payloads.astrometry.matching import (
     CoordinateArray,
     Pointing,
     project,
+    to_complex,
     unproject,
 )
 from rapid.base.runtime.atomic_files import write_atomically
@@ -41,10 +42,6 @@ MAX_SCALE_ERROR = 0.08
 """Maximum relative error of the camera's pixel scale."""
 
 MatchedIndices = tuple[NDArray[np.intp], NDArray[np.intp]]
-
-
-def _as_complex(points: CoordinateArray) -> NDArray[np.complex128]:
-    return np.asarray(points[:, 0] + 1j * points[:, 1], dtype=np.complex128)
 
 
 def _triangles(points: NDArray[np.complex128]) -> tuple[NDArray[np.intp], NDArray[np.float64]]:
@@ -74,7 +71,7 @@ def match_triangles(
     """
     if min(len(points), len(references)) <= MIN_MATCHES:
         return None
-    stars, reference_stars = _as_complex(points[:N_CHECKED_STARS]), _as_complex(references[:N_CHECKED_REFERENCES])
+    stars, reference_stars = to_complex(points[:N_CHECKED_STARS]), to_complex(references[:N_CHECKED_REFERENCES])
     corners, sides = _triangles(stars[:N_TRIANGLE_STARS])
     reference_corners, reference_sides = _triangles(reference_stars[:N_TRIANGLE_REFERENCES])
     is_large = sides[:, 2] > 10 * tolerance_arcsec
@@ -146,7 +143,7 @@ def fit_pointing(
     """Return the pointing that maps field angles, shape (n, 2), to sky positions, and the ratio of true to assumed scale."""
     centre = {"centre_ra_deg": float(ra_deg[0]), "centre_dec_deg": float(dec_deg[0])}
     for _ in range(3):  # the tangent point moves to the boresight
-        plane = _as_complex(project(ra_deg, dec_deg, **centre))
+        plane = to_complex(project(ra_deg, dec_deg, **centre))
         fits = []
         for parity in (1, -1):
             design = np.column_stack((3600.0 * angles_deg @ (parity, 1j), np.ones(len(plane))))

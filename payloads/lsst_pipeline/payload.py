@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.lsst_pipeline.pipeline import LoadedPipeline, import_middleware, load_pipeline
+from payloads.lsst_pipeline.pipeline import LoadedPipeline, import_middleware, list_final_types, load_pipeline
 from payloads.lsst_pipeline.repository import INPUT_RUN, OUTPUT_RUN, TemporaryRepository, open_temporary_repository
 from payloads.lsst_pipeline.results import add_result, cpu_seconds
 from payloads.plugin import Frame, PayloadConfig
@@ -115,11 +115,7 @@ class LsstPipeline:
 
     def _collect_outputs(self, frame: Frame, graph: Any, repository: TemporaryRepository) -> None:
         produced = {name: node for name, node in graph.dataset_types.items() if graph.producer_of(name) is not None}
-        final_outputs = [
-            name
-            for name in produced
-            if not list(graph.consumers_of(name)) and not name.endswith(("_config", "_metadata", "_log"))
-        ]
+        final_outputs = list_final_types(graph)
         requested = final_outputs if self.config.outputs is None else list(self.config.outputs)
         if self.config.image is not None and self.config.image not in requested:
             requested.append(self.config.image)

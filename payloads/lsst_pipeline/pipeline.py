@@ -103,3 +103,10 @@ def _read_graph(uri: str, overrides: Mapping[str, Mapping[str, Any]]) -> tuple[A
     is_pipeline = uri.endswith(".json.gz")
     graph = base.PipelineGraph._read_uri(uri) if is_pipeline else base.QuantumGraph.loadUri(uri).pipeline_graph
     return graph, "".join(task.get_config_str() for task in graph.tasks.values())
+
+
+def list_final_types(graph: Any) -> list[str]:
+    """Return the dataset types that a task of the graph writes and none reads, without configuration, metadata and logs."""
+    written = (name for name in graph.dataset_types if graph.producer_of(name) is not None)
+    results = (name for name in written if not name.endswith(("_config", "_metadata", "_log")))
+    return [name for name in results if not list(graph.consumers_of(name))]

@@ -26,7 +26,13 @@ from payloads.lsst_pipeline.output_run import (
     with_stored_inputs,
 )
 from payloads.lsst_pipeline.partners import PipelineTarget, RunScope, find_incomplete_combination, find_scope
-from payloads.lsst_pipeline.pipeline import LoadedPipeline, format_error_chain, import_middleware, load_pipeline
+from payloads.lsst_pipeline.pipeline import (
+    LoadedPipeline,
+    format_error_chain,
+    import_middleware,
+    list_final_types,
+    load_pipeline,
+)
 from payloads.lsst_pipeline.results import ResultContainer, add_result
 from payloads.lsst_pipeline.task_logs import capture_info_logs
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
@@ -208,7 +214,7 @@ class RepositoryPipeline:
         if reason := find_incomplete_combination(self._graph, target, shares_outputs=shares_outputs):
             raise PayloadError(reason, pipeline=self._uri)
         scope, quanta = self._wait_for_quanta(target, wait_s)
-        outputs = Outputs(final_types=tuple(self._list_final_types()), scope=scope, warning=self._warning)
+        outputs = Outputs(final_types=tuple(list_final_types(self._graph)), scope=scope, warning=self._warning)
         is_shared = target.detector is not None and scope.has_partners
         unavailable_dataset_ids: set[Any] = set()
         try:
@@ -333,16 +339,6 @@ class RepositoryPipeline:
     def makeTask(self, task_node: Any, _butler: Any, _init_input_refs: Any) -> Any:  # noqa: N802 - as lsst.pipe.base.TaskFactory
         """Return the task of a node, which is made only once."""
         return self._tasks[task_node.label]
-
-    def _list_final_types(self) -> list[str]:
-        """Return the dataset types that no other task reads."""
-        return [
-            name
-            for name in self._graph.dataset_types
-            if self._graph.producer_of(name) is not None
-            and not list(self._graph.consumers_of(name))
-            and not name.endswith(("_config", "_metadata", "_log"))
-        ]
 
     def _stored_ref(self, run: OutputRun, ref: Any) -> Any:
         """Return the reference that an output in memory has in the output run."""

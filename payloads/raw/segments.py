@@ -158,9 +158,8 @@ def _match_amps_to_hdus(structure: FitsStructure, detector: Detector) -> list[tu
     if len(candidates) == len(detector.amps):
         return list(zip(detector.amps, candidates, strict=True))
     if not any(name in by_name for name in amp_names) and not named_segments:
-        noun = "image" if len(candidates) == 1 else "images"
         raise UnlikeCameraError(
-            f"{len(candidates)} {noun} where the camera's {detector.name} has {pluralize(len(detector.amps), 'amp')}: "
+            f"{pluralize(len(candidates), 'image')} where the camera's {detector.name} has {pluralize(len(detector.amps), 'amp')}: "
             "describe them in its `ccd_types`",
             n_images=len(candidates),
         )

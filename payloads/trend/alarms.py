@@ -60,7 +60,7 @@ def _is_same_change(stored: Alarm, detected: Alarm) -> bool:
         return False
     if (stored.kind is Kind.MISSING) != (detected.kind is Kind.MISSING):
         return False
-    days_apart = abs(day_obs_to_date(stored.onset_day).toordinal() - day_obs_to_date(detected.onset_day).toordinal())
+    days_apart = abs(day_obs_to_date(stored.onset_day) - day_obs_to_date(detected.onset_day)).days
     # The onset of a drift is uncertain at first and is revised by later searches, so allow for its error.
     tolerance_days = max(MATCH_TOLERANCE_DAYS, 3.0 * stored.onset_error_days, 3.0 * detected.onset_error_days)
     if Kind.OUTLIER in {stored.kind, detected.kind} and stored.kind != detected.kind:
@@ -100,7 +100,7 @@ def _is_redated(stored: Alarm, detected: Alarm) -> bool:
         return False
     if ((stored.size or stored.relative or 0.0) > 0.0) != ((detected.size or detected.relative or 0.0) > 0.0):
         return False
-    days_apart = abs(day_obs_to_date(stored.onset_day).toordinal() - day_obs_to_date(detected.onset_day).toordinal())
+    days_apart = abs(day_obs_to_date(stored.onset_day) - day_obs_to_date(detected.onset_day)).days
     return days_apart <= MAX_ONSET_SHIFT_DAYS
 
 
@@ -112,8 +112,7 @@ def _is_continuation(stored: Alarm, detected: Alarm, window_first_day: int) -> b
         and stored.kind in GRADUAL_KINDS
         and detected.kind in GRADUAL_KINDS
         and stored.onset_day <= window_first_day
-        and day_obs_to_date(detected.onset_day).toordinal() - day_obs_to_date(window_first_day).toordinal()
-        <= MATCH_TOLERANCE_DAYS * 5
+        and (day_obs_to_date(detected.onset_day) - day_obs_to_date(window_first_day)).days <= MATCH_TOLERANCE_DAYS * 5
     )
 
 

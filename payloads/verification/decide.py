@@ -5,7 +5,7 @@ required, the calib is then not certified.
 """
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from payloads.measured import MeasuredDetector, Metric
@@ -200,16 +200,19 @@ def verify_detector(
     )
 
 
+def format_failures(failures: Sequence[str]) -> str:
+    """Return the first failures, and the number of the others."""
+    omitted_suffix = f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""
+    return ", ".join(failures[:MAX_FAILURES_LISTED]) + omitted_suffix
+
+
 def verification_metrics(verification: Verification) -> dict[str, Metric]:
     """Return the metrics of a verification."""
-    failures = verification.failures
-    listed_failures = ", ".join(failures[:MAX_FAILURES_LISTED])
     return {
         "verify_outcome": verification.outcome.value,
         "verify_n_amps": len(verification.amps),
         "verify_n_failed_amps": len(verification.failing_amps),
-        "verify_failures": listed_failures
-        + (f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""),
+        "verify_failures": format_failures(verification.failures),
     }
 
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from payloads.measured import MeasuredDetector, Metric
-from payloads.verification.decide import MAX_FAILURES_LISTED, combine_detector_results
+from payloads.verification.decide import MAX_FAILURES_LISTED, combine_detector_results, format_failures
 from payloads.verification.explanations import explain_test
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
 from payloads.verification.models import ExposureVerification, Outcome, TestResult, Verification
@@ -70,8 +70,6 @@ def report_exposure(
         for result in verification.results()
         if result.outcome is Outcome.WARN
     )
-    failures = verdict.failures
-    omitted_suffix = f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""
     document = exposure_layout(verdict)
     detectors = {
         name: detector_layout(verification, calib_id=calib_ids.get(name))
@@ -82,7 +80,7 @@ def report_exposure(
             "verify_outcome": verdict.outcome.value,
             "verify_n_amps": verdict.n_amps,
             "verify_n_failed_amps": verdict.n_failed_amps,
-            "verify_failures": ", ".join(failures[:MAX_FAILURES_LISTED]) + omitted_suffix,
+            "verify_failures": format_failures(verdict.failures),
             "verify_warnings": ", ".join(f"{test} {n}" for test, n in warning_counts.most_common(MAX_FAILURES_LISTED)),
             **_explain_main_test(verdict, list(verifications.values()), camera),
         },

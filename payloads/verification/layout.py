@@ -21,13 +21,6 @@ def _has_passed(measurement: Measurement) -> bool | None:
 
 def detector_layout(verification: Verification, *, calib_id: str | None = None) -> dict[str, Any]:
     """Return one detector's verification in the layout of cp_verify."""
-    amps = {
-        amp: {
-            **{test: _has_passed(measurement) for test, measurement in row.items()},
-            "SUCCESS": _all_passed(list(row.values())),
-        }
-        for amp, row in verification.amps.items()
-    }
     document: dict[str, Any] = {
         "AMP": {
             amp: {test: measurement.value for test, measurement in row.items()}
@@ -60,11 +53,8 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
             for test, limits in {**verification.limits, **verification.amp_limits}.items()
         },
         "VERIFY": {
-            "AMP": amps,
-            "DET": {
-                **{test: _has_passed(measurement) for test, measurement in verification.tests.items()},
-                "SUCCESS": _all_passed(list(verification.tests.values())),
-            },
+            "AMP": {amp: _list_successes(row) for amp, row in verification.amps.items()},
+            "DET": _list_successes(verification.tests),
         },
         "OUTCOME": verification.outcome.value,
         "SUCCESS": verification.outcome.is_success,
@@ -73,6 +63,11 @@ def detector_layout(verification: Verification, *, calib_id: str | None = None) 
         "NOT_MEASURED": list(verification.not_measured),
     }
     return document
+
+
+def _list_successes(tests: dict[str, Measurement]) -> dict[str, bool | None]:
+    successes = {test: _has_passed(measurement) for test, measurement in tests.items()}
+    return successes | {"SUCCESS": _all_passed(list(tests.values()))}
 
 
 def _all_passed(measurements: list[Measurement]) -> bool | None:

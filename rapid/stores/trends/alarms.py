@@ -14,13 +14,14 @@ from payloads.trend.alarms import compare_alarms
 from payloads.trend.models import Alarm, AlarmState
 from rapid.base.text.json_text import replace_non_finite
 from rapid.errors import FieldError, NotFoundError, RefusedError
-from rapid.stores.results.sql import SqlStore, add_row, match_values, to_naive_utc
+from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, match_values, to_naive_utc
 from rapid.stores.results.trend_schema import trend_alarm, trend_series
 from rapid.stores.trends.feed import TREND_LOCK
 
 MAX_REASON_LENGTH = 500
 _ALARM = trend_alarm.c
 _SERIES = trend_series.c
+_SELECT_ALARMS = sa.select(_ALARM.id, cast_to_text(_ALARM.document))
 
 
 class AlarmError(FieldError):
@@ -70,7 +71,7 @@ class AlarmStore(SqlStore):
             conditions.append(_ALARM.onset_day <= last_day)
         if before is not None:
             conditions.append(_ALARM.id < before)
-        statement = sa.select(_ALARM.id, sa.cast(_ALARM.document, sa.Text).label("document")).where(*conditions)
+        statement = _SELECT_ALARMS.where(*conditions)
         rows = self._fetch(statement.order_by(_ALARM.onset_day.desc(), _ALARM.id.desc()).limit(limit))
         alarms = [_row_to_alarm(row) for row in rows]
         if detector is None:
@@ -88,8 +89,7 @@ class AlarmStore(SqlStore):
 
     def get(self, camera: str, alarm_id: int) -> Alarm:
         """Return one alarm; raises `NotFoundError` if the camera has none with that id."""
-        statement = sa.select(_ALARM.id, sa.cast(_ALARM.document, sa.Text).label("document"))
-        rows = self._fetch(statement.where(_ALARM.camera == camera, _ALARM.id == alarm_id))
+        rows = self._fetch(_SELECT_ALARMS.filter_by(camera=camera, id=alarm_id))
         if not rows:
             raise NotFoundError("alarm", alarm_id)
         return _row_to_alarm(rows[0])
@@ -180,18 +180,13 @@ class AlarmStore(SqlStore):
 
     def list_unsearched(self, camera: str | None = None) -> dict[int, int]:
         """Return the series with values that have not been searched yet, and the first day of those values."""
-        conditions: list[Any] = [_SERIES.unwatched_day.is_not(None)]
-        if camera is not None:
-            conditions.append(_SERIES.camera == camera)
+        conditions = [_SERIES.unwatched_day.is_not(None), *match_values((_SERIES.camera, camera))]
         rows = self._fetch(sa.select(_SERIES.id, _SERIES.unwatched_day).where(*conditions).order_by(_SERIES.id))
         return {row.id: row.unwatched_day for row in rows}
 
     @staticmethod
     def _read(connection: sa.Connection, where: sa.ColumnElement[bool]) -> list[Alarm]:
-        statement = (
-            sa.select(_ALARM.id, sa.cast(_ALARM.document, sa.Text).label("document")).where(where).order_by(_ALARM.id)
-        )
-        return [_row_to_alarm(row) for row in connection.execute(statement)]
+        return [_row_to_alarm(row) for row in connection.execute(_SELECT_ALARMS.where(where).order_by(_ALARM.id))]
 
     @staticmethod
     def _replace(connection: sa.Connection, alarm: Alarm) -> None:

@@ -1,5 +1,7 @@
 """Load and save the position of each channel (an amplifier or a whole detector) in the stored arrays."""
 
+from dataclasses import asdict
+
 import sqlalchemy as sa
 
 from payloads.trend.channels import Channel, Channels
@@ -16,15 +18,6 @@ def load_channels(connection: sa.Connection, camera: str) -> Channels:
 
 def save_channels(connection: sa.Connection, camera: str, channels: Channels, *, n_saved: int) -> None:
     """Write the new channels; ``n_saved`` is the number of channels that are in the table already."""
-    new_rows = [
-        {
-            "camera": camera,
-            "position": row.position,
-            "detector": row.detector,
-            "detector_name": row.detector_name,
-            "amp": row.amp,
-        }
-        for row in channels.rows[n_saved:]
-    ]
+    new_rows = [{"camera": camera, **asdict(row)} for row in channels.rows[n_saved:]]
     if new_rows:
         connection.execute(trend_channel.insert(), new_rows)

@@ -18,7 +18,7 @@ from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.times import day_obs_at
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.schema import calib, exclusion, exposure_exclusion
-from rapid.stores.results.sql import SqlStore, to_naive_utc
+from rapid.stores.results.sql import SqlStore, cast_to_text, to_naive_utc
 from rapid.stores.trends.alarms import AlarmStore
 
 
@@ -74,7 +74,7 @@ class EventStore(SqlStore):
         filters = {history.key.condition.partition(" ")[0] for history in histories if history.key.image_type == "flat"}
         columns = calib.c
         rows = self._fetch(
-            sa.select(sa.cast(columns.document, sa.Text).label("document"), columns.state)
+            sa.select(cast_to_text(columns.document), columns.state)
             .where(columns.camera == camera, columns.detector == detector, columns.kind.in_(kinds))
             .where(columns.valid_from >= to_naive_utc(begin), columns.valid_from < to_naive_utc(end))
             .order_by(columns.valid_from, columns.version)
@@ -105,25 +105,11 @@ class EventStore(SqlStore):
         self, camera: str, detector: int, histories: Sequence[SeriesHistory], first: int, last: int
     ) -> list[ExclusionEvent]:
         begin, end = _day_range_to_times(first, last)
-        exclusion_columns, exposure_columns = exclusion.c, exposure_exclusion.c
-        rows = self._fetch(
-            sa.select(exclusion)
-            .where(
-                exclusion_columns.camera == camera,
-                exclusion_columns.detector == detector,
-                exclusion_columns.valid_from < to_naive_utc(end),
-            )
-            .where(
-                sa.or_(
-                    exclusion_columns.valid_to.is_(None),
-                    sa.and_(
-                        exclusion_columns.valid_to > to_naive_utc(begin),
-                        exclusion_columns.valid_to > exclusion_columns.valid_from,
-                    ),
-                )
-            )
-            .order_by(exclusion_columns.valid_from)
-        )
+        exposure_columns = exposure_exclusion.c
+        valid_from, valid_to = exclusion.c.valid_from, exclusion.c.valid_to
+        has_lasted = sa.or_(valid_to.is_(None), sa.and_(valid_to > to_naive_utc(begin), valid_to > valid_from))
+        query = sa.select(exclusion).filter_by(camera=camera, detector=detector).order_by(valid_from)
+        rows = self._fetch(query.where(valid_from < to_naive_utc(end), has_lasted))
         events = [
             ExclusionEvent(
                 what="amp" if row.amp else "detector",

@@ -23,7 +23,7 @@ from payloads.trend.models import (
     days_before,
     utc_now,
 )
-from payloads.trend.policy import TrendPolicy, site_policy
+from payloads.trend.policy import site_policy
 from rapid.stores.results.schema import exclusion, exposure_exclusion
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.trends.alarms import AlarmStore
@@ -44,19 +44,15 @@ STRIDE_DAYS = 30
 class TrendSearch:
     """Searches new results for changes, and stores the alarms.
 
-    Parameters
-    ----------
-    policy
-        The minimum changes that raise an alarm; by default those of the installation.
+    The installation's policy gives the minimum changes that raise an alarm.
     """
 
     search_window = staticmethod(find_alarms)
 
-    def __init__(self, engine: sa.Engine, *, policy: TrendPolicy | None = None, window_days: int = WINDOW_DAYS) -> None:
+    def __init__(self, engine: sa.Engine) -> None:
         self.trends = TrendStore(engine)
         self.alarms = AlarmStore(engine)
-        self._policy = policy or site_policy()
-        self._window_days = window_days
+        self._policy = site_policy()
 
     def run(
         self, camera: str | None = None, *, now: datetime | None = None, should_stop: Callable[[], bool] = lambda: False
@@ -115,7 +111,7 @@ class TrendSearch:
             self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
             return []
         numbers = self.trends.series_values(
-            series, key, first_day=days_before(from_day, self._window_days), n_channels=len(channels)
+            series, key, first_day=days_before(from_day, WINDOW_DAYS), n_channels=len(channels)
         )
         if not len(numbers.days):
             self.alarms.reconcile(series, [], window_first_day=0, outliers_from=0, first_unsearched_day=from_day)
@@ -125,7 +121,7 @@ class TrendSearch:
         window_ends = _list_window_ends(from_day, int(numbers.days[-1]))
         begin = from_day
         for end in window_ends:
-            first = days_before(end, self._window_days)
+            first = days_before(end, WINDOW_DAYS)
             rows = np.flatnonzero((numbers.days >= first) & (numbers.days <= end))
             if len(rows):
                 window = SeriesArrays(series, key, numbers.exposures[rows], numbers.days[rows], values[rows])
@@ -133,7 +129,7 @@ class TrendSearch:
                 raised += self.alarms.reconcile(
                     series,
                     alarms,
-                    window_first_day=max(int(window.days[0]), days_before(end, self._window_days - WARM_UP_DAYS)),
+                    window_first_day=max(int(window.days[0]), days_before(end, WINDOW_DAYS - WARM_UP_DAYS)),
                     outliers_from=begin,
                     first_unsearched_day=from_day if end == window_ends[-1] else None,
                 )

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import sqlalchemy as sa
@@ -13,7 +13,7 @@ from payloads.trend.comparable import SeriesIdentity, TrendedValues, by_series, 
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import detector_result, exposure_summary
-from rapid.stores.results.sql import insert_for, to_naive_utc
+from rapid.stores.results.sql import cast_to_text, insert_for, to_naive_utc
 from rapid.stores.results.trend_schema import trend_series, trend_values
 from rapid.stores.trends.arrays import ITEM_BYTES, patch_array
 from rapid.stores.trends.channels import load_channels, save_channels
@@ -21,8 +21,14 @@ from rapid.stores.trends.channels import load_channels, save_channels
 _SERIES = trend_series.c
 _VALUES = trend_values.c
 
-BatchKey = tuple[str, int, str, str]
-"""Camera, exposure, run, pipeline."""
+
+class BatchKey(NamedTuple):
+    """The columns that the results of one exposure have in common."""
+
+    camera: str
+    exposure: int
+    run: str
+    pipeline: str
 
 
 class TrendWriter:
@@ -37,30 +43,32 @@ class TrendWriter:
         """Write the metrics of the queued results into the arrays."""
         batches: dict[BatchKey, set[int]] = {}
         for entry in entries:
-            batches.setdefault((entry.camera, entry.exposure, entry.run, entry.pipeline), set()).add(entry.detector)
+            batches.setdefault(BatchKey(entry.camera, entry.exposure, entry.run, entry.pipeline), set()).add(
+                entry.detector
+            )
         n_saved_channels: dict[str, int] = {}
         for batch, detectors in batches.items():
-            if batch[0] not in self._channels:
-                channels = self._channels[batch[0]] = load_channels(self._connection, batch[0])
-                n_saved_channels[batch[0]] = len(channels)
+            if batch.camera not in self._channels:
+                channels = self._channels[batch.camera] = load_channels(self._connection, batch.camera)
+                n_saved_channels[batch.camera] = len(channels)
             self._update_batch(batch, detectors)
         for camera, channels in self._channels.items():
             save_channels(self._connection, camera, channels, n_saved=n_saved_channels[camera])
 
     def _update_batch(self, batch: BatchKey, detectors: set[int]) -> None:
         results = self._read_results(batch, detectors)
-        channels = self._channels[batch[0]]
+        channels = self._channels[batch.camera]
         # All positions of these detectors are cleared first, which removes values that a result no longer has.
         positions_to_clear = np.array([row.position for row in channels.rows if row.detector in detectors], np.int64)
         numbers = by_series(self._extract_numbers(batch, results), channels)
         stored_arrays = self._read_stored_arrays(batch)
-        series_ids = self._ensure_series_ids(batch, numbers)
-        day_obs = results[0].day_obs if results else exposure_id_to_day_obs(batch[1])
+        series_ids = ensure_series(self._connection, batch.camera, batch.run, batch.pipeline, numbers)
+        day_obs = results[0].day_obs if results else exposure_id_to_day_obs(batch.exposure)
         taken_at = min((begin for result in results if (begin := to_naive_utc(result.begin)) is not None), default=None)
         rows: list[dict[str, Any]] = [
             {
                 "series": series_ids[key],
-                "exposure": batch[1],
+                "exposure": batch.exposure,
                 "day_obs": day_obs,
                 "taken_at": taken_at,
                 "packed": patch_array(
@@ -69,7 +77,9 @@ class TrendWriter:
             }
             for key, (positions, values) in numbers.items()
         ]
-        changed_series = {series_ids[key] for key in numbers} | self._clear(batch[1], stored_arrays, positions_to_clear)
+        changed_series = {series_ids[key] for key in numbers} | self._clear(
+            batch.exposure, stored_arrays, positions_to_clear
+        )
         self._write(rows)
         mark_unsearched(self._connection, changed_series, day_obs)
 
@@ -103,16 +113,9 @@ class TrendWriter:
         )
 
     def _read_results(self, batch: BatchKey, detectors: set[int]) -> list[DetectorResult]:
-        camera, exposure, run, pipeline = batch
         columns = detector_result.c
-        rows = self._connection.execute(
-            sa.select(sa.cast(columns.document, sa.Text).label("document"))
-            .where(
-                columns.camera == camera, columns.exposure == exposure, columns.run == run, columns.pipeline == pipeline
-            )
-            .where(columns.detector.in_(detectors))
-            .order_by(columns.detector)
-        ).fetchall()
+        query = sa.select(cast_to_text(columns.document)).filter_by(**batch._asdict())
+        rows = self._connection.execute(query.where(columns.detector.in_(detectors)).order_by(columns.detector))
         return [DetectorResult.model_validate_json(row.document) for row in rows]
 
     def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[TrendedValues]:
@@ -120,17 +123,8 @@ class TrendWriter:
         return [extract_trended_values(result, info, is_build=bool(result.provenance.inputs)) for result in results]
 
     def _summary_info(self, batch: BatchKey) -> dict[str, Any]:
-        camera, exposure, run, pipeline = batch
-        columns = exposure_summary.c
-        row = self._connection.execute(
-            sa.select(sa.cast(columns.document, sa.Text).label("document")).where(
-                columns.camera == camera,
-                columns.exposure == exposure,
-                columns.run == run,
-                columns.pipeline == pipeline,
-                columns.newest,
-            )
-        ).first()
+        query = sa.select(cast_to_text(exposure_summary.c.document)).filter_by(**batch._asdict())
+        row = self._connection.execute(query.where(exposure_summary.c.newest)).first()
         info = json.loads(row.document).get("info") if row else None
         return info if isinstance(info, dict) else {}
 
@@ -144,10 +138,6 @@ class TrendWriter:
             )
         )
         return {row.series: bytes(row.packed) for row in rows}
-
-    def _ensure_series_ids(self, batch: BatchKey, keys: Iterable[SeriesIdentity]) -> dict[SeriesIdentity, int]:
-        camera, _, run, pipeline = batch
-        return ensure_series(self._connection, camera, run, pipeline, keys)
 
 
 def _blank_positions(packed: bytes | None, positions_to_clear: NDArray[np.int64]) -> bytes | None:
